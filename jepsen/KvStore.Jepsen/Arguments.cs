@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace KvStore.Jepsen;
 
-/// <summary>"--name value" pairs of a command; what is unknown or malformed is refused in one line.</summary>
+/// <summary>Parses the "--name value" pairs of a command, and rejects unknown or malformed options.</summary>
 internal sealed class Arguments
 {
     /// <summary>The options that take no value.</summary>
     private static readonly string[] Switches = ["secure"];
     private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
 
-    /// <exception cref="UsageException">Not pairs, or a name that the command does not know.</exception>
+    /// <exception cref="UsageException">An option is malformed, unknown or repeated.</exception>
     public Arguments(IReadOnlyList<string> arguments, params string[] known)
     {
         for (var i = 0; i < arguments.Count; i++)
@@ -45,7 +45,7 @@ internal sealed class Arguments
             : throw new UsageException($"--{name} {text}: expected {string.Join(" or ", allowed)}");
     }
 
-    /// <summary>A number with a unit: 500ms, 60s, 5m, 2h; without one, seconds.</summary>
+    /// <summary>Parses a duration such as 500ms, 60s, 5m or 2h. A number without a unit means seconds.</summary>
     public TimeSpan Duration(string name, TimeSpan fallback, TimeSpan min, TimeSpan max)
     {
         if (Text(name) is not { } text) return fallback;
@@ -60,13 +60,13 @@ internal sealed class Arguments
                 + (max.TotalHours >= 1 ? $"{max.TotalHours:0.#} h" : $"{max.TotalSeconds:0.###} s"));
     }
 
-    /// <summary>The server that the nodes run.</summary>
+    /// <summary>Returns the path of the server program that the nodes run.</summary>
     public string Server() => Program("server", "KvStore.Server, a program or a dll,", "KVSTORE_SERVER");
 
     /// <summary>The server of an earlier release with which the cluster starts, or null.</summary>
     public string? EarlierServer() => Text("upgrade-from") is { } path ? Existing("upgrade-from", path) : null;
 
-    /// <summary>What makes certificates.</summary>
+    /// <summary>Returns the path of kvctl, which creates the certificates.</summary>
     public string Kvctl() => Program("kvctl", "kvctl", "KVSTORE_KVCTL");
 
     private string Program(string name, string what, string variable)
@@ -81,5 +81,5 @@ internal sealed class Arguments
         ? Path.GetFullPath(path) : throw new UsageException($"--{name} {path}: there is no such file");
 }
 
-/// <summary>A wrong command line; the program says so in one line and exits with 2.</summary>
+/// <summary>Invalid user input. The program prints the message and exits with code 2.</summary>
 internal sealed class UsageException(string message) : Exception(message);

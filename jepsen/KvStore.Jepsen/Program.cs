@@ -3,7 +3,7 @@ using KvStore.Jepsen;
 using KvStore.Jepsen.Runs;
 using KvStore.Jepsen.Soak;
 
-// Exit codes: 0 nothing wrong was found, 1 something was or a run could not finish, 2 usage.
+// Exit codes: 0 if no problem was found, 1 if a check failed or the run could not finish, 2 for a usage error.
 using var stop = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);

@@ -4,7 +4,8 @@ using System.CommandLine.Parsing;
 namespace KvStore.Cli;
 
 /// <summary>
-/// Marks arguments and options that take any bytes, as <see cref="ByteText"/>. The others have to be UTF-8.
+/// Marks arguments and options that accept arbitrary bytes, encoded as <see cref="ByteText"/>. All others must be valid
+/// UTF-8.
 /// </summary>
 internal interface ITakesAnyBytes;
 
@@ -14,7 +15,7 @@ internal sealed class BytesOption<T>(string name) : Option<T>(name), ITakesAnyBy
 
 internal static class AnyBytes
 {
-    /// <summary>What to say of words that are no UTF-8 where only UTF-8 will do.</summary>
+    /// <summary>Returns an error message for each argument that must be valid UTF-8 but is not.</summary>
     public static IEnumerable<string> Misplaced(ParseResult parsed)
     {
         for (SymbolResult? at = parsed.CommandResult; at is CommandResult command; at = at.Parent)

@@ -7,8 +7,8 @@ internal static class BackupKeyFile
 {
     private const int Bytes = 32;
 
-    /// <summary>The key that a user keeps in a file: 32 bytes in base64.</summary>
-    /// <exception cref="CommandException">The file holds none.</exception>
+    /// <summary>Reads an encryption key of 32 bytes from a file that stores it in base64.</summary>
+    /// <exception cref="CommandException">The file does not contain a valid key.</exception>
     public static byte[] Read(string path)
     {
         var text = InputFile.Read("the key file", path, InputLimits.SecretBytesMax).Trim();

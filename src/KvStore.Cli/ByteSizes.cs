@@ -11,7 +11,7 @@ internal static class ByteSizes
         ("KB", 1_000), ("MB", 1_000_000), ("GB", 1_000_000_000), ("TB", 1_000_000_000_000), ("B", 1), ("", 1),
     ];
 
-    /// <param name="text">As in <c>10GiB</c>.</param>
+    /// <param name="text">The text to parse, such as <c>10GiB</c>.</param>
     /// <param name="name">The option's name, for the error message.</param>
     /// <exception cref="CommandException">The text is not a size of at least one byte.</exception>
     public static long Parse(string text, string name)

@@ -3,8 +3,9 @@ using System.Text;
 namespace KvStore.Cli;
 
 /// <summary>
-/// Bytes as text that loses none: what is no UTF-8 stands as lone surrogates, U+DC80 to U+DCFF for the bytes 80 to FF,
-/// which no UTF-8 gives. So arguments in any encoding go through a parser of texts.
+/// Converts arbitrary bytes to a string and back without loss, so that arguments in any encoding can pass through the
+/// command-line parser. Bytes 0x80 to 0xFF that are not valid UTF-8 are mapped to the lone surrogates U+DC80 to U+DCFF,
+/// which valid UTF-8 never produces.
 /// </summary>
 internal static class ByteText
 {
@@ -28,9 +29,8 @@ internal static class ByteText
         return text.ToString();
     }
 
-    /// <exception cref="CommandException">
-    /// It holds half of a surrogate pair that stands for no byte: a system whose arguments are texts can give one.
-    /// </exception>
+    /// <exception cref="CommandException">The text contains a lone surrogate that is not an escaped byte. This can
+    /// happen on operating systems that pass arguments as strings.</exception>
     public static byte[] Bytes(string text)
     {
         for (var i = 0; i < text.Length; i++)
@@ -58,7 +58,7 @@ internal static class ByteText
         $"character {at + 1}, U+{(int)text[at]:X4}, is half of a surrogate pair and cannot be encoded; use "
         + "--key-encoding hex for binary keys");
 
-    /// <summary>Whether it stands for nothing but UTF-8.</summary>
+    /// <summary>Returns whether the string represents valid UTF-8, meaning that it contains no escaped bytes.</summary>
     public static bool IsText(string text)
     {
         for (var i = 0; i < text.Length; i++)

@@ -4,7 +4,7 @@ using KvStore.Client.Locks;
 
 namespace KvStore.Cli;
 
-/// <summary>Options of commands that take a lock.</summary>
+/// <summary>The options of the commands that acquire a lock.</summary>
 internal sealed class ClaimOptions
 {
     private readonly Option<string> _timeToLive = new("--ttl")
@@ -31,7 +31,7 @@ internal sealed class ClaimOptions
         return options;
     }
 
-    /// <exception cref="CommandException">A time is none.</exception>
+    /// <exception cref="CommandException">A duration is invalid.</exception>
     public KvLockOptions Read(ParseResult parsed)
     {
         var timeToLive = Durations.Parse(parsed.GetValue(_timeToLive)!, "--ttl", KvLeases.TimeToLiveMax);

@@ -3,29 +3,29 @@ using KvStore.Cli.Streams;
 
 namespace KvStore.Cli;
 
-/// <summary>Where a command reads and writes.</summary>
+/// <summary>The standard streams and environment variables that a command uses.</summary>
 internal sealed class CliConsole(Stream output, TextWriter error, Stream? input, Func<string, string?> environment)
     : IDisposable
 {
     private const int InputDescriptor = 0, OutputDescriptor = 1, ErrorDescriptor = 2;
 
-    /// <summary>Bytes of values go here untouched.</summary>
+    /// <summary>Standard output as a raw stream, so that binary values are written unchanged.</summary>
     public Stream Output => output;
 
     public TextWriter Error => error;
 
     /// <summary>Standard input.</summary>
-    /// <exception cref="CommandException">The caller has closed it: nothing is not the same as an empty
+    /// <exception cref="CommandException">Standard input is closed, which must not be mistaken for an empty
     /// value.</exception>
     public Stream Input => input ?? throw new CommandException(ExitCode.Error, "standard input is closed");
 
-    /// <summary>Whether somebody types what standard input gives.</summary>
+    /// <summary>Whether standard input is an interactive terminal.</summary>
     public Func<bool> IsTerminal { get; private init; } = static () => false;
 
     /// <summary>Whether standard error is a terminal, on which a line can be redrawn.</summary>
     public bool IsErrorTerminal { get; private init; }
 
-    /// <summary>Asks a person; false where there is none.</summary>
+    /// <summary>Asks the user for confirmation. Returns false if standard input is not a terminal.</summary>
     public async Task<bool> ConfirmsAsync(string question, CancellationToken cancellationToken)
     {
         if (input is null || !IsTerminal()) return false;
@@ -38,10 +38,12 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
 
     public string? Environment(string name) => environment(name);
 
-    /// <summary>How the user calls kvctl.</summary>
+    /// <summary>The command with which the user invokes kvctl.</summary>
     public string Program { get; private init; } = ProgramName.Usual;
 
-    /// <summary>Output that the caller has closed (<c>&gt;&amp;-</c>) goes nowhere.</summary>
+    /// <summary>
+    /// Creates the console of this process. Output to a closed descriptor (<c>&gt;&amp;-</c>) is discarded.
+    /// </summary>
     public static CliConsole OfProcess() => new(
         DescriptorCalls.WasGiven(OutputDescriptor) ? new OutputStream(OutputDescriptor) : Stream.Null,
         DescriptorCalls.WasGiven(ErrorDescriptor)
@@ -59,7 +61,8 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     public void Write(string text) => output.Write(Encoding.UTF8.GetBytes(text));
 
     /// <summary>
-    /// A token that is cancelled, too, when nobody reads the output any more: for commands that print nothing for long.
+    /// Provides a token that is also cancelled when the reader closes the output. A command that prints nothing for a
+    /// long time would not notice that otherwise.
     /// </summary>
     public ReaderWatch WatchReader(CancellationToken cancellationToken) =>
         new(output as OutputStream, cancellationToken);

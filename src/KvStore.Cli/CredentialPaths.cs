@@ -2,13 +2,13 @@ using KvStore.Client;
 
 namespace KvStore.Cli;
 
-/// <summary>The files with which kvctl speaks TLS; all null: it does not.</summary>
+/// <summary>The files that kvctl uses for TLS. All paths are null if none is configured.</summary>
 internal sealed record CredentialPaths(string? Authority, string? Certificate, string? Key)
 {
-    /// <summary>Who signs in by password, which is fetched when first needed; null: nobody.</summary>
+    /// <summary>The user for password authentication, or null. The password is read on first use.</summary>
     public (string Name, Lazy<Password> Password)? User { get; init; }
 
-    /// <summary>The same options with these files.</summary>
+    /// <summary>Applies these credentials to the options, and returns the options.</summary>
     public KvClientOptions In(KvClientOptions options)
     {
         options.AuthorityFile = Authority;
@@ -18,7 +18,10 @@ internal sealed record CredentialPaths(string? Authority, string? Certificate, s
         return options;
     }
 
-    /// <summary>As kvctl cert names it; else the key is looked for in the certificate's own file.</summary>
+    /// <summary>
+    /// Returns the .key file that kvctl cert creates next to a certificate. If it does not exist, the result is null
+    /// and the key is read from the certificate file.
+    /// </summary>
     private static string? KeyBeside(string? certificate) =>
         certificate is not null && Path.ChangeExtension(certificate, ".key") is var key && File.Exists(key)
             ? key : null;

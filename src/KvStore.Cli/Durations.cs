@@ -13,7 +13,7 @@ internal static class Durations
     /// <exception cref="CommandException">The text is not a valid duration.</exception>
     public static TimeSpan Parse(string text, string name) => Parse(text, name, KvClientOptions.TimeoutMax);
 
-    /// <param name="text">As in <c>500ms</c>.</param>
+    /// <param name="text">The text to parse, such as <c>500ms</c>.</param>
     /// <param name="name">The option's name, for the error message.</param>
     /// <param name="max">The longest duration to accept.</param>
     /// <exception cref="CommandException">The text is not a valid duration.</exception>

@@ -1,6 +1,6 @@
 namespace KvStore.Cli;
 
-/// <summary>What kvctl tells the shell. The numbers are a contract.</summary>
+/// <summary>The exit codes of kvctl. Scripts depend on the numbers, so they must not change.</summary>
 internal enum ExitCode
 {
     Ok = 0,

@@ -3,7 +3,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli;
 
-/// <summary>Which error gives which exit code.</summary>
+/// <summary>Maps exceptions to exit codes.</summary>
 internal static class ExitCodes
 {
     public const string Help = """

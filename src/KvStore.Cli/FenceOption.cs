@@ -4,7 +4,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli;
 
-/// <summary>The option of every write that names the lock which the caller must still hold.</summary>
+/// <summary>The <c>--fence</c> option of write commands, which names a lock that the caller must still hold.</summary>
 internal sealed class FenceOption
 {
     private readonly Option<string?> _option = new("--fence")
@@ -20,10 +20,10 @@ internal sealed class FenceOption
         return fence;
     }
 
-    /// <exception cref="CommandException">It is none.</exception>
+    /// <exception cref="CommandException">The value is not a valid fence.</exception>
     public KvFence? Read(ParseResult parsed) => parsed.GetValue(_option) is { } text ? Parse(text) : null;
 
-    /// <summary>The name may hold colons: the last one counts.</summary>
+    /// <summary>Parses LOCK:TOKEN. The lock name may contain colons, so the last colon is the separator.</summary>
     internal static KvFence Parse(string text)
     {
         var colon = text.LastIndexOf(':');

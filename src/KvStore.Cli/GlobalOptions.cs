@@ -103,10 +103,11 @@ internal sealed class GlobalOptions
     {
         var profile = Profile.Read(Of(ProfileFile, ProfileVariable));
         var endpoints = Of(Endpoints, EndpointsVariable) ?? profile.Endpoints ?? DefaultEndpoints;
-        // Who asks for plain text means another cluster than the profile's.
+        // An explicit http:// endpoint refers to a different cluster than the profile does, so ignore the profile.
         if (endpoints.Contains("http://", StringComparison.OrdinalIgnoreCase)) profile = new Profile();
         var certificate = Of(Certificate, CertificateVariable);
-        // A certificate that is named says who calls, unless a user is named in the same way or a stronger one.
+        // An explicit certificate identifies the caller, unless a user is given with equal or higher precedence
+        // (option, then environment variable, then profile).
         var user = Given(parsed.GetValue(Certificate)) is not null ? Given(parsed.GetValue(User))
             : Of(User, UserVariable) ?? (certificate is null ? profile.User : null);
         var passwordFile = Given(parsed.GetValue(PasswordFile));
@@ -134,11 +135,11 @@ internal sealed class GlobalOptions
             Given(parsed.GetValue(option)) ?? Given(console.Environment(variable));
     }
 
-    /// <summary>Scripts leave variables empty that they do not set.</summary>
+    /// <summary>Treats a blank value as absent, because scripts often pass unset variables as empty strings.</summary>
     private static string? Given(string? text) => string.IsNullOrWhiteSpace(text) ? null : text;
 }
 
-/// <summary>What every command is told.</summary>
+/// <summary>The console and the resolved global options, which every command receives.</summary>
 internal sealed record CommandContext(CliConsole Console, string Endpoints, CredentialPaths Credentials,
     TimeSpan Timeout, string Keyspace, OutputFormat Format, KeyEncoding Keys)
 {
@@ -154,7 +155,7 @@ internal sealed record CommandContext(CliConsole Console, string Endpoints, Cred
             return await collect(client.Cluster.Diagnostics).ConfigureAwait(false);
         });
 
-    /// <summary>For a command that has succeeded when its work returns.</summary>
+    /// <summary>Connects, runs the action with the client, and returns success unless the action throws.</summary>
     public async Task<ExitCode> WithClientAsync(Func<KvClient, Task> work, CancellationToken cancellationToken)
     {
         await using var client = await ConnectAsync(cancellationToken).ConfigureAwait(false);
@@ -162,12 +163,15 @@ internal sealed record CommandContext(CliConsole Console, string Endpoints, Cred
         return ExitCode.Ok;
     }
 
-    /// <summary>A key in a message.</summary>
+    /// <summary>Formats a key for use in a message.</summary>
     public string Show(KvBytes key) => Printers.Show(Keys.Write(key));
 
     public void Print(CommandResult result) => Printers.Print(result, Format, Console);
 
-    /// <summary>Makes the first calls, and repeats them with the password as earlier releases stored it.</summary>
+    /// <summary>
+    /// Makes the initial calls. If they are denied and the password file has a byte order mark, it retries with the
+    /// mark included, because earlier releases stored the password that way.
+    /// </summary>
     private async Task<T> SignInAsync<T>(KvTransport transport, Func<KvClientOptions, Task<T>> call)
     {
         var options = Credentials.In(new KvClientOptions

@@ -3,10 +3,10 @@ using KvStore.Client;
 
 namespace KvStore.Cli;
 
-/// <summary>How keys stand in arguments and in what is printed.</summary>
+/// <summary>The encoding of keys in arguments and output.</summary>
 internal enum KeyEncoding
 {
-    /// <summary>As they are; bytes that are no UTF-8, too.</summary>
+    /// <summary>The raw bytes, even if they are not valid UTF-8.</summary>
     Utf8,
     Hex,
     Base64,
@@ -14,7 +14,7 @@ internal enum KeyEncoding
 
 internal static class KeyEncodings
 {
-    /// <exception cref="CommandException">It is no key in this encoding.</exception>
+    /// <exception cref="CommandException">The text is not valid in this encoding.</exception>
     public static KvBytes Read(this KeyEncoding encoding, string text)
     {
         try
@@ -33,7 +33,7 @@ internal static class KeyEncodings
         }
     }
 
-    /// <summary>The text of a key, in bytes.</summary>
+    /// <summary>Encodes a key for output.</summary>
     public static ReadOnlyMemory<byte> Write(this KeyEncoding encoding, KvBytes key) => encoding switch
     {
         KeyEncoding.Hex => Encoding.ASCII.GetBytes(Convert.ToHexStringLower(key.Memory.Span)),

@@ -6,20 +6,21 @@ using KvStore.Client;
 
 namespace KvStore.Cli;
 
-/// <summary>The program: its commands, and what becomes of their errors.</summary>
+/// <summary>Builds the command tree, runs the selected command, and maps its errors to exit codes.</summary>
 internal static class Kvctl
 {
     /// <summary>
-    /// What a command may take after an interrupt: to end what it runs under a lock and to give up the lock.
+    /// The grace period after an interrupt, in which a command can terminate its child process and release its lock.
     /// </summary>
     private static readonly TimeSpan TerminationTime = TimeSpan.FromSeconds(20);
 
-    /// <summary>An argument like @daily is data and names no file.</summary>
+    /// <summary>Disables response files, so that an argument such as @daily is treated as data.</summary>
     private static readonly ParserConfiguration Parser = new() { ResponseFileTokenReplacer = null };
 
-    /// <param name="args">As .NET gives them, or with all bytes: see <see cref="ByteText"/>.</param>
-    /// <param name="console">Where it reads and writes.</param>
-    /// <param name="interrupted">Besides SIGINT and SIGTERM, which are looked after here.</param>
+    /// <param name="args">The arguments, which may contain raw bytes encoded as <see cref="ByteText"/>.</param>
+    /// <param name="console">The standard streams and environment.</param>
+    /// <param name="interrupted">Interrupts the command, in addition to SIGINT and SIGTERM, which this method
+    /// handles.</param>
     public static async Task<int> RunAsync(string[] args, CliConsole console, CancellationToken interrupted = default)
     {
         var parsed = Build(console).Parse(args, Parser);
@@ -47,12 +48,15 @@ internal static class Kvctl
         }
         catch (ReaderGoneException)
         {
-            // Of a help or a version, which no command writes.
+            // The output was closed while printing the help or the version, which bypass the commands' error handling.
             return (int)ExitCode.Ok;
         }
     }
 
-    /// <summary>What is misspelt explains what the parser misses.</summary>
+    /// <summary>
+    /// Returns the usage errors. Unknown options take precedence, because a typo usually causes the parser's other
+    /// errors.
+    /// </summary>
     private static List<string> Mistakes(ParseResult parsed)
     {
         List<string> unknown = [.. UnknownOptions.In(parsed)];
@@ -107,7 +111,9 @@ internal static class Kvctl
         return root;
     }
 
-    /// <summary>Runs a command's work and turns its errors into one line and an exit code.</summary>
+    /// <summary>
+    /// Runs a command's handler, and converts its exceptions into a one-line message and an exit code.
+    /// </summary>
     public static async Task<int> GuardAsync(CliConsole console, Func<Task<ExitCode>> work)
     {
         try

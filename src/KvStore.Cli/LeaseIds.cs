@@ -3,10 +3,10 @@ using KvStore.Client;
 
 namespace KvStore.Cli;
 
-/// <summary>Leases as a user writes them: the hexadecimal digits that kvctl prints.</summary>
+/// <summary>Parses lease ids in the hexadecimal form that kvctl prints.</summary>
 internal static class LeaseIds
 {
-    /// <exception cref="CommandException">It is none.</exception>
+    /// <exception cref="CommandException">The text is not a valid lease id.</exception>
     public static KvLeaseId Parse(string text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
             && id is > 0 and <= long.MaxValue

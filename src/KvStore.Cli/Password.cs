@@ -1,6 +1,6 @@
 namespace KvStore.Cli;
 
-/// <summary>A password to sign in with. It is not a record, so that it is never printed.</summary>
+/// <summary>A sign-in password. The type is not a record, so that a generated ToString cannot reveal it.</summary>
 internal sealed class Password(string text)
 {
     public string Text => text;

@@ -3,10 +3,13 @@ using KvStore.Protocol.Text;
 
 namespace KvStore.Cli;
 
-/// <summary>Where passwords come from. Never from an argument, which every user of the machine can see.</summary>
+/// <summary>
+/// Reads passwords from a file, a terminal or standard input. Passwords are never accepted as arguments, which every
+/// user of the machine can see.
+/// </summary>
 internal static class PasswordInput
 {
-    /// <exception cref="CommandException">It cannot be read.</exception>
+    /// <exception cref="CommandException">The file cannot be read or contains no password.</exception>
     public static Password FromFile(string file) =>
         InputFile.Read("the password file", file, InputLimits.SecretBytesMax, bytes =>
             new Password(FirstLine(TextDecoding.Decode(bytes), file))
@@ -15,13 +18,18 @@ internal static class PasswordInput
                     TextDecoding.DeclaredBy(bytes) is null ? null : FirstLine(Encoding.UTF8.GetString(bytes), file),
             });
 
-    /// <summary>The caller's own. Standard input that is no terminal belongs to the command.</summary>
+    /// <summary>
+    /// Prompts for the caller's own password. Redirected standard input is not read, because it carries the command's
+    /// data.
+    /// </summary>
     public static string Ask(CliConsole console, string user) => console.IsTerminal()
         ? Typed(console, $"Password for {user}")
         : throw new CommandException(ExitCode.Usage,
             $"user {user} needs a password; specify --password-file or set ${GlobalOptions.PasswordVariable}");
 
-    /// <summary>Typed twice, or the first line of standard input.</summary>
+    /// <summary>
+    /// Reads a new password, by prompting twice on a terminal or from the first line of standard input.
+    /// </summary>
     public static async Task<string> AskNewAsync(CliConsole console, string user, CancellationToken cancellationToken)
     {
         if (!console.IsTerminal())

@@ -1,11 +1,13 @@
 namespace KvStore.Cli;
 
-/// <summary>This process's arguments with all their bytes, where .NET puts U+FFFD for what is no UTF-8.</summary>
+/// <summary>
+/// Recovers the raw bytes of this process's arguments, because .NET replaces invalid UTF-8 with U+FFFD.
+/// </summary>
 internal static class ProcessArguments
 {
     private const string CommandLine = "/proc/self/cmdline";
 
-    /// <exception cref="CommandException">The system does not tell the bytes.</exception>
+    /// <exception cref="CommandException">The operating system does not expose the raw bytes.</exception>
     public static string[] Read(string[] arguments)
     {
         if (!arguments.Any(argument => argument.Contains('\uFFFD', StringComparison.Ordinal))) return arguments;
@@ -16,7 +18,10 @@ internal static class ProcessArguments
         throw new CommandException(ExitCode.Usage, Unknown);
     }
 
-    /// <summary>Each argument ends with a zero; before ours stand the program and perhaps what runs it.</summary>
+    /// <summary>
+    /// Returns the last arguments of a NUL-terminated list. The earlier items are the program and possibly its host,
+    /// such as dotnet.
+    /// </summary>
     internal static string[] Last(ReadOnlySpan<byte> commandLine, int count)
     {
         var all = new List<string>();

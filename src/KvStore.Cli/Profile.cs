@@ -4,10 +4,12 @@ using KvStore.Protocol.Text;
 
 namespace KvStore.Cli;
 
-/// <summary>A file that says which cluster is meant and how it is reached; paths in it begin where it is.</summary>
+/// <summary>
+/// A file with the endpoints and credentials of a cluster. Relative paths are resolved against its directory.
+/// </summary>
 internal sealed record Profile
 {
-    /// <summary>That of a local cluster with TLS.</summary>
+    /// <summary>The path of the profile that a local cluster with TLS creates.</summary>
     public static readonly string Usual = Path.Combine(Local.LocalStore.UsualDirectory, "profile.json");
 
     public string? Endpoints { get; init; }
@@ -20,8 +22,9 @@ internal sealed record Profile
     [JsonIgnore]
     public CredentialPaths Credentials => new(AuthorityFile, CertificateFile, KeyFile);
 
-    /// <param name="file">Null: that of a local cluster in the working directory, if there is one.</param>
-    /// <exception cref="CommandException">It cannot be read.</exception>
+    /// <param name="file">The profile's path, or null to use the profile of a local cluster in the working directory,
+    /// if there is one.</param>
+    /// <exception cref="CommandException">The profile is unreadable or invalid.</exception>
     public static Profile Read(string? file)
     {
         if (file is null && !File.Exists(Usual)) return new Profile();

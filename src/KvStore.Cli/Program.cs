@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using KvStore.Cli;
 
 using var console = CliConsole.OfProcess();
-// A terminal that closes interrupts like Ctrl-C does.
+// Closing the terminal (SIGHUP) interrupts the command, just like Ctrl-C.
 using var hangUp = new CancellationTokenSource();
 using var registration = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
 {

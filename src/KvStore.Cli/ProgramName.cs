@@ -1,10 +1,12 @@
 namespace KvStore.Cli;
 
-/// <summary>How this program is called from where the user is, so that commands that it shows can be pasted.</summary>
+/// <summary>
+/// Determines the command that invokes kvctl from the user's shell, so that suggested commands can be pasted.
+/// </summary>
 internal static class ProgramName
 {
     public const string Usual = "kvctl";
-    /// <summary>Set by what runs kvctl for the user, such as tools/kvctl.</summary>
+    /// <summary>The environment variable in which a wrapper script, such as tools/kvctl, passes its own name.</summary>
     private const string Variable = "KVCTL_COMMAND";
 
     public static string Find(Func<string, string?> environment)
@@ -17,7 +19,7 @@ internal static class ProgramName
             ? Quoted(path) : $"dotnet {Quoted(Path.Combine(AppContext.BaseDirectory, Usual + ".dll"))}";
     }
 
-    /// <summary>As one word of a shell.</summary>
+    /// <summary>Quotes a path as a single shell word, if necessary.</summary>
     public static string Quoted(string path) =>
         path.All(letter => char.IsAsciiLetterOrDigit(letter) || "/._-+".Contains(letter, StringComparison.Ordinal))
             ? path : $"'{path.Replace("'", "'\\''", StringComparison.Ordinal)}'";

@@ -5,22 +5,23 @@ using KvStore.Protocol.Text;
 namespace KvStore.Cli;
 
 /// <summary>
-/// Misspelt options, which the parser takes for data. Data that begins with -- stands behind a bare --.
+/// Detects misspelled options, which the parser would treat as data. Data that begins with -- must follow a bare --.
 /// </summary>
 internal static class UnknownOptions
 {
-    /// <summary>What to say of each.</summary>
+    /// <summary>Returns an error message for each unknown option.</summary>
     public static IEnumerable<string> In(ParseResult parsed)
     {
         var options = parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
             .Where(token => token.Type == TokenType.Argument && token.Value.StartsWith("--", StringComparison.Ordinal))
             .ToHashSet(ReferenceEqualityComparer.Instance);
-        // Where there is no room for more data the parser leaves them over.
+        // The parser leaves a token unmatched if the command accepts no more arguments.
         foreach (var word in options.Cast<Token>().Where(word => parsed.UnmatchedTokens.Contains(word.Value)))
             yield return Say(word.Value, parsed.CommandResult);
         foreach (var argument in parsed.CommandResult.Children.OfType<ArgumentResult>())
         {
-            // From its first word on, the command that runs under a lock has options of its own.
+            // Check only the first word of a child command, because the remaining words may be that command's own
+            // options.
             var takesTheRest =
                 argument.Argument.Arity.MaximumNumberOfValues >= ArgumentArity.ZeroOrMore.MaximumNumberOfValues;
             var words = takesTheRest ? argument.Tokens.Take(1) : argument.Tokens;

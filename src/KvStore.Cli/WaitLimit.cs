@@ -1,23 +1,27 @@
 namespace KvStore.Cli;
 
 /// <summary>
-/// Keeps a limit that the user gave also where no answer comes: without a quorum nobody says that the time is over. It
-/// covers all that is done to get something, from the first contact on.
+/// Enforces the user's wait limit on the client side, because a cluster without a quorum never reports the timeout. The
+/// limit covers all steps of acquiring a lock, including connecting.
 /// </summary>
 internal sealed class WaitLimit : IDisposable
 {
-    /// <summary>That what waits is free has to be found out, however short the limit.</summary>
+    /// <summary>
+    /// The minimum limit, which leaves enough time to acquire a free lock even with a very short wait.
+    /// </summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
-    /// <summary>An answer in time says more than that there was none; and a place in a queue is given up.</summary>
+    /// <summary>
+    /// Extra time for the server's own timeout response, which is more informative, and for leaving the lock's queue.
+    /// </summary>
     private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(300);
-    /// <summary>A timer takes no more than 49 days.</summary>
+    /// <summary>The longest delay that a .NET timer supports.</summary>
     private static readonly TimeSpan TimerMax = TimeSpan.FromDays(49);
 
     private readonly CancellationTokenSource _over;
     private readonly string _what;
 
-    /// <param name="wait">Null: for ever.</param>
-    /// <param name="what">Begins the message.</param>
+    /// <param name="wait">The limit, or null to wait indefinitely.</param>
+    /// <param name="what">The name of the awaited resource, which starts the error message.</param>
     /// <param name="time">The clock.</param>
     public WaitLimit(TimeSpan? wait, string what, TimeProvider time)
     {
@@ -26,7 +30,7 @@ internal sealed class WaitLimit : IDisposable
         (_what, _over) = (what, new CancellationTokenSource(limit, time));
     }
 
-    /// <exception cref="CommandException">The time is over.</exception>
+    /// <exception cref="CommandException">The limit has expired.</exception>
     public async Task<T> RunAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken interrupted)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(_over.Token, interrupted);

@@ -1,6 +1,6 @@
 namespace KvStore.Cli;
 
-/// <summary>Nothing keeps a user waiting in silence for more than a second.</summary>
+/// <summary>Prints a notice when a command takes more than a second, unless it reports its own progress.</summary>
 internal static class Waiting
 {
     private static readonly TimeSpan NoticeAfter = TimeSpan.FromSeconds(1);

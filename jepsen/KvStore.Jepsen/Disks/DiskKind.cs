@@ -1,12 +1,12 @@
 namespace KvStore.Jepsen.Disks;
 
-/// <summary>What a node's data lies on. A later kind can do all that an earlier one can.</summary>
+/// <summary>The kind of storage for a node's data. Each kind supports all faults of the preceding kinds.</summary>
 internal enum DiskKind
 {
-    /// <summary>A directory of the machine's own file system.</summary>
+    /// <summary>A directory in the host's file system.</summary>
     Directory,
-    /// <summary>A file system of its own in an image file: the power can be cut.</summary>
+    /// <summary>A separate file system in an image file, which supports simulated power loss.</summary>
     Image,
-    /// <summary>The same, the image in memory that can be made too small: the disk can die.</summary>
+    /// <summary>An image file on a tmpfs. Shrinking the tmpfs simulates a disk failure.</summary>
     ImageInMemory,
 }

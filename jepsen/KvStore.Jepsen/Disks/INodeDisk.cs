@@ -1,7 +1,7 @@
 namespace KvStore.Jepsen.Disks;
 
 /// <summary>
-/// What one node's data lies on, and what can be done to it. Faults that a kind does not know throw
+/// The storage for one node's data, with methods that inject disk faults. A fault that the disk does not support throws
 /// <see cref="NotSupportedException"/>.
 /// </summary>
 internal interface INodeDisk : IAsyncDisposable
@@ -10,30 +10,34 @@ internal interface INodeDisk : IAsyncDisposable
 
     Task CreateAsync(CancellationToken cancellationToken);
 
-    /// <summary>Keeps aside what would be on the disk if the power failed now. The node is stopped (SIGSTOP).</summary>
+    /// <summary>
+    /// Saves a copy of the data that would survive a power loss now. The node must be paused (SIGSTOP).
+    /// </summary>
     Task CutPowerAsync();
 
-    /// <summary>What was kept aside takes the disk's place. The node's process is gone.</summary>
+    /// <summary>Replaces the disk with the saved copy. The node's process must have exited.</summary>
     Task RestoreAfterCutAsync();
 
-    /// <summary>Takes nearly all free space.</summary>
+    /// <summary>Uses up nearly all free space.</summary>
     Task FillAsync();
 
-    /// <summary>Gives the space back.</summary>
+    /// <summary>Frees the space that <see cref="FillAsync"/> used up.</summary>
     Task DrainAsync();
 
-    /// <summary>Every write and sync waits.</summary>
+    /// <summary>Blocks every write and sync until <see cref="ResumeAsync"/> is called.</summary>
     Task StallAsync();
 
-    /// <summary>Ends <see cref="StallAsync"/>.</summary>
+    /// <summary>Unblocks the writes and syncs that <see cref="StallAsync"/> blocked.</summary>
     Task ResumeAsync();
 
-    /// <summary>From now on writing new blocks to the disk fails, some time after the write was accepted.</summary>
+    /// <summary>Makes writes of new blocks fail asynchronously, after the file system has accepted them.</summary>
     Task DieAsync();
 
-    /// <summary>The same disk with what had reached it, and good again. The node's process is gone.</summary>
+    /// <summary>
+    /// Repairs a failed disk, keeping the data that had reached it. The node's process must have exited.
+    /// </summary>
     Task ReviveAsync();
 
-    /// <summary>Ends what keeps a process that uses the disk from dying.</summary>
+    /// <summary>Removes any stall, which would prevent a process that uses the disk from exiting.</summary>
     Task ReleaseAsync();
 }

@@ -11,7 +11,7 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
     private const long MarginBytes = 128 << 10;
     private const int ShrinkAttemptsMax = 10;
     private const int CopyAttemptsMax = 200;
-    // Of /sys/block/*/stat.
+    // Column indexes in /sys/block/*/stat.
     private const int WritesWord = 4, InFlightWord = 8;
     private readonly string _backing = Path.Combine(home, "backing");
     private readonly string _mount = Path.Combine(home, "disk");
@@ -42,9 +42,9 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
     }
 
     /// <summary>
-    /// The copy has to be of one moment. The node stands still, but the kernel goes on writing what it has in its
-    /// journal: a copy of a block from before and of the journal from after such a write could miss what was synced,
-    /// which no power cut does. So it is made again until nothing was written meanwhile.
+    /// Copies the image at a single point in time. Although the node is paused, the kernel keeps writing its journal to
+    /// the disk. A copy with a block from before such a write and the journal from after it could lack synced data,
+    /// which a real power loss never causes. The copy is therefore repeated until no write overlaps it.
     /// </summary>
     public async Task CutPowerAsync()
     {
@@ -59,7 +59,7 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
             $"{Image} changed during each of {CopyAttemptsMax} copies, although its node is paused");
     }
 
-    /// <summary>Writes of the disk so far, as the kernel counts them.</summary>
+    /// <summary>Returns the kernel's counts of completed writes and in-flight requests for the disk.</summary>
     private (long Writes, long InFlight) Written()
     {
         var words = File.ReadAllText($"/sys/block/{_device}/stat").Split(' ', StringSplitOptions.RemoveEmptyEntries);
@@ -89,7 +89,10 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
         return Task.CompletedTask;
     }
 
-    /// <summary>Also after a disk has come back: what it has lost may be that the ballast was deleted.</summary>
+    /// <summary>
+    /// Deletes the file that fills the disk. This is repeated after a power loss or disk failure, which may have lost
+    /// an earlier deletion.
+    /// </summary>
     private void DropBallast() => File.Delete(Ballast);
 
     public async Task StallAsync()
@@ -109,7 +112,8 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
         var backing = new DriveInfo(_backing);
         for (var attempt = 1; ; attempt++)
         {
-            // A little more than what is used, since remounting refuses less and the node writes meanwhile.
+            // Leave a margin above the used space, because the node keeps writing and a remount rejects a size below
+            // the usage.
             var size = RoomFor(backing.TotalSize - backing.AvailableFreeSpace + (attempt * MarginBytes));
             var (code, _, error) =
                 await Shell.TryAsync("mount", "-o", $"remount,{size}", _backing).ConfigureAwait(false);
@@ -124,7 +128,7 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
         await Shell.RunAsync("mount", "-o", $"remount,{RoomFor(3 * (ImageMebibytes << 20))}", _backing)
             .ConfigureAwait(false);
         await UnmountAsync().ConfigureAwait(false);
-        // 1 and 2 mean that it repaired the file system, which a disk that failed in the middle needs.
+        // Exit codes 1 and 2 mean that e2fsck repaired the file system, which is expected after a disk failure.
         var (code, output, error) = await Shell.TryAsync("e2fsck", "-f", "-y", Image).ConfigureAwait(false);
         if (code is not (0 or 1 or 2))
             throw new InvalidOperationException($"e2fsck {Image}: exit code {code}: {output}{error}");

@@ -1,9 +1,9 @@
 namespace KvStore.Jepsen.Disks;
 
-/// <summary>Makes the disks of a kind.</summary>
+/// <summary>Creates the disk implementation for a <see cref="DiskKind"/>.</summary>
 internal static class NodeDisk
 {
-    /// <summary>Why disks of a kind cannot be made on this machine; null when they can.</summary>
+    /// <summary>Returns the reason why this machine cannot create disks of this kind, or null if it can.</summary>
     public static string? Unavailable(DiskKind kind)
     {
         if (kind == DiskKind.Directory) return null;

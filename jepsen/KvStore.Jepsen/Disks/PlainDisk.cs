@@ -1,6 +1,6 @@
 namespace KvStore.Jepsen.Disks;
 
-/// <summary>A directory; no faults.</summary>
+/// <summary>An ordinary directory, which supports no disk faults.</summary>
 internal sealed class PlainDisk(string home) : INodeDisk
 {
     public string DataDirectory => Path.Combine(home, "data");

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace KvStore.Jepsen.Disks;
 
-/// <summary>Runs the system's tools.</summary>
+/// <summary>Runs external command-line tools.</summary>
 internal static class Shell
 {
     private static readonly string[] Folders = [.. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':'),
@@ -10,8 +10,9 @@ internal static class Shell
 
     public static bool Has(string tool) => PathOf(tool) is not null;
 
-    /// <returns>What the tool wrote to its standard output.</returns>
-    /// <exception cref="InvalidOperationException">It failed; its words are in the message.</exception>
+    /// <returns>The tool's standard output.</returns>
+    /// <exception cref="InvalidOperationException">The tool failed. The message includes its standard
+    /// error.</exception>
     public static async Task<string> RunAsync(string tool, params string[] arguments)
     {
         var (code, output, error) = await TryAsync(tool, arguments).ConfigureAwait(false);

@@ -4,7 +4,9 @@ using KvStore.Jepsen.Processes;
 
 namespace KvStore.Jepsen.Nemeses;
 
-/// <summary>What a nemesis works with. Nodes are numbered from 0 here, from 1 in words.</summary>
+/// <summary>
+/// The cluster and services that a nemesis uses. Nodes are numbered from 0 in code and from 1 in messages.
+/// </summary>
 internal sealed class Battlefield(ProcessCluster cluster, Leaders leaders, ClusterClient client, NodeClaims claims,
     FaultLog log, Random random, CancellationToken stop)
 {
@@ -26,7 +28,7 @@ internal sealed class Battlefield(ProcessCluster cluster, Leaders leaders, Clust
 
     public Leaders Leaders => leaders;
 
-    /// <summary>For calls that are part of a fault, such as a transfer of leadership.</summary>
+    /// <summary>The client for calls that inject a fault, such as a leadership transfer.</summary>
     public KvClient Client => client.Current;
 
     /// <summary>The workload needs the history of all ranges, so no merge may discard it.</summary>
@@ -37,34 +39,35 @@ internal sealed class Battlefield(ProcessCluster cluster, Leaders leaders, Clust
 
     public FaultLog Log => log;
 
-    /// <summary>Made from the run's seed, for one nemesis alone.</summary>
+    /// <summary>This nemesis's own random number generator, derived from the run's seed.</summary>
     public Random Random => random;
 
-    /// <summary>The run goes to its end.</summary>
+    /// <summary>Whether the run has stopped injecting faults.</summary>
     public bool IsOver => stop.IsCancellationRequested;
 
     public Task<IDisposable> ClaimAsync(params int[] nodes) => claims.TakeAsync(nodes);
 
-    /// <summary>Lets a fault last a random time; ends early when the run ends.</summary>
+    /// <summary>Waits for a random time while a fault is active. Returns early when the run is over.</summary>
     public async Task HoldAsync(double secondsMin, double secondsMax)
     {
         var time = TimeSpan.FromSeconds(secondsMin + (random.NextDouble() * (secondsMax - secondsMin)));
         await Task.Delay(time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Waits until every group has a leader, but not for ever.</summary>
+    /// <summary>Waits, for a limited number of attempts, until every group has a leader.</summary>
     public async Task SettleAsync()
     {
         for (var i = 0; i < SettleAttemptsMax && !IsOver; i++)
         {
             var map = await leaders.AskAsync().ConfigureAwait(false);
             if (map.Count == leaders.GroupsSeen) return;
-            // Without a draw: how long it takes must not change what the seed plans.
+            // Use no random number here. The number of attempts varies, and must not change the seeded sequence of
+            // faults.
             await Task.Delay(SettlePause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>So many different nodes.</summary>
+    /// <summary>Returns the given number of distinct random nodes.</summary>
     public int[] Some(int count) => [.. Enumerable.Range(0, Nodes).OrderBy(_ => random.Next()).Take(count)];
 
     public static string Names(IReadOnlyCollection<int> nodes) =>

@@ -3,13 +3,13 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// Clocks that disagree: by years, and by rates up to what leases allow for (ClockDriftMaxFraction, 0.05 between any
-/// two nodes), constant or changing sign. A strike gives a node another clock, which takes a new start. The wall clock
-/// is left alone: no product code that decides anything reads it.
+/// Skews the nodes' clocks. Offsets differ by years, and rates differ by up to the drift that leases tolerate
+/// (ClockDriftMaxFraction, 0.05 between any two nodes). The drift is constant or alternates in sign. Each fault
+/// restarts a node with a new clock. The wall clock is not changed, because no product code bases a decision on it.
 /// </summary>
 internal sealed class ClockNemesis : INemesis
 {
-    // Two nodes differ by at most 1.025 / 0.975 = 1.0513 < 1 / (1 - 0.05).
+    // The clock rates of two nodes differ by a factor of at most 1.025 / 0.975 = 1.0513 < 1 / (1 - 0.05).
     private const int RatePartsPerMillionMax = 25_000;
     private const int AheadSecondsMax = 100_000_000;
 

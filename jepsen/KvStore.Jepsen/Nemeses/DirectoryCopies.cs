@@ -30,7 +30,7 @@ internal static class DirectoryCopies
         }
         foreach (var file in Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories))
         {
-            // The running node holds this file locked, and a start creates it again.
+            // The running node holds a lock on this file, and a node recreates it at startup.
             if (Path.GetFileName(file) == "LOCK") continue;
             var copy = Path.Combine(target, Path.GetRelativePath(source, file));
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
@@ -38,7 +38,7 @@ internal static class DirectoryCopies
         }
     }
 
-    /// <summary>Waits until a node is ready, so that it has been rebuilt. Returns false if the run is over.</summary>
+    /// <summary>Waits until a node has been rebuilt and is ready. Returns false if the run is over.</summary>
     public static async Task<bool> AwaitReadyAsync(Battlefield field, int node)
     {
         while (!field.IsOver)

@@ -3,7 +3,8 @@ using KvStore.Jepsen.Disks;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// A disk that is full, that stalls, or that dies: accepts writes and fails to keep them, so that only a sync tells.
+/// Fills, stalls or fails the disk of a node. A failed disk accepts writes but does not persist them, so only a sync
+/// reports the error.
 /// </summary>
 internal sealed class DiskNemesis : INemesis
 {
@@ -36,7 +37,7 @@ internal sealed class DiskNemesis : INemesis
                 var fault = field.Log.Begin(Name, $"disk of node {victim + 1} fails");
                 node.ExpectEnd();
                 await disk.DieAsync().ConfigureAwait(false);
-                // A node whose sync fails has to end by itself. One that had nothing to write may not.
+                // A node must exit when a sync fails, but a node with nothing to write may keep running.
                 await node.HasEndedAsync(DeathTimeout, CancellationToken.None).ConfigureAwait(false);
                 node.Kill();
                 await disk.ReviveAsync().ConfigureAwait(false);

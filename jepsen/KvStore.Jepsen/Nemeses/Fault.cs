@@ -1,19 +1,19 @@
 namespace KvStore.Jepsen.Nemeses;
 
-/// <summary>A fault that was done.</summary>
+/// <summary>The record of an injected fault.</summary>
 internal sealed class Fault(string nemesis, string what, long begin)
 {
     public string Nemesis => nemesis;
 
-    /// <summary>For people: "kill node 2".</summary>
+    /// <summary>A human-readable description, such as "kill node 2".</summary>
     public string What => what;
 
-    /// <summary>Nanoseconds since the run began.</summary>
+    /// <summary>The start time, in nanoseconds since the run began.</summary>
     public long Begin => begin;
 
-    /// <summary>Null while it lasts.</summary>
+    /// <summary>The end time, or null while the fault is active.</summary>
     public long? End { get; set; }
 
-    /// <summary>Groups whose leader was killed by it.</summary>
+    /// <summary>The groups whose leader this fault killed.</summary>
     public IReadOnlyList<ulong> LeaderlessGroups { get; init; } = [];
 }

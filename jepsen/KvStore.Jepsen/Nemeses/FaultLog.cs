@@ -2,15 +2,15 @@ using KvStore.Jepsen.Recording;
 
 namespace KvStore.Jepsen.Nemeses;
 
-/// <summary>What was done to the cluster, and when. Thread-safe.</summary>
+/// <summary>Records the injected faults and their times. Thread-safe.</summary>
 internal sealed class FaultLog(Recorder recorder)
 {
     private readonly Lock _gate = new();
     private readonly List<Fault> _faults = [];
 
-    /// <param name="nemesis">Who does it.</param>
-    /// <param name="what">For people: "kill node 2".</param>
-    /// <param name="leaderless">Groups whose leader it kills.</param>
+    /// <param name="nemesis">The name of the nemesis that injects the fault.</param>
+    /// <param name="what">A human-readable description, such as "kill node 2".</param>
+    /// <param name="leaderless">The groups whose leader the fault kills.</param>
     public Fault Begin(string nemesis, string what, IReadOnlyList<ulong>? leaderless = null)
     {
         var fault = new Fault(nemesis, what, recorder.Now) { LeaderlessGroups = leaderless ?? [] };
@@ -25,7 +25,7 @@ internal sealed class FaultLog(Recorder recorder)
         lock (_gate) return [.. _faults];
     }
 
-    /// <summary>What goes on now, for people.</summary>
+    /// <summary>Returns a description of the active faults.</summary>
     public string Now()
     {
         lock (_gate) return string.Join("; ", _faults.Where(f => f.End is null).Select(f => f.What));

@@ -5,43 +5,46 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// A kind of fault. To add one: one file that implements this, one line in <see cref="NemesisList"/>. Several may be at
-/// work at once, each with strikes one after another.
+/// Injects one kind of fault. To add a nemesis, implement this interface and list it in <see cref="NemesisList"/>.
+/// Several nemeses may run concurrently, and each injects one fault at a time.
 /// </summary>
 internal interface INemesis
 {
-    /// <summary>As the command line names it.</summary>
+    /// <summary>The name on the command line.</summary>
     string Name { get; }
 
-    /// <summary>One line for people.</summary>
+    /// <summary>A one-line description for the help text.</summary>
     string Summary { get; }
 
-    /// <summary>Why it cannot work on this machine; null when it can.</summary>
+    /// <summary>The reason why the nemesis cannot run on this machine, or null if it can.</summary>
     string? Unavailable => NodeDisk.Unavailable(Disk) ?? (Wiring == Wiring.Packets ? PacketNetwork.Unavailable : null);
 
-    /// <summary>What the nodes' disks must be for it.</summary>
+    /// <summary>The kind of disk that the nemesis requires.</summary>
     DiskKind Disk => DiskKind.Directory;
 
-    /// <summary>What it needs between the nodes. <see cref="Wiring.Direct"/>: anything will do.</summary>
+    /// <summary>
+    /// The network setup that the nemesis requires. <see cref="Wiring.Direct"/> means that any setup works.
+    /// </summary>
     Wiring Wiring => Wiring.Direct;
 
-    /// <summary>It needs nodes beside those that hold a group's replicas.</summary>
+    /// <summary>Whether the nemesis needs spare nodes to which a group's replicas can move.</summary>
     bool MovesReplicas => false;
 
-    /// <summary>Whether the cluster gets the usual regions if the command line names none.</summary>
+    /// <summary>Whether the cluster gets the default regions if the command line specifies none.</summary>
     bool NeedsRegions => false;
 
-    /// <summary>Whether it has a sequence of faults to complete, for which the run is prolonged.</summary>
+    /// <summary>Whether the nemesis still has a sequence of faults to complete, which extends the run.</summary>
     bool IsUnfinished => false;
 
-    /// <summary>The longest pause between two strikes.</summary>
+    /// <summary>The longest pause between two faults.</summary>
     TimeSpan CalmMax => TimeSpan.FromSeconds(3);
 
-    /// <summary>The clocks that the nodes begin with; null: the machine's.</summary>
+    /// <summary>Returns each node's initial clock settings, or null to use the machine's clock.</summary>
     Func<int, NodeClock>? Clocks(Random random) => null;
 
     /// <summary>
-    /// Does one fault, waits, and undoes it. When the run ends, waits end early and the fault is still undone.
+    /// Injects one fault, waits, and reverts it. When the run is over, the wait is cut short, but the fault is still
+    /// reverted.
     /// </summary>
     Task StrikeAsync(Battlefield field);
 }

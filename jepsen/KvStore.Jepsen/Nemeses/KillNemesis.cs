@@ -1,6 +1,6 @@
 namespace KvStore.Jepsen.Nemeses;
 
-/// <summary>SIGKILL of a leader, of any node, of a quorum, of all, and a new start.</summary>
+/// <summary>Kills a leader, a random node, a quorum or all nodes with SIGKILL, and then restarts them.</summary>
 internal sealed class KillNemesis : INemesis
 {
     public string Name => "kill";
@@ -21,7 +21,7 @@ internal sealed class KillNemesis : INemesis
         var leaderless =
             (await field.Leaders.AskAsync().ConfigureAwait(false)).Where(l => victims.Contains(l.Value))
                 .Select(l => l.Key).ToList();
-        // How fast a group has a new leader can be said only where one can be elected at once.
+        // Failover time is measured only if a majority survives, so that a new leader can be elected immediately.
         var fault =
             field.Log.Begin(Name,
                 $"kill {Battlefield.Names(victims)}{(leaderless.Count > 0 ? $" (leading {string.Join(", ", leaderless)})" : "")}", field.Nodes - victims.Length >= field.Majority ? leaderless : []);

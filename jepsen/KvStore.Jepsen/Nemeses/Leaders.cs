@@ -5,17 +5,17 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// Who leads what, as the nodes say when they are asked directly, not through a proxy. Nodes are numbered from 0.
+/// Finds the leader of each group by querying the nodes directly, bypassing the proxies. Nodes are numbered from 0.
 /// </summary>
 internal sealed class Leaders(ProcessCluster cluster) : IAsyncDisposable
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(1);
     private readonly ClusterClient _client = new(cluster, [.. cluster.Nodes.Select(DirectAddress)], () => new());
 
-    /// <summary>The most groups that were ever seen with a leader.</summary>
+    /// <summary>The largest number of groups that had a leader in any query so far.</summary>
     public int GroupsSeen { get; private set; }
 
-    /// <summary>Leader by group; a group without one is left out.</summary>
+    /// <summary>Returns the leader of each group. Groups without a leader are omitted.</summary>
     public async Task<SortedDictionary<ulong, int>> AskAsync()
     {
         var claims = new ConcurrentBag<(ulong Group, ulong Term, int Node)>();
@@ -27,7 +27,7 @@ internal sealed class Leaders(ProcessCluster cluster) : IAsyncDisposable
         return leaders;
     }
 
-    /// <summary>The node that leads most groups, or any.</summary>
+    /// <summary>Returns the node that leads the most groups, or a random node if no group has a leader.</summary>
     public async Task<int> MostLeadingAsync(Random random)
     {
         var leaders = await AskAsync().ConfigureAwait(false);
@@ -36,7 +36,7 @@ internal sealed class Leaders(ProcessCluster cluster) : IAsyncDisposable
             : leaders.Values.GroupBy(n => n).OrderByDescending(g => g.Count()).ThenBy(g => g.Key).First().Key;
     }
 
-    /// <summary>The status of a node; null: no answer.</summary>
+    /// <summary>Returns the status of a node, or null if the node does not respond.</summary>
     public async Task<KvNodeStatus?> StatusAsync(int node, TimeSpan timeout)
     {
         if (!cluster.Nodes[node].IsRunning || cluster.Nodes[node].IsPaused) return null;

@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Jepsen.Nemeses;
 
-/// <summary>Nodes are drained and taken back, and lose their disks and are replaced, while clients work.</summary>
+/// <summary>Drains and undrains a node, or wipes and replaces it, while clients are running.</summary>
 internal sealed class MembershipNemesis : INemesis
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -33,7 +33,7 @@ internal sealed class MembershipNemesis : INemesis
         field.Log.End(fault);
     }
 
-    /// <summary>The next disk is lost only when every group has all its copies again.</summary>
+    /// <summary>Wipes and replaces a node, but only after every group has all of its replicas again.</summary>
     private async Task LoseDiskAsync(Battlefield field, int victim)
     {
         using var claim = await field.ClaimAsync(victim).ConfigureAwait(false);
@@ -49,7 +49,7 @@ internal sealed class MembershipNemesis : INemesis
         node.Start();
         await InsistAsync(field, async cluster =>
         {
-            // A call that got no answer may have given the place.
+            // An earlier call may have replaced the node even though it received no response.
             var status = await field.Leaders.StatusAsync(victim, AskTimeout).ConfigureAwait(false);
             if (status is not { Replicas.Count: > 0 })
                 await cluster.ReplaceNodeAsync((ulong)victim + 1).ConfigureAwait(false);
@@ -59,8 +59,8 @@ internal sealed class MembershipNemesis : INemesis
     }
 
     /// <summary>
-    /// Every replica of the map is there and runs: one that was lost with its disk stays in the map until another one
-    /// has taken its place.
+    /// Returns whether every replica in the cluster map is running. A replica that was lost with its disk stays in the
+    /// map until it has been replaced.
     /// </summary>
     private static async Task<bool> IsWholeAsync(Battlefield field, KvClusterMap map)
     {
@@ -72,7 +72,7 @@ internal sealed class MembershipNemesis : INemesis
             && group.Replicas.All(replica => running.Contains((group.Id, replica.Id))));
     }
 
-    /// <summary>False when the run was over before.</summary>
+    /// <summary>Waits until the condition holds. Returns false if the run is over first.</summary>
     private static async Task<bool> UntilAsync(Battlefield field, Func<KvClusterMap, Task<bool>> condition)
     {
         while (!field.IsOver)
@@ -86,7 +86,9 @@ internal sealed class MembershipNemesis : INemesis
         return false;
     }
 
-    /// <summary>What undoes a fault has to succeed, however long other faults are in the way.</summary>
+    /// <summary>
+    /// Retries a call that reverts a fault, because other faults may block it. Throws after <see cref="UndoTime"/>.
+    /// </summary>
     private static async Task InsistAsync(Battlefield field, Func<KvCluster, Task> call)
     {
         var began = TimeProvider.System.GetTimestamp();
@@ -107,7 +109,7 @@ internal sealed class MembershipNemesis : INemesis
         }
         catch (KvException e) when (e.IsTransient || e is KvPreconditionFailedException)
         {
-            // Another fault is in the way, or a change that is not over.
+            // Another fault or an unfinished membership change blocked the call.
             return false;
         }
     }

@@ -1,6 +1,6 @@
 namespace KvStore.Jepsen.Nemeses;
 
-/// <summary>All nemeses.</summary>
+/// <summary>The registry of all nemeses.</summary>
 internal static class NemesisList
 {
     public static IReadOnlyList<INemesis> All { get; } =
@@ -22,7 +22,7 @@ internal static class NemesisList
         new PlacementNemesis(),
     ];
 
-    /// <param name="names">Separated by commas; "none": no faults.</param>
+    /// <param name="names">Comma-separated nemesis names, or "none" for a run without faults.</param>
     /// <exception cref="UsageException">There is no such nemesis.</exception>
     public static IReadOnlyList<INemesis> Find(string names) => names == "none" ? [] :
     [

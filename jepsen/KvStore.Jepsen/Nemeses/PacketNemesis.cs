@@ -3,9 +3,9 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// Outages as the kernel sees them: packets between nodes are dropped and pass again, and machines vanish without a
-/// word. They last long enough for TCP to become slow: after a silence of 15 s it asks again only 10 s later. Clients
-/// reach every node that is there.
+/// Injects network outages in the kernel: packets between nodes are dropped for a while, or a machine disappears
+/// without closing its connections. Outages last long enough for TCP to back off: after 15 s without a response, the
+/// next retransmission takes another 10 s. Clients can reach every running node.
 /// </summary>
 internal sealed class PacketNemesis : INemesis
 {

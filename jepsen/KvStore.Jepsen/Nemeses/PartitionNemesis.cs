@@ -4,8 +4,8 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// Cuts links between the nodes, in the shapes that were found to break other systems, and makes them slow or break.
-/// Clients still reach every node, but for one shape.
+/// Partitions the nodes in patterns that have exposed bugs in other systems, and also delays links and resets
+/// connections. Clients can still reach every node, except in the pattern that hides the leader from them.
 /// </summary>
 internal sealed class PartitionNemesis : INemesis
 {
@@ -37,7 +37,7 @@ internal sealed class PartitionNemesis : INemesis
     private Task IsolateAsync(Battlefield field, int node, string which) =>
         CutAsync(field, $"isolate {which}node {node + 1}", (from, to) => from == node || to == node);
 
-    // The leader in the smaller half.
+    // Splits the nodes into a majority and a minority, with the leader in the minority.
     private Task HalvesAsync(Battlefield field, int leader)
     {
         int[] minority = [leader,
@@ -46,12 +46,12 @@ internal sealed class PartitionNemesis : INemesis
             (from, to) => minority.Contains(from) != minority.Contains(to));
     }
 
-    // Either what the node says is not heard, or it hears nothing.
+    // Blocks either all outgoing or all incoming traffic between the node and its peers.
     private Task OneWayAsync(Battlefield field, int node) => field.Random.Next(2) == 0
         ? CutAsync(field, $"cut links from the leader, node {node + 1}", (from, _) => from == node)
         : CutAsync(field, $"cut links to the leader, node {node + 1}", (_, to) => to == node);
 
-    // Two halves that only one node sees both of.
+    // Splits the nodes into two halves, and leaves one node connected to both.
     private Task BridgeAsync(Battlefield field)
     {
         var order = field.Some(field.Nodes);
@@ -60,7 +60,7 @@ internal sealed class PartitionNemesis : INemesis
             (from, to) => from != bridge && to != bridge && left.Contains(from) != left.Contains(to));
     }
 
-    // Each node sees a majority, and no two nodes the same one. Of three nodes: each is heard by one neighbour only.
+    // Each node reaches a different majority. With three nodes, each node can send to only one neighbour.
     private Task RingAsync(Battlefield field)
     {
         var order = field.Some(field.Nodes);
@@ -93,7 +93,7 @@ internal sealed class PartitionNemesis : INemesis
         field.Log.End(fault);
     }
 
-    // It leads on, and no client hears of it.
+    // The node remains the leader, but no client can reach it.
     private async Task HideAsync(Battlefield field, int node)
     {
         var fault = field.Log.Begin(Name, $"hide the leader, node {node + 1}, from clients");

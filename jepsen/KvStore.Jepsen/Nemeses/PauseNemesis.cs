@@ -1,6 +1,8 @@
 namespace KvStore.Jepsen.Nemeses;
 
-/// <summary>SIGSTOP and SIGCONT, leaders first: a process that does not know that time has passed.</summary>
+/// <summary>
+/// Pauses nodes, usually a leader, with SIGSTOP and SIGCONT. A resumed process is unaware that time has passed.
+/// </summary>
 internal sealed class PauseNemesis : INemesis
 {
     public string Name => "pause";
@@ -20,7 +22,7 @@ internal sealed class PauseNemesis : INemesis
         if (field.IsOver) return;
         var fault = field.Log.Begin(Name, $"pause {Battlefield.Names(victims)}");
         foreach (var victim in victims) field.Cluster.Nodes[victim].Pause();
-        // Half of the pauses are about as long as a leader's lease, where it matters most.
+        // Half of the pauses last about as long as the leader lease, which is the most critical duration.
         if (field.Random.Next(2) == 0) await field.HoldAsync(0.1, 1.2).ConfigureAwait(false);
         else await field.HoldAsync(1.2, 4).ConfigureAwait(false);
         foreach (var victim in victims) field.Cluster.Nodes[victim].Resume();

@@ -35,7 +35,7 @@ internal sealed class PlacementNemesis : INemesis
         catch (Exception e) when (e is KvException { IsTransient: true } or KvPreconditionFailedException
             || e is OperationCanceledException && limit.IsCancellationRequested)
         {
-            // Another fault is in the way, or the active nodes cannot meet the policy.
+            // Another fault blocked the call, or the active nodes cannot satisfy the policy.
             return;
         }
         // Only an accepted policy counts as a fault, so a run does not pass if the cluster refuses all of them.

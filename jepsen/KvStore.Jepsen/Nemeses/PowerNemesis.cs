@@ -3,8 +3,8 @@ using KvStore.Jepsen.Disks;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// Power cuts: a node starts again from what its disk would have held, so what was written but not synced is gone,
-/// renames included.
+/// Simulates power loss. A node restarts with only the data that had reached its disk, so unsynced writes and renames
+/// are lost.
 /// </summary>
 internal sealed class PowerNemesis : INemesis
 {
@@ -32,7 +32,8 @@ internal sealed class PowerNemesis : INemesis
     }
 
     /// <summary>
-    /// The nodes lose their power at the same time; they are down afterwards, their disks as they were left.
+    /// Cuts the power of all given nodes at the same time. Afterwards the nodes are down, and their disks contain only
+    /// the data that survived.
     /// </summary>
     public static async Task CutAsync(Processes.ProcessCluster cluster, IReadOnlyList<int> victims)
     {

@@ -30,7 +30,7 @@ internal sealed class RecoveryNemesis : INemesis
     {
         using var claim = await field.ClaimAsync([.. Enumerable.Range(0, field.Nodes)]).ConfigureAwait(false);
         var map = await field.Client.Cluster.MapAsync().ConfigureAwait(false);
-        // Each group must keep a replica, so the previous strike has to be repaired completely.
+        // Each group must keep a replica, so the cluster must first recover completely from the previous fault.
         if (field.IsOver || map.Groups.Any(group => group.Wanted.Count > 0 || group.Replicas.Count < 3)) return;
         var groups = map.Groups.Where(group => group.Id != 0).ToList();
         var nodes = groups[field.Random.Next(groups.Count)].Replicas.Select(replica => (int)replica.Node - 1)

@@ -3,8 +3,9 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// What <c>--secure</c> adds to a run. Its first strike takes the cluster from plain text to required TLS, and each
-/// one renews all certificates. A strike is not cut short by the run's end: the load goes on until it is done.
+/// The nemesis that <c>--secure</c> adds to a run. Its first fault migrates the cluster from plaintext to required TLS,
+/// and every fault renews all certificates. The end of the run does not interrupt these steps: the load continues until
+/// they finish.
 /// </summary>
 internal sealed class TlsNemesis : INemesis
 {
@@ -49,7 +50,7 @@ internal sealed class TlsNemesis : INemesis
         await certificates.RenewClientsAsync().ConfigureAwait(false);
         foreach (var node in field.Cluster.Nodes)
         {
-            // A node does not start between the writing of its key and of its certificate.
+            // The claim prevents the node from restarting after its key is written but before its certificate is.
             using var claim = await field.ClaimAsync(node.Id - 1).ConfigureAwait(false);
             await UntilShownAsync(field, node).ConfigureAwait(false);
             await certificates.RenewAsync(node.Id).ConfigureAwait(false);

@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Jepsen.Nemeses;
 
-/// <summary>Leadership of random groups handed to random nodes, again and again.</summary>
+/// <summary>Repeatedly transfers the leadership of a random group to a random node.</summary>
 internal sealed class TransferNemesis : INemesis
 {
     public string Name => "transfer";
@@ -24,7 +24,8 @@ internal sealed class TransferNemesis : INemesis
         }
         catch (KvException e) when (e.IsTransient)
         {
-            // The leader changed by itself, or another fault is in the way: as good a fault.
+            // The leader changed on its own, or another fault blocked the transfer. Either case still counts as a
+            // fault.
             _ = e;
         }
 

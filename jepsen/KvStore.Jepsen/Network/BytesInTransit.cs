@@ -4,7 +4,7 @@ using System.Threading.Channels;
 
 namespace KvStore.Jepsen.Network;
 
-/// <summary>Reads ahead from a socket, and returns each piece once it has crossed a <see cref="LongPath"/>.</summary>
+/// <summary>Reads ahead from a socket, and returns each chunk after the delay of a <see cref="LongPath"/>.</summary>
 internal sealed class BytesInTransit
 {
     private const int PieceBytes = 64 << 10, PiecesMax = 512;
@@ -20,7 +20,7 @@ internal sealed class BytesInTransit
 
     private static TimeSpan Now => Stopwatch.GetElapsedTime(0);
 
-    /// <summary>Returns the next piece, which is empty at the end, or throws the error of the socket.</summary>
+    /// <summary>Returns the next chunk, or an empty chunk at the end of the stream. Rethrows socket errors.</summary>
     public async ValueTask<ReadOnlyMemory<byte>> NextAsync(CancellationToken end)
     {
         await _pieces.Reader.WaitToReadAsync(end).ConfigureAwait(false);

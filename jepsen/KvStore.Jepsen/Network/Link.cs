@@ -1,6 +1,6 @@
 namespace KvStore.Jepsen.Network;
 
-/// <summary>One direction between two nodes, or between all clients and a node. Thread-safe.</summary>
+/// <summary>A one-way link between two nodes, or between all clients and a node. Thread-safe.</summary>
 internal sealed class Link
 {
     private readonly Lock _gate = new();
@@ -8,7 +8,10 @@ internal sealed class Link
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private LinkCondition _condition;
 
-    /// <summary>Null within a region. Faults come on top of it, and healing does not remove it.</summary>
+    /// <summary>
+    /// The latency and bandwidth between two regions, or null within a region. Faults apply in addition to it, and
+    /// healing does not remove it.
+    /// </summary>
     public LongPath? Path { get; init; }
 
     public LinkCondition Condition
@@ -32,7 +35,7 @@ internal sealed class Link
         }
     }
 
-    /// <summary>Breaks every connection that uses the link, by a TCP reset.</summary>
+    /// <summary>Aborts every connection that uses the link with a TCP reset.</summary>
     public void Reset()
     {
         ProxyConnection[] connections;
@@ -40,7 +43,7 @@ internal sealed class Link
         foreach (var connection in connections) connection.Abort();
     }
 
-    /// <summary>Complete when a piece of so many bytes may go on.</summary>
+    /// <summary>Waits until the link's condition allows a chunk of the given size to be forwarded.</summary>
     public async ValueTask PassAsync(int bytes, CancellationToken cancellationToken)
     {
         while (true)

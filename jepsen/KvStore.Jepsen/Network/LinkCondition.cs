@@ -1,11 +1,11 @@
 namespace KvStore.Jepsen.Network;
 
-/// <summary>What a link does to the bytes that pass it.</summary>
-/// <param name="IsCut">Nothing passes; what was sent meanwhile arrives the moment the cut ends. That is kinder than a
-/// network: there TCP asks again only after a pause that grows with the cut, which <see cref="PacketNetwork"/>
-/// shows.</param>
-/// <param name="Delay">Every piece waits so long.</param>
-/// <param name="BytesPerSecond">0: as fast as it comes.</param>
+/// <summary>The faults that a link applies to its traffic.</summary>
+/// <param name="IsCut">Whether the link blocks all traffic. Blocked data arrives as soon as the link is restored. A
+/// real network is slower to recover, because TCP's retransmission delay grows during the outage.
+/// <see cref="PacketNetwork"/> reproduces that behaviour.</param>
+/// <param name="Delay">The delay that is added to each chunk.</param>
+/// <param name="BytesPerSecond">The bandwidth, or 0 for no limit.</param>
 internal readonly record struct LinkCondition(bool IsCut, TimeSpan Delay, int BytesPerSecond)
 {
     public static LinkCondition Good => default;

@@ -4,9 +4,9 @@ using KvStore.Jepsen.Disks;
 namespace KvStore.Jepsen.Network;
 
 /// <summary>
-/// Each node on a machine of its own, as far as the network can tell: a network namespace with one cable to a bridge,
-/// at which the clients are, too. What is cut here is dropped by the kernel, packet by packet, so both sides' TCP does
-/// what it does in a real outage. Nodes are numbered from 0.
+/// Simulates a separate machine for each node: a network namespace with a veth link to a bridge, to which the clients
+/// are also attached. The kernel drops the packets of a partition, so TCP on both sides behaves as in a real outage.
+/// Nodes are numbered from 0.
 /// </summary>
 internal sealed class PacketNetwork : IAsyncDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class PacketNetwork : IAsyncDisposable
 
     private PacketNetwork(int nodes) => _nodes = nodes;
 
-    /// <summary>Why there can be none on this machine; null when there can.</summary>
+    /// <summary>The reason why this machine cannot create the network, or null if it can.</summary>
     public static string? Unavailable
     {
         get
@@ -26,7 +26,7 @@ internal sealed class PacketNetwork : IAsyncDisposable
             if (Environment.UserName != "root") return "needs root (network namespaces)";
             if (((string[])["ip", "nft", "nsenter"]).FirstOrDefault(tool => !Shell.Has(tool)) is { } missing)
                 return $"needs {missing} ({(missing == "nft" ? "package nftables" : "iproute2 and util-linux")})";
-            // Bridge, addresses and rules end with the namespace, and nothing outside sees them.
+            // A private namespace hides the bridge, addresses and rules from the host, and removes them on exit.
             return NamespaceOf("self") == NamespaceOf("1")
                 ? "needs a network namespace of its own, which tools/jepsen gives it" : null;
         }
@@ -34,12 +34,12 @@ internal sealed class PacketNetwork : IAsyncDisposable
 
     public static string AddressOf(int node) => Subnet + (node + 1).ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>What a command line begins with to run on the node's machine, as the same process.</summary>
+    /// <summary>Returns the command prefix that runs a program in the node's namespace without forking.</summary>
     public static IReadOnlyList<string> CommandOn(int node) => ["nsenter", $"--net=/run/netns/{NameOf(node)}"];
 
     public static async Task<PacketNetwork> CreateAsync(int nodes)
     {
-        // Names of network namespaces are files below /run; these are seen by this run alone.
+        // Named network namespaces are files under /run. A fresh tmpfs keeps them private to this run.
         await Shell.RunAsync("mount", "-t", "tmpfs", "none", "/run").ConfigureAwait(false);
         await Shell.RunAsync("ip", "link", "set", "lo", "up").ConfigureAwait(false);
         await Shell.RunAsync("ip", "link", "add", Bridge, "type", "bridge").ConfigureAwait(false);
@@ -52,8 +52,8 @@ internal sealed class PacketNetwork : IAsyncDisposable
     }
 
     /// <summary>
-    /// Drops every packet between two nodes that <paramref name="isCut"/> names (from, to), and lets all others pass.
-    /// Clients are heard always.
+    /// Drops the packets of every (from, to) pair of nodes for which <paramref name="isCut"/> returns true, and allows
+    /// all others. Packets from clients are never dropped.
     /// </summary>
     public async Task CutAsync(Func<int, int, bool> isCut)
     {
@@ -71,8 +71,8 @@ internal sealed class PacketNetwork : IAsyncDisposable
     public Task HealAsync() => CutAsync((_, _) => false);
 
     /// <summary>
-    /// Nothing that the node still says is heard by anybody, not even that it ends. Its processes have to be killed,
-    /// then its machine is gone with <see cref="TakeAwayAsync"/>.
+    /// Disconnects a node, so that no further packet leaves it, not even a TCP FIN or reset. The caller must then kill
+    /// its processes and remove its namespace with <see cref="TakeAwayAsync"/>.
     /// </summary>
     public async Task UnplugAsync(int node) =>
         await Shell.RunAsync("ip", "link", "delete", CableOf(node)).ConfigureAwait(false);
@@ -80,12 +80,12 @@ internal sealed class PacketNetwork : IAsyncDisposable
     public async Task TakeAwayAsync(int node) =>
         await Shell.RunAsync("ip", "netns", "delete", NameOf(node)).ConfigureAwait(false);
 
-    /// <summary>A machine at the node's address, without any memory of the one before it.</summary>
+    /// <summary>Creates a namespace with the node's address and without any previous network state.</summary>
     public async Task PlugInAsync(int node)
     {
         var (name, cable) = (NameOf(node), CableOf(node));
         await Shell.RunAsync("ip", "netns", "add", name).ConfigureAwait(false);
-        // The same network card each time: others remember its number.
+        // Reuse the same MAC address each time, because the other hosts cache it.
         await Shell.RunAsync("ip", "link", "add", cable, "type", "veth", "peer", "name", "eth0", "address",
             string.Create(CultureInfo.InvariantCulture, $"02:00:00:00:00:{node + 1:x2}"), "netns", name)
             .ConfigureAwait(false);
@@ -98,7 +98,7 @@ internal sealed class PacketNetwork : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        // What a strike had taken away when the run broke off is not there.
+        // Ignore errors, because a fault may have removed a namespace before the run was aborted.
         for (var node = 0; node < _nodes;
              node++)
             await Shell.TryAsync("ip", "netns", "delete", NameOf(node)).ConfigureAwait(false);

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace KvStore.Jepsen.Network;
 
 /// <summary>
-/// Reads the first frame of a connection between nodes (docs/internals/formats/peer.md: length, checksum, a Hello) to
-/// learn which node dialled.
+/// Reads the first frame of a peer connection to identify the connecting node. The frame consists of a length, a
+/// checksum and a Hello message (docs/internals/formats/peer.md).
 /// </summary>
 internal static class PeerGreeting
 {
@@ -14,14 +14,15 @@ internal static class PeerGreeting
     private const int NodeIdField = 2;
     private const int LengthDelimited = 2;
 
-    /// <returns>The dialling node's id, null under TLS, and what was read; null: no greeting came.</returns>
+    /// <returns>The id of the connecting node (null with TLS) and the bytes that were read, or null if no valid
+    /// greeting arrived.</returns>
     public static async ValueTask<(int? Node, ReadOnlyMemory<byte> Bytes)?> ReadAsync(Socket socket,
         CancellationToken cancellationToken)
     {
         var bytes = new byte[HeaderBytes + HelloBytesMax];
         if (!await FillAsync(socket, bytes.AsMemory(0, HeaderBytes), cancellationToken).ConfigureAwait(false))
             return null;
-        // A record of the handshake, of version 3.x (RFC 8446, 5.1); no length of a greeting begins so.
+        // These bytes start a TLS handshake record of version 3.x (RFC 8446, 5.1), and never a valid greeting length.
         if (bytes is [22, 3, > 0, ..]) return (null, bytes.AsMemory(0, HeaderBytes));
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
         if (length is <= 0 or > HelloBytesMax) return null;

@@ -4,13 +4,13 @@ using System.Net.Sockets;
 namespace KvStore.Jepsen.Network;
 
 /// <summary>
-/// Listens at the port that others dial, and passes each connection on to a node's own port by the links that
-/// <paramref name="recognize"/> names.
+/// Listens on a node's advertised port, and forwards each connection to the node through the links that
+/// <paramref name="recognize"/> selects.
 /// </summary>
-/// <param name="listenPort">What others dial.</param>
-/// <param name="targetPort">Where the node listens.</param>
-/// <param name="recognize">Finds out who dials, by reading as little as it needs; null: nobody that belongs
-/// here.</param>
+/// <param name="listenPort">The advertised port, to which callers connect.</param>
+/// <param name="targetPort">The port on which the node listens.</param>
+/// <param name="recognize">Identifies the caller, reading as few bytes as possible. Returns null for an unknown
+/// caller.</param>
 internal sealed class Proxy(int listenPort, int targetPort,
     Func<Socket, CancellationToken, ValueTask<Caller?>> recognize) : IAsyncDisposable
 {
@@ -54,7 +54,7 @@ internal sealed class Proxy(int listenPort, int targetPort,
             }
             catch (SocketException)
             {
-                // The caller was gone before it was accepted.
+                // The caller disconnected before the connection was accepted.
                 continue;
             }
 
@@ -90,7 +90,7 @@ internal sealed class Proxy(int listenPort, int targetPort,
             }
             catch (SocketException)
             {
-                // The node is down: the caller sees a reset instead of a refusal.
+                // The node is down. The caller sees a connection reset instead of a refused connection.
                 connection.Abort();
                 return;
             }
@@ -104,5 +104,7 @@ internal sealed class Proxy(int listenPort, int targetPort,
     }
 }
 
-/// <summary>Who dialled, as the links that its connection passes, and what was read to find out.</summary>
+/// <summary>
+/// The two links that a caller's connection uses, and the bytes that were read to identify the caller.
+/// </summary>
 internal sealed record Caller(Link Forth, Link Back, ReadOnlyMemory<byte> First);

@@ -2,14 +2,14 @@ using System.Net.Sockets;
 
 namespace KvStore.Jepsen.Network;
 
-/// <summary>Two sockets and what passes between them.</summary>
+/// <summary>Forwards data in both directions between two sockets.</summary>
 internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth, Link back) : IDisposable
 {
     private const int PieceBytes = 64 << 10;
     private readonly CancellationTokenSource _end = new();
 
-    /// <summary>Until both directions have ended.</summary>
-    /// <param name="first">What was read from the dialling side already.</param>
+    /// <summary>Forwards data until both directions are closed.</summary>
+    /// <param name="first">The bytes that were already read from the caller.</param>
     public async Task RunAsync(ReadOnlyMemory<byte> first, CancellationToken stop)
     {
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(stop, _end.Token);
@@ -22,7 +22,7 @@ internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth,
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException or ObjectDisposedException)
         {
-            // One side broke: so does the other.
+            // One side failed, so abort the other side too.
             Abort();
         }
         finally
@@ -32,12 +32,12 @@ internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth,
         }
     }
 
-    /// <summary>Ends both sides by a TCP reset.</summary>
+    /// <summary>Closes both sides with a TCP reset.</summary>
     public void Abort()
     {
         foreach (var socket in (Socket[])[dialled, target])
         {
-            // 0 seconds of lingering is what makes closing a reset.
+            // With a linger time of zero, closing the socket sends a reset.
             if (socket.SafeHandle is { IsClosed: false }) TrySetLinger(socket);
             socket.Dispose();
         }
@@ -59,7 +59,7 @@ internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth,
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // It has ended meanwhile, which is what was wanted.
+            // The socket is already closed, so there is nothing to reset.
             _ = e;
         }
     }

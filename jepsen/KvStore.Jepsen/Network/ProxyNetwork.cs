@@ -4,8 +4,8 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Network;
 
 /// <summary>
-/// The network between the nodes, and between the clients and the nodes: every connection passes a proxy, and every
-/// direction between two nodes is a link that can be cut, slowed and reset by itself. Nodes are numbered from 0.
+/// Routes all peer and client connections through proxies. Each direction between two nodes is a separate link that can
+/// be cut, slowed or reset. Nodes are numbered from 0.
 /// </summary>
 internal sealed class ProxyNetwork : IAsyncDisposable
 {
@@ -34,7 +34,10 @@ internal sealed class ProxyNetwork : IAsyncDisposable
         foreach (var proxy in _proxies) proxy.Start();
     }
 
-    /// <summary>The nodes' process ids, null of one that is down: under TLS no greeting tells who dials.</summary>
+    /// <summary>
+    /// Returns each node's process id, or null for a node that is down. With TLS the greeting is encrypted, so the
+    /// caller is identified by its process instead.
+    /// </summary>
     public Func<IReadOnlyList<int?>> Processes { get; init; } = () => [];
 
     public int Nodes => _toNode.Length;
@@ -45,7 +48,7 @@ internal sealed class ProxyNetwork : IAsyncDisposable
     public Link Between(int from, int to) =>
         from != to ? _links[from, to] : throw new ArgumentException("there is no link from a node to itself");
 
-    /// <summary>Both directions between the clients and a node.</summary>
+    /// <summary>Returns the links in both directions between the clients and a node.</summary>
     public IEnumerable<Link> Clients(int node) => [_toNode[node], _fromNode[node]];
 
     public void Heal()

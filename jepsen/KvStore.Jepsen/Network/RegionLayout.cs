@@ -1,8 +1,8 @@
 namespace KvStore.Jepsen.Network;
 
 /// <summary>
-/// The regions of a cluster and the links between them. Nodes are numbered from 0 and take the regions in turn. The
-/// clients are in the first region.
+/// The regions of a cluster and the links between them. Nodes are numbered from 0 and assigned to regions round-robin.
+/// The clients are in the first region.
 /// </summary>
 internal sealed record RegionLayout(IReadOnlyList<string> Names)
 {

@@ -3,12 +3,12 @@ using System.Net.Sockets;
 
 namespace KvStore.Jepsen.Network;
 
-/// <summary>Finds the process at the other end of a connection on loopback, by Linux's <c>/proc</c>.</summary>
+/// <summary>Finds the process at the other end of a loopback connection, using Linux's <c>/proc</c>.</summary>
 internal static class SocketOwners
 {
     private const int LocalColumn = 1, RemoteColumn = 2, InodeColumn = 9;
 
-    /// <returns>Its place in the list; -1: none of them, or it has gone.</returns>
+    /// <returns>The index of the process in the list, or -1 if it is not listed or has exited.</returns>
     public static int Find(Socket accepted, IReadOnlyList<int?> processes)
     {
         var (from, to) = (PortOf(accepted.RemoteEndPoint), PortOf(accepted.LocalEndPoint));
@@ -30,7 +30,7 @@ internal static class SocketOwners
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The process has ended.
+            // The process has exited.
             return false;
         }
     }

@@ -7,7 +7,9 @@ using KvStore.Jepsen.Disks;
 
 namespace KvStore.Jepsen.Processes;
 
-/// <summary>The certificates of a cluster, made and renewed by kvctl as an operator would. Nodes go by id.</summary>
+/// <summary>
+/// Creates and renews a cluster's certificates with kvctl, as an operator would. Nodes are identified by their id.
+/// </summary>
 internal sealed class ClusterCertificates(string kvctl, string directory)
 {
     private const string User = "jepsen", Client = $"client-{User}";
@@ -31,7 +33,7 @@ internal sealed class ClusterCertificates(string kvctl, string directory)
 
     public Task RenewClientsAsync() => RunAsync("renew", Client);
 
-    /// <summary>The same options with the clients' certificate.</summary>
+    /// <summary>Adds the CA and the client certificate to the options, and returns them.</summary>
     public KvClientOptions In(KvClientOptions options)
     {
         options.AuthorityFile = AuthorityFile;
@@ -40,7 +42,9 @@ internal sealed class ClusterCertificates(string kvctl, string directory)
         return options;
     }
 
-    /// <summary>For a caller who trusts the cluster's authority alone, and fetches nothing.</summary>
+    /// <summary>
+    /// Returns TLS options that trust only the cluster's CA and download no certificates or revocation lists.
+    /// </summary>
     public SslClientAuthenticationOptions Trust() => new()
     {
         AllowTlsResume = false,
@@ -52,7 +56,9 @@ internal sealed class ClusterCertificates(string kvctl, string directory)
         },
     };
 
-    /// <summary>Whether the node answers, and with the certificate that stands in its file.</summary>
+    /// <summary>
+    /// Returns whether the node completes a handshake with the certificate that is currently in its file.
+    /// </summary>
     public async Task<bool> IsShownAsync(NodeProcess node)
     {
         using var newest = X509CertificateLoader.LoadCertificateFromFile(CertificateFile(node.Id));

@@ -2,16 +2,16 @@ using KvStore.Client;
 
 namespace KvStore.Jepsen.Processes;
 
-/// <summary>A client that changes from plain text to TLS when all nodes of its cluster take that.</summary>
+/// <summary>A client that switches from plaintext to TLS once all nodes of the cluster accept TLS.</summary>
 internal sealed class ClusterClient : IAsyncDisposable
 {
     private readonly ProcessCluster _cluster;
     private readonly KvClient _plain;
     private readonly KvClient? _secure;
 
-    /// <param name="cluster">Whose client it is.</param>
-    /// <param name="addresses">Without a scheme.</param>
-    /// <param name="options">Makes options without certificates.</param>
+    /// <param name="cluster">The cluster to connect to.</param>
+    /// <param name="addresses">The node addresses, without a scheme.</param>
+    /// <param name="options">Creates client options without certificates.</param>
     public ClusterClient(ProcessCluster cluster, IReadOnlyList<string> addresses, Func<KvClientOptions> options)
     {
         _cluster = cluster;

@@ -3,36 +3,39 @@ using KvStore.Jepsen.Network;
 
 namespace KvStore.Jepsen.Processes;
 
-/// <summary>How a cluster of processes is set up.</summary>
+/// <summary>The settings of a cluster of node processes.</summary>
 internal sealed record ClusterOptions
 {
     public required string Server { get; init; }
 
-    /// <summary>Everything of the cluster lies below it: configurations, logs, data.</summary>
+    /// <summary>The root directory for the cluster's configuration files, logs and data.</summary>
     public required string Directory { get; init; }
 
-    /// <summary>The kvctl that makes its certificates; null: it has none. It begins without TLS either way.</summary>
+    /// <summary>
+    /// The path of the kvctl that creates the certificates, or null for no certificates. The cluster always starts
+    /// without TLS.
+    /// </summary>
     public string? Kvctl { get; init; }
 
     public int Nodes { get; init; } = 3;
 
-    /// <summary>Copies of each group.</summary>
+    /// <summary>The replication factor, which is capped at the number of nodes.</summary>
     public int ReplicasPerGroup { get; init; } = 5;
 
     /// <summary>Whether the cluster adds groups and moves ranges by itself, in addition to any nemesis.</summary>
     public bool Balances { get; init; }
 
-    /// <summary>What the nodes' data lies on.</summary>
+    /// <summary>The kind of storage for the nodes' data.</summary>
     public DiskKind Disk { get; init; }
 
-    /// <summary>What is between the nodes, and between clients and nodes.</summary>
+    /// <summary>The network setup for peer and client connections.</summary>
     public Wiring Wiring { get; init; }
 
     /// <summary>Null if the nodes have no regions. The delay between regions requires proxies.</summary>
     public RegionLayout? Regions { get; init; }
 
     /// <summary>
-    /// Clock settings of each node at its first start, by its number from 0; null: the machine's clock.
+    /// Maps a zero-based node index to the node's initial clock settings. Null selects the machine's clock.
     /// </summary>
     public Func<int, NodeClock>? Clock { get; init; }
 
@@ -44,8 +47,8 @@ internal sealed record ClusterOptions
 internal enum Wiring
 {
     Direct,
-    /// <summary>Through a proxy of this program for every direction.</summary>
+    /// <summary>Every connection passes through a proxy in this process.</summary>
     Proxies,
-    /// <summary>Each node in a network namespace of its own.</summary>
+    /// <summary>Each node runs in its own network namespace.</summary>
     Packets,
 }

@@ -3,14 +3,14 @@ using System.Text.Json.Nodes;
 
 namespace KvStore.Jepsen.Processes;
 
-/// <summary>The configuration files of a cluster's nodes.</summary>
+/// <summary>Writes the configuration files of a cluster's nodes.</summary>
 internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> ports, ClusterOptions options,
     ClusterCertificates? certificates)
 {
     private const int RoundTripsPerElectionTimeout = 6, UsualElectionTimeoutMilliseconds = 500;
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
-    /// <summary>Writes the file of the n-th node, from 0.</summary>
+    /// <summary>Writes the file for the node with the zero-based index <paramref name="n"/>.</summary>
     public void Write(string file, int n, string dataDirectory, NodeClock clock, NodeTls tls)
     {
         var founders = new JsonArray();
@@ -31,10 +31,10 @@ internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> p
             ["PeerAddress"] = At(n, ports[n].Peer),
             ["ClientListenAddress"] = At(n, ports[n].ClientListen),
             ["PeerListenAddress"] = At(n, ports[n].PeerListen),
-            // Other machines are dialled without TLS.
+            // Allow connections without TLS on addresses other than loopback.
             ["Insecure"] = true,
             ["HttpAddress"] = At(n, ports[n].Http),
-            // Small, so that a short run has checkpoints, recycled segments and snapshots.
+            // Use small sizes, so that even a short run has checkpoints, recycled segments and snapshots.
             ["WalSegmentMebibytes"] = 16,
             ["WalTargetMebibytes"] = 340,
             ["CheckpointLogMebibytes"] = 4,
@@ -50,7 +50,7 @@ internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> p
         {
             foreach (var (i, founder) in founders.Index())
                 (founder!["Region"], founder["Zone"]) = (regions.RegionOf(i), $"zone-{i + 1}");
-            // A replaced node joins again, and then ignores the founders.
+            // A replaced node rejoins the cluster, and then ignores the Founders setting.
             (settings["Region"], settings["Zone"]) = (regions.RegionOf(n), $"zone-{n + 1}");
             var election = (int)(RoundTripsPerElectionTimeout * (regions.RoundTrip + regions.Jitter)).TotalMilliseconds;
             settings["ElectionTimeoutMinMilliseconds"] = Math.Max(election, UsualElectionTimeoutMilliseconds);

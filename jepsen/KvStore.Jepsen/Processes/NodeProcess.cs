@@ -3,14 +3,14 @@ using System.Runtime.InteropServices;
 
 namespace KvStore.Jepsen.Processes;
 
-/// <summary>One node as a child process; its output goes to a file.</summary>
+/// <summary>Runs one node as a child process, with its output redirected to a log file.</summary>
 internal sealed class NodeProcess(int id, string server, string configuration, string log, NodePorts ports,
     ProcessGuard guard)
 {
     private const int SignalContinue = 18;
     private const int SignalStop = 19;
     private const int WaitForProcess = 1;
-    // Until it has stopped or ended, and without taking the news from whoever waits for its end.
+    // WSTOPPED | WEXITED | WNOWAIT: wait until the child stops or exits, but leave its status for other waiters.
     private const int StoppedExitedNotTaken = 0x2 | 0x4 | 0x0100_0000;
     private const int ErrorInterrupted = 4;
     private const int SignalInfoBytes = 128;
@@ -20,30 +20,30 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
 
     public int Id => id;
     public NodePorts Ports => ports;
-    /// <summary>The program of the next start.</summary>
+    /// <summary>The path of the server program to use for the next start.</summary>
     public string Server { get; set; } = server;
     public string ConfigurationFile => configuration;
-    /// <summary>While it runs.</summary>
+    /// <summary>The process id, which is valid only while the node is running.</summary>
     public int ProcessId => _process!.Id;
     public bool IsRunning => _process is { HasExited: false };
     public bool IsPaused { get; private set; }
     public int? ExitCode => _process is { HasExited: true } ended ? ended.ExitCode : null;
 
     /// <summary>
-    /// Exit codes of every time that it ended although nobody killed it and no fault explains it, the present one
-    /// included.
+    /// The exit codes of all unexpected exits, including the latest. An exit is unexpected if the node was not killed
+    /// and no fault explains it.
     /// </summary>
     public IReadOnlyList<int> UnexplainedEnds => EndedByItself ? [.. _unexplained, _process!.ExitCode] : _unexplained;
 
-    /// <summary>It is down now, nobody killed it, and no fault explains its end.</summary>
+    /// <summary>Whether the node is down although it was not killed and no fault explains its exit.</summary>
     public bool EndedByItself => !_killed && _process is { HasExited: true };
 
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>What a command line begins with to run on the node's machine; nothing: on this one.</summary>
+    /// <summary>The command prefix that runs the node in its network namespace, or empty to run it directly.</summary>
     public IReadOnlyList<string> Machine { get; init; } = [];
 
-    /// <summary>Another process of the same program on the same machine.</summary>
+    /// <summary>Returns a second process with the same program and network namespace, but different files.</summary>
     public NodeProcess WithFiles(string otherConfiguration, string otherLog) =>
         new(id, Server, otherConfiguration, otherLog, ports, guard) { Environment = Environment, Machine = Machine };
 
@@ -51,8 +51,8 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
     {
         if (IsRunning) throw new InvalidOperationException($"node {id} is already running");
         if (EndedByItself) _unexplained.Add(_process!.ExitCode);
-        // The shell puts the output into the file, so that nobody has to read a pipe; exec keeps the process id. In a
-        // session of its own a node does not get the terminal's Ctrl-C.
+        // The shell redirects the output to the log file, so no pipe has to be read, and exec keeps the process id.
+        // setsid gives the node its own session, so it does not receive the terminal's Ctrl-C.
         var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false };
         start.ArgumentList.Add("-c");
         start.ArgumentList.Add(
@@ -60,7 +60,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
             + "configuration=$1 log=$2; shift 2; exec $s \"$@\" $d \"$0\" --config \"$configuration\" >>\"$log\" 2>&1 "
             + "</dev/null");
         foreach (var argument in (string[])[Server, configuration, log, .. Machine]) start.ArgumentList.Add(argument);
-        // What this program was told by such variables is not meant for the nodes, which would take it for settings.
+        // Remove this program's own KVSTORE_ variables, which a node would interpret as settings.
         foreach (var name in start.Environment.Keys.Where(
             k => k.StartsWith("KVSTORE_", StringComparison.OrdinalIgnoreCase)).ToList())
             start.Environment.Remove(name);
@@ -71,7 +71,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         guard.Watch(ProcessId);
     }
 
-    /// <summary>SIGKILL, and waits until the process is gone.</summary>
+    /// <summary>Sends SIGKILL and waits until the process has exited.</summary>
     public void Kill()
     {
         if (_process is not { HasExited: false } process) return;
@@ -82,7 +82,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         IsPaused = false;
     }
 
-    /// <summary>SIGSTOP.</summary>
+    /// <summary>Sends SIGSTOP.</summary>
     public void Pause()
     {
         if (!IsRunning) return;
@@ -91,14 +91,14 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
     }
 
     /// <summary>
-    /// SIGSTOP, and waits until every thread stands still: the signal stops them only once the kernel has given one of
-    /// them a processor, which on a busy machine is milliseconds after it was sent, and until then they acknowledge. A
-    /// sync that is under way ends first.
+    /// Sends SIGSTOP and waits until every thread has stopped. The signal takes effect only when the kernel schedules
+    /// one of the threads, which can take milliseconds on a busy machine. Until then, the node keeps acknowledging
+    /// writes. A sync that is in progress completes first.
     /// </summary>
     public Task HaltAsync()
     {
         Pause();
-        // Any other error is that there is no such child any more: it has ended.
+        // Retry only on EINTR. Any other error means that the child has already exited.
         return Task.Run(() =>
         {
             while (IsPaused && Wait(WaitForProcess, ProcessId, new byte[SignalInfoBytes], StoppedExitedNotTaken) != 0
@@ -108,7 +108,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         });
     }
 
-    /// <summary>SIGCONT.</summary>
+    /// <summary>Sends SIGCONT.</summary>
     public void Resume()
     {
         if (!IsPaused) return;
@@ -116,10 +116,10 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         IsPaused = false;
     }
 
-    /// <summary>From now on its end is part of a fault.</summary>
+    /// <summary>Marks the node's next exit as the expected result of a fault.</summary>
     public void ExpectEnd() => _killed = true;
 
-    /// <returns>Whether it has ended within that time.</returns>
+    /// <returns>Whether the process exited within the given time.</returns>
     public async Task<bool> HasEndedAsync(TimeSpan within, CancellationToken cancellationToken)
     {
         if (_process is not { } process) return true;
@@ -138,7 +138,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         return true;
     }
 
-    /// <summary>The last words of a node that ended.</summary>
+    /// <summary>Returns the last non-empty line of the node's log.</summary>
     public string LastLine() =>
         File.Exists(log) ? File.ReadLines(log).LastOrDefault(l => l.Trim().Length > 0) ?? "(empty log)" : "(no log)";
 

@@ -1,6 +1,6 @@
 namespace KvStore.Jepsen.Processes;
 
-/// <summary>A node's setting <c>Tls</c>.</summary>
+/// <summary>The values of a node's <c>Tls</c> setting.</summary>
 internal enum NodeTls
 {
     Off,

@@ -4,9 +4,9 @@ using System.Net.Sockets;
 namespace KvStore.Jepsen.Processes;
 
 /// <summary>
-/// Consecutive loopback ports that belong to one run until it ends: the first is held open as the claim, so that two
-/// runs at once take different blocks. They lie below the ports that the system gives to outgoing connections, so that
-/// nothing takes a node's port while the node is down.
+/// A block of consecutive loopback ports that is reserved for one run. The first port stays bound as a lock, so
+/// concurrent runs choose different blocks. The blocks are below the ephemeral port range, so an outgoing connection
+/// cannot take the port of a node that is down.
 /// </summary>
 internal sealed class PortBlock : IDisposable
 {
@@ -22,7 +22,7 @@ internal sealed class PortBlock : IDisposable
         _base = first;
     }
 
-    /// <summary>The n-th port of the block, from 0.</summary>
+    /// <summary>The usable port with the given zero-based index.</summary>
     public int this[int n] =>
         n is >= 0 and < Size - 1 ? _base + 1 + n : throw new ArgumentOutOfRangeException(nameof(n));
 

@@ -4,8 +4,8 @@ using KvStore.Jepsen.Network;
 namespace KvStore.Jepsen.Processes;
 
 /// <summary>
-/// A cluster of real node processes on loopback, each with ports and a data directory of its own. Whatever it started
-/// it stops on Dispose.
+/// A cluster of real node processes on this machine, each with its own ports and data directory. Disposing the cluster
+/// stops everything that it started.
 /// </summary>
 internal sealed class ProcessCluster : IAsyncDisposable
 {
@@ -48,28 +48,28 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     public IReadOnlyList<NodeProcess> Nodes { get; }
 
-    /// <summary>What each node's data lies on, in the order of <see cref="Nodes"/>.</summary>
+    /// <summary>The disk of each node, in the order of <see cref="Nodes"/>.</summary>
     public IReadOnlyList<INodeDisk> Disks { get; }
 
     /// <inheritdoc cref="ClusterOptions.Regions"/>
     public RegionLayout? Regions => _options.Regions;
 
-    /// <summary>Null without proxies.</summary>
+    /// <summary>The proxy network, or null if the cluster uses no proxies.</summary>
     public ProxyNetwork? Network { get; }
 
-    /// <summary>Null when the nodes are all on this machine.</summary>
+    /// <summary>The network of namespaces, or null if the nodes share this process's network.</summary>
     public PacketNetwork? Packets { get; private set; }
 
-    /// <summary>Null when it stays without TLS.</summary>
+    /// <summary>The certificates, or null if the cluster never uses TLS.</summary>
     public ClusterCertificates? Certificates { get; }
 
-    /// <summary>Whether all nodes do.</summary>
+    /// <summary>Whether all nodes accept TLS.</summary>
     public bool TakesTls => Array.TrueForAll(_settings, node => node.Tls != NodeTls.Off);
 
-    /// <summary>What clients dial, without a scheme.</summary>
+    /// <summary>The addresses to which clients connect, without a scheme.</summary>
     public IReadOnlyList<string> Endpoints => [.. Nodes.Select(n => $"{n.Ports.Host}:{n.Ports.Client}")];
 
-    /// <summary>Makes configurations and starts all nodes; returns when they serve.</summary>
+    /// <summary>Writes the configuration files, starts all nodes, and waits until they are ready.</summary>
     public static async Task<ProcessCluster> StartAsync(ClusterOptions options, CancellationToken cancellationToken)
     {
         var cluster = new ProcessCluster(options);
@@ -101,18 +101,17 @@ internal sealed class ProcessCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Holds from the next start of the n-th node, from 0.</summary>
+    /// <summary>Sets the clock of the node with the given zero-based index, effective from its next start.</summary>
     public void SetClock(int n, NodeClock clock) => Configure(n, clock, _settings[n].Tls);
 
-    /// <summary>Of the n-th node, from 0, while it is down.</summary>
+    /// <summary>Sets the TLS mode of the node with the given zero-based index. The node must be down.</summary>
     public void SetTls(int n, NodeTls tls) => Configure(n, _settings[n].Clock, tls);
 
-    /// <summary>Until every running node answers /readyz with 200.</summary>
-    /// <exception cref="TimeoutException">A node did not become ready; its last answer and the end of its log are in
-    /// the message.</exception>
-    /// <exception cref="InvalidOperationException">A node ended by itself.</exception>
-    /// <exception cref="UsageException">A node does not take its settings, such as the name of a planted
-    /// bug.</exception>
+    /// <summary>Waits until every running node answers /readyz with 200.</summary>
+    /// <exception cref="TimeoutException">A node did not become ready. The message includes its last response and the
+    /// end of its log.</exception>
+    /// <exception cref="InvalidOperationException">A node exited unexpectedly.</exception>
+    /// <exception cref="UsageException">A node rejected its settings, such as the name of a planted bug.</exception>
     public async Task WaitReadyAsync(CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -151,7 +150,9 @@ internal sealed class ProcessCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends every fault and starts what is down. Returns before the nodes serve.</summary>
+    /// <summary>
+    /// Restores the proxy links, resumes paused nodes and restarts killed nodes. Does not wait until they are ready.
+    /// </summary>
     public void Heal()
     {
         Network?.Heal();
@@ -166,7 +167,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
     {
         if (_disposed) return;
         _disposed = true;
-        // First what lets a stopped process die.
+        // Release the disks first, because a process that is blocked on a stalled disk cannot be killed.
         foreach (var disk in Disks) await disk.ReleaseAsync().ConfigureAwait(false);
         foreach (var node in Nodes) node.Kill();
         foreach (var disk in Disks) await disk.DisposeAsync().ConfigureAwait(false);
@@ -178,7 +179,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         _connections.Dispose();
     }
 
-    /// <summary>Removes data, configurations and logs; after Dispose.</summary>
+    /// <summary>Deletes the data, configuration files and logs. Call this only after disposing the cluster.</summary>
     public void Wipe() => Directory.Delete(_options.Directory, recursive: true);
 
     private void Configure(int n, NodeClock clock, NodeTls tls)

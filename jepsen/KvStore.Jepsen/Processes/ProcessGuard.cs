@@ -4,12 +4,12 @@ using System.Globalization;
 namespace KvStore.Jepsen.Processes;
 
 /// <summary>
-/// Kills the nodes when this program ends without having done so, even by SIGKILL: a shell in a session of its own that
-/// reads process ids from a pipe and acts at the pipe's end.
+/// Kills any remaining nodes when this program exits, even after SIGKILL. A shell in a separate session reads process
+/// ids from a pipe, and kills those processes when the pipe is closed.
 /// </summary>
 internal sealed class ProcessGuard : IDisposable
 {
-    /// <summary>The moment of its start tells a process from one that got its number later.</summary>
+    /// <summary>The script compares start times, so it never kills a process that has reused a node's id.</summary>
     private const string Script = """
         name() { echo "$1:$(sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d ' ' -f 20)"; }
         watched=

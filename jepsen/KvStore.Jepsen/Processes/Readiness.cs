@@ -2,11 +2,11 @@ using System.Net.Sockets;
 
 namespace KvStore.Jepsen.Processes;
 
-/// <summary>Asks a node whether it serves.</summary>
+/// <summary>Queries a node's readiness endpoint.</summary>
 internal static class Readiness
 {
-    /// <summary>What a node lacks, as its page says; null: nothing.</summary>
-    /// <exception cref="OperationCanceledException">It was cancelled, or the client's time was over.</exception>
+    /// <summary>Returns the reason why a node is not ready, or null if it is ready.</summary>
+    /// <exception cref="OperationCanceledException">The request was cancelled or timed out.</exception>
     public static async Task<string?> MissingAsync(HttpClient http, Uri page, CancellationToken cancellationToken)
     {
         try
@@ -15,7 +15,7 @@ internal static class Readiness
             return answer.IsSuccessStatusCode
                 ? null : (await answer.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false)).Trim();
         }
-        // HttpClient throws the socket's own exception when a connection is reset in the moment it was made.
+        // HttpClient throws an unwrapped SocketException if a connection is reset just after it is established.
         catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             return e.Message;

@@ -7,9 +7,9 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Recording;
 
 /// <summary>
-/// One sequential client with a connection of its own. Every call is recorded with what is certain about its outcome:
-/// an answer, certainly no effect, or unknown. The SDK's retries carry one write id, so an answer after a retry is the
-/// answer of the one write; a call's interval spans all its attempts.
+/// A sequential client with its own connection. It records each call with one of three outcomes: completed, failed
+/// without effect, or unknown. The SDK's retries reuse one write id, so a response after a retry is the result of a
+/// single write. The recorded interval of a call spans all of its attempts.
 /// </summary>
 internal sealed class Actor(ActorRole role, ClusterClient client, Recorder recorder, Random random)
 {
@@ -18,29 +18,31 @@ internal sealed class Actor(ActorRole role, ClusterClient client, Recorder recor
 
     public ActorRole Role => role;
 
-    /// <summary>Its own, made from the run's seed.</summary>
+    /// <summary>This client's own random number generator, derived from the run's seed.</summary>
     public Random Random => random;
 
-    /// <summary>Returns further sequential clients that share this one's connection, and may call at once.</summary>
+    /// <summary>
+    /// Returns additional sequential clients that share this client's connection and may run concurrently.
+    /// </summary>
     public IEnumerable<Actor> Concurrent(int count) => _concurrent ??=
         [.. Enumerable.Range(0, count).Select(_ => new Actor(role, client, recorder, new Random(random.Next())))];
 
-    /// <summary>Does a read: when it fails, it certainly had no effect.</summary>
-    /// <returns>Whether there was an answer.</returns>
+    /// <summary>Executes and records a read. A failed read is recorded as having no effect.</summary>
+    /// <returns>Whether the call completed.</returns>
     public Task<bool> ReadAsync(string key, string op, Func<KvClient, Task<JsonNode?>> call) =>
         DoAsync(key, op, null, call, Effect.None);
 
-    /// <summary>Does a read whose request is recorded.</summary>
-    /// <returns>Whether there was an answer.</returns>
+    /// <summary>Executes a read, and records it together with its request.</summary>
+    /// <returns>Whether the call completed.</returns>
     public Task<bool> ReadAsync(string key, string op, JsonNode request, Func<KvClient, Task<JsonNode?>> call) =>
         DoAsync(key, op, request, call, Effect.None);
 
-    /// <summary>Does a write.</summary>
-    /// <param name="key">Recorded.</param>
-    /// <param name="op">Recorded.</param>
-    /// <param name="request">Recorded.</param>
-    /// <param name="call">Does it, and gives the answer to record.</param>
-    /// <returns>Whether there was an answer.</returns>
+    /// <summary>Executes and records a write.</summary>
+    /// <param name="key">The key to record.</param>
+    /// <param name="op">The operation name to record.</param>
+    /// <param name="request">The request to record.</param>
+    /// <param name="call">Executes the write and returns the result to record.</param>
+    /// <returns>Whether the call completed.</returns>
     public Task<bool> WriteAsync(string key, string op, JsonNode? request, Func<KvClient, Task<JsonNode?>> call) =>
         DoAsync(key, op, request, call, Effect.Possible);
 
@@ -77,15 +79,15 @@ internal sealed class Actor(ActorRole role, ClusterClient client, Recorder recor
     }
 }
 
-/// <summary>What a client does in a run.</summary>
+/// <summary>The role of a client in a run.</summary>
 internal enum ActorRole
 {
-    /// <summary>It reads and writes, and looks for another leader when the one it knows is silent.</summary>
+    /// <summary>Reads and writes, and looks for a new leader when the known leader is unresponsive.</summary>
     Writer,
 
     /// <summary>
-    /// It only reads, now and then after a long rest, and stays with the node that it believes to lead until that one
-    /// sends it away: it is the one who sees what a deposed leader says.
+    /// Only reads, sometimes after a long pause, and stays with the presumed leader until that node redirects it. This
+    /// role detects stale reads from a deposed leader.
     /// </summary>
     Reader,
 }

@@ -9,7 +9,7 @@ namespace KvStore.Jepsen.Recording;
 /// </summary>
 internal sealed record Entry
 {
-    /// <summary>One sequential client.</summary>
+    /// <summary>The id of the sequential client that made the call.</summary>
     public required int Client { get; init; }
 
     public required string Key { get; init; }
@@ -20,16 +20,16 @@ internal sealed record Entry
 
     public JsonNode? Out { get; init; }
 
-    /// <summary>Nanoseconds since the run began.</summary>
+    /// <summary>The time of the call, in nanoseconds since the run began.</summary>
     public required long Call { get; init; }
 
     public long Return { get; init; }
 
     public Outcome Outcome { get; init; }
 
-    /// <summary>What the client was told when it failed.</summary>
+    /// <summary>The error message of a call that did not complete.</summary>
     public string? Error { get; init; }
 
-    /// <summary>The line that it was read from; 0: recorded by this program.</summary>
+    /// <summary>The line number in the history file, or 0 if the entry was not read from a file.</summary>
     public int Line { get; init; }
 }

@@ -6,7 +6,8 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Recording;
 
 /// <summary>
-/// A history as JSON lines (docs/internals/formats/history.md), with operations that only a workload knows.
+/// Reads and writes a history as JSON lines (docs/internals/formats/history.md), including workload-specific
+/// operations.
 /// </summary>
 internal static class HistoryFile
 {
@@ -35,7 +36,7 @@ internal static class HistoryFile
         }
     }
 
-    /// <exception cref="UsageException">A line is broken: file, line and reason.</exception>
+    /// <exception cref="UsageException">A line is malformed. The message gives the file, line and reason.</exception>
     public static IReadOnlyList<Entry> Read(string path)
     {
         var entries = new List<Entry>();

@@ -3,7 +3,7 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Recording;
 
-/// <summary>Takes down what all clients do, by one monotonic clock. Thread-safe.</summary>
+/// <summary>Records the operations of all clients, using one monotonic clock. Thread-safe.</summary>
 internal sealed class Recorder
 {
     private long _start = Stopwatch.GetTimestamp();
@@ -15,11 +15,11 @@ internal sealed class Recorder
     /// <summary>Nanoseconds since the run began.</summary>
     public long Now => Stopwatch.GetElapsedTime(_start).Ticks * 100;
 
-    /// <summary>The run begins now. Before anything is recorded.</summary>
+    /// <summary>Resets the clock to zero. Call this before recording any operation.</summary>
     public void Begin() => _start = Stopwatch.GetTimestamp();
 
     /// <summary>
-    /// A number that no client had before: after an operation of unknown outcome a client goes on under a new one.
+    /// Returns an unused client id. After an operation with an unknown outcome, a client continues under a new id.
     /// </summary>
     public int NewClient() => Interlocked.Increment(ref _clients);
 
@@ -31,7 +31,7 @@ internal sealed class Recorder
         lock (_gate) _entries.Add(entry);
     }
 
-    /// <summary>What was recorded until now, in the order of return.</summary>
+    /// <summary>Returns the entries recorded so far, in order of completion.</summary>
     public IReadOnlyList<Entry> Entries()
     {
         lock (_gate) return [.. _entries];

@@ -5,10 +5,9 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Reports;
 
 /// <summary>
-/// How long after a group's leader was killed the next write in that group was acknowledged that was called after the
-/// kill.
+/// The times from killing a group's leader until that group acknowledged a write that was sent after the kill.
 /// </summary>
-/// <param name="Times">Sorted.</param>
+/// <param name="Times">The failover times in ascending order.</param>
 internal sealed record FailoverTimes(IReadOnlyList<TimeSpan> Times)
 {
     private static readonly string[] Reads = ["get", "read", "run-read", "snapshot", "audit"];

@@ -3,7 +3,7 @@ using KvStore.Client;
 
 namespace KvStore.Jepsen.Reports;
 
-/// <summary>Which group a key of one keyspace belongs to.</summary>
+/// <summary>Maps the keys of one keyspace to their groups.</summary>
 internal sealed class GroupMap
 {
     private readonly List<(byte[] Start, ulong Group)> _ranges = [];
@@ -13,7 +13,7 @@ internal sealed class GroupMap
     public static GroupMap From(KvClusterMap map, string keyspace = "default")
     {
         var groups = new GroupMap();
-        // By start, as the map gives them.
+        // The cluster map lists the ranges in order of their start keys.
         foreach (var range in map.Ranges.Where(r => r.Keyspace == keyspace))
             groups._ranges.Add((range.Keys.Start.Memory.ToArray(), range.Group));
         return groups;

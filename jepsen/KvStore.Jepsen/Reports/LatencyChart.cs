@@ -7,9 +7,7 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Reports;
 
-/// <summary>
-/// Draws how long operations took, and which share of them succeeded, over the time of a run, with the faults shaded.
-/// </summary>
+/// <summary>Draws an SVG chart of operation latency and success rate over a run, with the faults shaded.</summary>
 internal static class LatencyChart
 {
     private const int Left = 76, Top = 40, Width = 1100, PlotHeight = 320, StripTop = 400, StripHeight = 60,

@@ -5,11 +5,11 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Reports;
 
 /// <summary>
-/// How long after the end of each fault calls succeeded again in the group where it took longest, counted from when
-/// somebody wanted something of that group.
+/// The time that the slowest group needed to serve calls again after each fault. It is measured from the end of the
+/// fault, or from the group's next call if none was pending.
 /// </summary>
-/// <param name="Times">With the fault, the slowest last. A fault that ended while another one was at work, or was
-/// followed by one before it could be told, is left out.</param>
+/// <param name="Times">Each time with its fault, in ascending order. A fault is omitted if another fault was active
+/// when it ended, or began before the recovery could be measured.</param>
 internal sealed record RecoveryTimes(IReadOnlyList<(TimeSpan Time, Fault Fault)> Times)
 {
     /// <summary>
@@ -25,7 +25,7 @@ internal sealed record RecoveryTimes(IReadOnlyList<(TimeSpan Time, Fault Fault)>
 
     public TimeSpan Max => Times.Count == 0 ? TimeSpan.Zero : Times[^1].Time;
 
-    /// <summary>What is wrong with them; null: nothing.</summary>
+    /// <summary>An error message if the slowest recovery exceeded the limit, otherwise null.</summary>
     public string? Problem =>
         Max > Allowed
             ? FormattableString.Invariant(
@@ -52,7 +52,7 @@ internal sealed record RecoveryTimes(IReadOnlyList<(TimeSpan Time, Fault Fault)>
         return new RecoveryTimes([.. times.OrderBy(t => t.Item1)]);
     }
 
-    // Null: nobody asked, or the next fault came too early to tell.
+    // Returns null if the group received no call, or if the next fault began too early to measure the recovery.
     private static TimeSpan? After(List<Entry> group, long healed, long next)
     {
         var since =

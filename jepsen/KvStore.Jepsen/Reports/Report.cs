@@ -7,7 +7,7 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Reports;
 
-/// <summary>Writes what a run leaves in its folder beside the history, and says in words how it went.</summary>
+/// <summary>Writes the timeline, latency chart and results of a run to its directory, and prints a summary.</summary>
 internal static class Report
 {
     public static void Write(RunOptions options, RunResult result, Judgement judgement, TextWriter output)

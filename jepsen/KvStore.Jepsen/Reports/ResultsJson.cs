@@ -7,7 +7,7 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Reports;
 
-/// <summary>The file results.json of a run. Times are in milliseconds.</summary>
+/// <summary>Formats a run's results.json file. Times are in milliseconds.</summary>
 internal static class ResultsJson
 {
     private static readonly JsonSerializerOptions Indented = new()

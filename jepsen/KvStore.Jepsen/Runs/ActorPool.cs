@@ -5,12 +5,10 @@ using KvStore.Jepsen.Workloads;
 
 namespace KvStore.Jepsen.Runs;
 
-/// <summary>
-/// The clients of a run, each with a connection of its own, each doing one operation after the other.
-/// </summary>
+/// <summary>The clients of a run. Each client has its own connection and executes operations sequentially.</summary>
 internal sealed class ActorPool : IAsyncDisposable
 {
-    // Long enough for a busy machine, short enough that a client does not spend the run with one call.
+    // The timeout is long enough for a busy machine, but keeps a single call from blocking a client for the whole run.
     private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
     // Every third client only reads.
@@ -37,7 +35,7 @@ internal sealed class ActorPool : IAsyncDisposable
 
     public Actor First => _actors[0];
 
-    /// <summary>Until the load ends; every operation that was begun ends.</summary>
+    /// <summary>Runs the workload until it is stopped, and waits for the operations that are in flight.</summary>
     public Task RunAsync(IWorkload workload, CancellationToken stop) =>
         Task.WhenAll(_actors.Select(actor => Task.Run(async () =>
     {

@@ -4,13 +4,13 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Runs;
 
-/// <summary><c>check</c>: the check of a workload on a history that was recorded before.</summary>
+/// <summary>The <c>check</c> command, which runs a workload's checker on a recorded history.</summary>
 internal static class CheckCommand
 {
     public const string Usage = "check FILE [--workload NAME] [--timeline FILE.html]";
 
-    /// <returns>The exit code: 0 linearizable, 1 not, or undecided.</returns>
-    /// <exception cref="UsageException">An option is wrong, or a line of the history is broken.</exception>
+    /// <returns>The exit code: 0 if the history is linearizable, and 1 if it is not or the result is unknown.</returns>
+    /// <exception cref="UsageException">An option is invalid, or a line of the history is malformed.</exception>
     public static int Run(IReadOnlyList<string> rest, TextWriter output, CancellationToken cancellationToken)
     {
         if (rest.Count == 0 || rest[0].StartsWith("--", StringComparison.Ordinal))
@@ -39,7 +39,7 @@ internal static class CheckCommand
         }
 
         output.WriteLine(judgement.Text);
-        // A history in which nothing succeeded shows nothing.
+        // A history without any successful operation proves nothing.
         var verdict = judgement is { Verdict: Verdict.Linearizable, Drawn.History.CompletedCount: 0 }
             ? Verdict.Unknown : judgement.Verdict;
         output.WriteLine(verdict == judgement.Verdict ? $"{verdict}" : $"{verdict} (no operation succeeded)");

@@ -10,14 +10,14 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Runs;
 
 /// <summary>
-/// One run from its start to its verdict: a cluster, clients, faults; then healing, final reads, the check, and the
-/// report.
+/// Executes one test run. It starts a cluster, runs clients under faults, heals the cluster, performs the final reads,
+/// checks the history and writes the report.
 /// </summary>
 internal sealed class JepsenRun
 {
-    // The seed of each nemesis differs from that of the clients.
+    // The seed offset that gives each nemesis a different random sequence from the clients.
     private const int NemesisSeedStep = 7_919;
-    // A kind of operation that was tried so often and never succeeded was not tested.
+    // An operation type with at least this many attempts and no success counts as untested.
     private const int TriedMin = 10;
     private static readonly TimeSpan ExtraTimeMax = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan SequenceTimeMax = TimeSpan.FromMinutes(10);
@@ -44,8 +44,11 @@ internal sealed class JepsenRun
         }
     }
 
-    /// <summary>Never throws for what the cluster does: that is a verdict.</summary>
-    /// <exception cref="OperationCanceledException">It was stopped; everything that was started is stopped.</exception>
+    /// <summary>
+    /// Executes the run. Failures of the cluster are reported in the verdict instead of being thrown.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The run was cancelled. All processes that it started have been
+    /// stopped.</exception>
     public static async Task<RunResult> RunAsync(RunOptions options, TextWriter output,
         CancellationToken cancellationToken)
     {
@@ -74,7 +77,7 @@ internal sealed class JepsenRun
                 ?? EndedByItself(cluster)
                 ?? await ReplicaAgreement.DifferenceAsync(leaders, _options.Nodes).ConfigureAwait(false);
         }
-        // Whatever it was: what the clients saw until then is worth a verdict, and the next reader needs the cause.
+        // After any failure, the history recorded so far is still worth checking. Print the cause for diagnosis.
         catch (Exception e) when (e is not UsageException && !cancellationToken.IsCancellationRequested)
         {
             _output.WriteLine(e);
@@ -82,7 +85,7 @@ internal sealed class JepsenRun
         }
     }
 
-    /// <returns>What kept the workload from finishing, or null.</returns>
+    /// <returns>The problem that prevented the workload from finishing, or null.</returns>
     private async Task<string?> WorkAsync(ProcessCluster cluster, Leaders leaders, ClusterClient control,
         ActorPool actors, CancellationToken cancellationToken)
     {
@@ -110,7 +113,7 @@ internal sealed class JepsenRun
             _workload.Keyspace);
     }
 
-    // Load and faults; then healing with the load still on.
+    // Runs the load under faults, and then heals the cluster while the load continues.
     private async Task<string?> StormAsync(ProcessCluster cluster, Leaders leaders, ClusterClient control,
         ActorPool actors, CancellationToken cancellationToken)
     {
@@ -130,7 +133,7 @@ internal sealed class JepsenRun
         try
         {
             await Task.Delay(_options.Time, cancellationToken).ConfigureAwait(false);
-            // On a busy machine the first strike of a nemesis may take its time.
+            // Extend the run if necessary, because a nemesis may be slow to inject its first fault on a busy machine.
             for (var extra = TimeSpan.Zero; NeedsMoreTime(extra) && !striking.IsFaulted; extra += ExtraTimeStep)
                 await Task.Delay(ExtraTimeStep, cancellationToken).ConfigureAwait(false);
             await storm.CancelAsync().ConfigureAwait(false);
@@ -143,7 +146,7 @@ internal sealed class JepsenRun
         {
             await storm.CancelAsync().ConfigureAwait(false);
             await load.CancelAsync().ConfigureAwait(false);
-            // Whatever went wrong: no fault and no operation outlives this method.
+            // Even after a failure, no fault or operation may outlive this method.
             await striking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await working.ConfigureAwait(false);
             await showing.ConfigureAwait(false);
@@ -156,7 +159,7 @@ internal sealed class JepsenRun
         Kvctl = _options.Kvctl,
         Directory = _options.Directory,
         Nodes = _options.Nodes,
-        // Else every node votes, so that five nodes tolerate two faults.
+        // Unless replicas have to move, every node is a voter, so that five nodes tolerate two failures.
         ReplicasPerGroup = _nemeses.Exists(n => n.MovesReplicas) ? 3 : 5,
         Balances = _nemeses.Exists(n => n is MoveNemesis),
         Wiring = _nemeses.Any(n => n.Wiring == Wiring.Packets) ? Wiring.Packets : Wiring.Proxies,
@@ -176,8 +179,8 @@ internal sealed class JepsenRun
         var recovery = _options.Workload.CallsWaitForOthers
             ? RecoveryTimes.None : RecoveryTimes.Of(_faults.All(), entries, _groups);
         var (verdict, reason) = (judgement.Verdict, problem);
-        // What is wrong in the history stays wrong, whatever else happened; what is right in it does not excuse the
-        // rest.
+        // A violation in the history always determines the verdict. A valid history passes only if the run had no other
+        // problem.
         if (verdict == Verdict.Linearizable && (Shortfall(problem, entries) ?? recovery.Problem) is { } shortfall)
             (verdict, reason) = (Verdict.Unknown, shortfall);
         var result = new RunResult(verdict, reason, judgement.Text)
@@ -212,7 +215,7 @@ internal sealed class JepsenRun
 
     private INemesis? Idle() => _nemeses.FirstOrDefault(n => _faults.All().All(f => f.Nemesis != n.Name));
 
-    // The logs stay. After anything but a pass the data stays, too.
+    // Deletes the nodes' data after a passing run, but keeps their logs.
     private void WipeData()
     {
         foreach (var home in Directory.EnumerateDirectories(_options.Directory, "node-*"))

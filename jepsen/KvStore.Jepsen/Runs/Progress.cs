@@ -5,7 +5,7 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Runs;
 
-/// <summary>One line a second while the load runs.</summary>
+/// <summary>Prints one progress line per second while the load runs.</summary>
 internal static class Progress
 {
     public static async Task ShowAsync(Recorder recorder, FaultLog faults, TextWriter output, CancellationToken stop)

@@ -5,7 +5,7 @@ using KvStore.Jepsen.Workloads;
 
 namespace KvStore.Jepsen.Runs;
 
-/// <summary><c>run</c>: one workload under some nemeses.</summary>
+/// <summary>The <c>run</c> command, which runs one workload under the selected nemeses.</summary>
 internal static class RunCommand
 {
     public const string Usage =
@@ -15,8 +15,8 @@ internal static class RunCommand
         + "[--jitter 20ms] [--bandwidth MIB]";
     private static readonly TimeSpan TimeMax = TimeSpan.FromHours(24);
 
-    /// <returns>The exit code: 0 linearizable, 1 anything else.</returns>
-    /// <exception cref="UsageException">An option is wrong.</exception>
+    /// <returns>The exit code: 0 if the verdict is linearizable, otherwise 1.</returns>
+    /// <exception cref="UsageException">An option is invalid.</exception>
     public static async Task<int> RunAsync(IReadOnlyList<string> rest, TextWriter output,
         CancellationToken cancellationToken)
     {
@@ -81,7 +81,8 @@ internal static class RunCommand
     }
 
     /// <summary>
-    /// Where runs go that do not say: jepsen/results of the repository, else below the current directory.
+    /// Returns the default parent directory for results: KVSTORE_JEPSEN_RESULTS if it is set, otherwise jepsen-results
+    /// in the current directory.
     /// </summary>
     public static string ResultsDirectory() =>
         Path.Combine(Environment.GetEnvironmentVariable("KVSTORE_JEPSEN_RESULTS") is { Length: > 0 } given

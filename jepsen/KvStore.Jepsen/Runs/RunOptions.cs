@@ -13,17 +13,19 @@ internal sealed record RunOptions
     public int Nodes { get; init; } = 3;
     public int Clients { get; init; } = 9;
     public int Seed { get; init; } = 1;
-    /// <summary>The folder of the run; it must not exist.</summary>
+    /// <summary>The output directory of the run, which must not exist yet.</summary>
     public required string Directory { get; init; }
     public required string Server { get; init; }
     /// <inheritdoc cref="Processes.ClusterOptions.Kvctl"/>
     public string? Kvctl { get; init; }
-    /// <summary>A planted bug that the nodes are to have; null: none.</summary>
+    /// <summary>The name of a planted bug to enable in the nodes, or null.</summary>
     public string? Plant { get; init; }
     /// <summary>Further settings of the nodes, by name.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Null if the nodes have no regions. A nemesis that needs regions gets the usual ones.</summary>
+    /// <summary>
+    /// The region layout, or null for no regions. If a nemesis needs regions, the default layout is used.
+    /// </summary>
     public RegionLayout? Regions
     {
         get => field ?? (Nemeses.Any(n => n.NeedsRegions) ? RegionLayout.Usual : null);

@@ -5,17 +5,17 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Runs;
 
-/// <summary>How a run ended.</summary>
+/// <summary>The result of a run.</summary>
 /// <param name="Verdict">Only <see cref="Verdict.Linearizable"/> is a pass.</param>
-/// <param name="Reason">Why, when it is not what the check alone says; else null.</param>
-/// <param name="Evidence">What the check says, in words.</param>
+/// <param name="Reason">A problem of the run outside the history check, or null.</param>
+/// <param name="Evidence">The checker's findings as text.</param>
 internal sealed record RunResult(Verdict Verdict, string? Reason, string Evidence)
 {
     public IReadOnlyList<Entry> Entries { get; init; } = [];
 
     public IReadOnlyList<Fault> Faults { get; init; } = [];
 
-    /// <summary>Nemeses that could not work here, with the reason.</summary>
+    /// <summary>The nemeses that could not run on this machine, each with the reason.</summary>
     public IReadOnlyList<(string Name, string Reason)> Skipped { get; init; } = [];
 
     public FailoverTimes Failover { get; init; } = FailoverTimes.None;
@@ -26,7 +26,7 @@ internal sealed record RunResult(Verdict Verdict, string? Reason, string Evidenc
 
     public long Count(Outcome outcome) => Entries.Count(e => e.Outcome == outcome);
 
-    /// <summary>The verdict line.</summary>
+    /// <summary>Formats the verdict with its reason and the skipped nemeses.</summary>
     public override string ToString()
     {
         var notes = Skipped.Select(s => $"skipped {s.Name}: {s.Reason}");

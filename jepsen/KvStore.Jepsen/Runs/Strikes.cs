@@ -2,11 +2,11 @@ using KvStore.Jepsen.Nemeses;
 
 namespace KvStore.Jepsen.Runs;
 
-/// <summary>Lets one nemesis strike again and again, with pauses, until the run ends.</summary>
+/// <summary>Repeatedly injects the faults of one nemesis, with pauses, until the run is over.</summary>
 internal static class Strikes
 {
     private static readonly TimeSpan CalmMin = TimeSpan.FromMilliseconds(200);
-    // Most strikes hit a cluster that serves, some one that is still on its way back.
+    // One fault in this many is injected without waiting for the cluster to recover from the previous fault.
     private const int SettledOf = 3;
 
     public static async Task RunAsync(INemesis nemesis, Battlefield field)

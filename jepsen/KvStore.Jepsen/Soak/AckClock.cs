@@ -4,8 +4,8 @@ using KvStore.Client;
 namespace KvStore.Jepsen.Soak;
 
 /// <summary>
-/// Counts acknowledged writes and says how long after a strike every range has taken one again: some ranges may never
-/// have stopped.
+/// Counts acknowledged writes, and measures the time after a fault until every range has acknowledged a write. Each
+/// range is tracked separately, because a fault may leave some ranges unaffected.
 /// </summary>
 internal sealed class AckClock(IReadOnlyList<KvRangePlace> ranges)
 {
@@ -31,7 +31,7 @@ internal sealed class AckClock(IReadOnlyList<KvRangePlace> ranges)
         }
     }
 
-    /// <summary>The time from now until each range has acknowledged a write.</summary>
+    /// <summary>Measures the time from now until every range has acknowledged a write.</summary>
     public Task<TimeSpan> AllRangesAsync()
     {
         lock (_lock)

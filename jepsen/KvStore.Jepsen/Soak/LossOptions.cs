@@ -7,13 +7,13 @@ internal sealed record LossOptions
     public int Rounds { get; init; } = 20;
     public int Nodes { get; init; } = 3;
     public int Writers { get; init; } = 16;
-    /// <summary>Every so many rounds all nodes are struck at once; 0: never.</summary>
+    /// <summary>The interval, in rounds, at which all nodes fail at once. Zero means never.</summary>
     public int AllEvery { get; init; } = 10;
     public int Seed { get; init; } = 1;
     public string? Directory { get; init; }
     public required string Server { get; init; }
 
-    /// <exception cref="UsageException">An option is wrong.</exception>
+    /// <exception cref="UsageException">An option is invalid.</exception>
     public static LossOptions Read(LossKind kind, IReadOnlyList<string> rest)
     {
         var arguments = new Arguments(rest, "rounds", "nodes", "writers", "all-every", "seed", "directory", "server");
@@ -31,11 +31,11 @@ internal sealed record LossOptions
     }
 }
 
-/// <summary>How nodes are struck.</summary>
+/// <summary>The way in which nodes are crashed.</summary>
 internal enum LossKind
 {
-    /// <summary>SIGKILL: what was written is there.</summary>
+    /// <summary>SIGKILL, which all written data survives.</summary>
     Kill,
-    /// <summary>Power cut: only what was synced is there.</summary>
+    /// <summary>Power loss, which only synced data survives.</summary>
     Power,
 }

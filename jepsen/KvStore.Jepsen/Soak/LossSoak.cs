@@ -7,14 +7,15 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Soak;
 
 /// <summary>
-/// Strikes random nodes under writing clients, by SIGKILL or by power cuts, and reads every acknowledged write back at
-/// the end.
+/// Crashes random nodes by SIGKILL or power loss while clients write, and finally verifies every acknowledged write.
 /// </summary>
 internal static class LossSoak
 {
     private static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(120);
 
-    /// <summary>Exit code: 0 nothing was lost, 1 something was, or it could not be tried.</summary>
+    /// <summary>
+    /// Returns the exit code: 0 if no write was lost, and 1 if a write was lost or the test could not run.
+    /// </summary>
     public static async Task<int> RunAsync(LossOptions options, TextWriter output, CancellationToken cancellationToken)
     {
         var disk = options.Kind == LossKind.Power ? DiskKind.Image : DiskKind.Directory;

@@ -7,13 +7,11 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Soak;
 
-/// <summary>
-/// Every workload under every nemesis, one run after the other, and a table of the verdicts at the end.
-/// </summary>
+/// <summary>Runs every workload under every nemesis sequentially, and then prints a table of the verdicts.</summary>
 internal static class MatrixSoak
 {
-    /// <returns>The exit code: 0 all were linearizable, 1 something was not.</returns>
-    /// <exception cref="UsageException">An option is wrong.</exception>
+    /// <returns>The exit code: 0 if at least one run took place and all were linearizable, otherwise 1.</returns>
+    /// <exception cref="UsageException">An option is invalid.</exception>
     public static async Task<int> RunAsync(IReadOnlyList<string> rest, TextWriter output,
         CancellationToken cancellationToken)
     {

@@ -1,14 +1,16 @@
 namespace KvStore.Jepsen.Soak;
 
-/// <summary><c>soak</c>: long runs. Without a name: every workload under every nemesis.</summary>
+/// <summary>
+/// The <c>soak</c> command for long-running tests. Without a subcommand, it runs every workload under every nemesis.
+/// </summary>
 internal static class SoakCommand
 {
     public const string Usage =
         "soak [--time 60s] [--workload NAME,…] [--nemesis NAME,…] [--nodes 3|5] | soak kill|power [--rounds N] "
         + "[--nodes 3|5] [--writers N] [--all-every N]";
 
-    /// <returns>The exit code: 0 nothing wrong was found, 1 something was.</returns>
-    /// <exception cref="UsageException">An option is wrong.</exception>
+    /// <returns>The exit code: 0 if no problem was found, otherwise 1.</returns>
+    /// <exception cref="UsageException">An option is invalid.</exception>
     public static Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken) =>
         rest switch
     {

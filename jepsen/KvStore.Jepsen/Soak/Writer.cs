@@ -4,9 +4,9 @@ using KvStore.Client;
 namespace KvStore.Jepsen.Soak;
 
 /// <summary>
-/// Writes in a row: every key once, and one counter that it increments. What was acknowledged must be there at the end:
-/// each key with its value, and the counter at exactly the number of increments that were acknowledged, give or take
-/// those whose outcome is unknown.
+/// Alternately writes a new key and increments a counter. At the end, every acknowledged key must have its value. The
+/// counter must equal the number of acknowledged increments, plus at most the number of increments with an unknown
+/// outcome.
 /// </summary>
 internal sealed class Writer(int number, KvClient client, AckClock acks)
 {
@@ -39,7 +39,7 @@ internal sealed class Writer(int number, KvClient client, AckClock acks)
         }
     }
 
-    /// <summary>What is wrong with what is stored now; empty when nothing was lost.</summary>
+    /// <summary>Reads the data back and returns the discrepancies. The list is empty if nothing was lost.</summary>
     public async Task<List<string>> VerifyAsync()
     {
         var wrong = new List<string>();
@@ -63,7 +63,7 @@ internal sealed class Writer(int number, KvClient client, AckClock acks)
         return wrong;
     }
 
-    // Spread over all ranges of the default keyspace.
+    // The first letter spreads the keys over all ranges of the default keyspace.
     private string Key(int i) => $"{(char)('a' + (number + i) % 26)}/soak/{number}/{i}";
     private string Counter => $"{(char)('a' + number % 26)}/counter/{number}";
     private static string Value(string key) => $"value of {key}";

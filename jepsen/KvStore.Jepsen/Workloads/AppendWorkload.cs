@@ -4,8 +4,8 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Lists to which unique elements are appended, one or two in a transaction, on condition that they are as they were
-/// read. Every value tells all that came before it, so that what goes wrong between transactions has a name.
+/// Appends unique elements to one or two lists per transaction, on condition that the lists have not changed since they
+/// were read. Each value contains all earlier appends, so anomalies between transactions can be classified.
 /// </summary>
 internal sealed class AppendWorkload : IWorkload
 {

@@ -5,8 +5,9 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Accounts between which money moves, a transaction for each transfer, on condition that both accounts hold what was
-/// read before; reads see all accounts at once. Strict serializability says more than that the total stays.
+/// Transfers money between accounts. Each transfer is a transaction that requires both balances to be unchanged since
+/// they were read, and each read sees all accounts atomically. The history is checked for strict serializability, which
+/// is stronger than a constant total.
 /// </summary>
 internal sealed class BankWorkload : IWorkload
 {
@@ -28,7 +29,7 @@ internal sealed class BankWorkload : IWorkload
     public Task<bool> FinishAsync(Actor actor) =>
         FinalReads.AllAsync(_banks.Used, async bank => await ReadAsync(actor, bank).ConfigureAwait(false) is not null);
 
-    /// <summary>All balances; who finds none makes the deposits in the same transaction.</summary>
+    /// <summary>Reads all balances. If the accounts do not exist yet, the same transaction creates them.</summary>
     private static async Task<long[]?> ReadAsync(Actor actor, string bank)
     {
         var keys = Enumerable.Range(0, Accounts).Select(i => $"{bank}.{i}").ToList();

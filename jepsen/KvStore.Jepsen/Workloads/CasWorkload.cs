@@ -4,14 +4,14 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Compare-and-swap on registers: expecting what was last heard of the key, so that some swap and some do not; every
-/// value is written once.
+/// Runs compare-and-swaps on registers. Each swap expects the last value that any client saw, so some swaps succeed and
+/// some fail. Every written value is unique.
 /// </summary>
 internal sealed class CasWorkload : IWorkload
 {
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(10);
     private readonly KeyRing _keys = new("cas", 4, TimeSpan.FromSeconds(10));
-    // The newest value that some client heard of: a guess.
+    // The last value that any client has seen for each key. It may be outdated.
     private readonly ConcurrentDictionary<string, string> _guesses = new();
     private int _values;
 

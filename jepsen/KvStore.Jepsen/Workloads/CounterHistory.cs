@@ -6,17 +6,18 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Decides about counters that only grow by one, by the register checker: an increment that answered v is a
-/// compare-and-swap from v−1 to v. One of unknown outcome can only have made a value that no answered one made. All
-/// such values below the largest one seen must have been made; giving them, in order, to the unknown increments in
-/// order of call loses nothing, since any two that could serve each other's value can be exchanged.
+/// Checks counter histories with the register checker, by treating an increment that returned v as a compare-and-swap
+/// from v−1 to v. An increment with an unknown outcome can only have produced a value that no completed increment
+/// returned, and each such value up to the largest observed value must have been produced. These values are assigned in
+/// ascending order to the unknown increments in call order. This excludes no valid history, because two increments that
+/// could each have produced the other's value are interchangeable.
 /// </summary>
 internal static class CounterHistory
 {
     public const string Increment = "incr";
     public const string Get = "get";
 
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken)
     {
         var operations = new List<Operation>();

@@ -4,9 +4,7 @@ using KvStore.Jepsen.Recording;
 
 namespace KvStore.Jepsen.Workloads;
 
-/// <summary>
-/// Counters that are incremented by one: an increment that was lost, or done twice, shows in the next answer.
-/// </summary>
+/// <summary>Increments counters by one. A lost or duplicated increment is visible in the next response.</summary>
 internal sealed class CounterWorkload : IWorkload
 {
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(10);

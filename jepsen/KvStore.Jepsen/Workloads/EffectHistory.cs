@@ -12,13 +12,13 @@ namespace KvStore.Jepsen.Workloads;
 /// </summary>
 internal static class EffectHistory
 {
-    /// <summary>The key is the name of the work.</summary>
+    /// <summary>The operation that submits a work item. Its key is the item's name.</summary>
     public const string Submit = "submit";
 
-    /// <summary>Out: an object with the number of effects for each name, after all work was done.</summary>
+    /// <summary>The final read. Its output is an object with the number of effects for each name.</summary>
     public const string Count = "count-effects";
 
-    /// <summary>With a Unix second, this is the name of an occurrence of the cron job.</summary>
+    /// <summary>The name prefix of the cron job's occurrences, which is followed by the Unix time in seconds.</summary>
     public const string Tick = "tick@";
 
     public static async Task<JsonObject> ReadCountsAsync(KvClient client, string prefix)
@@ -29,7 +29,7 @@ internal static class EffectHistory
         return counts;
     }
 
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken)
     {
         var entries = HistoryFile.Read(file);

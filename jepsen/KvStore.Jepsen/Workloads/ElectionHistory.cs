@@ -6,9 +6,10 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Decides about elections: tokens of leaders grow with real time; whoever asks sees no leader with an older token than
-/// one that was elected, had proclaimed, or had been seen before the question was put; a proclamation that was called
-/// after a newer leader was elected is refused; and a value is one that its leader gave.
+/// Checks election histories. Leader tokens must increase in real-time order. A leader query must not return a token
+/// older than any token that was elected, used in a proclamation or observed before the query started. A proclamation
+/// that starts after a newer leader was elected must be rejected. Every observed value must have been submitted by a
+/// candidate.
 /// </summary>
 internal static class ElectionHistory
 {
@@ -16,7 +17,7 @@ internal static class ElectionHistory
 
     private sealed record Sighting(ulong Token, Entry Entry);
 
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken)
     {
         var entries = HistoryFile.Read(file);
@@ -53,7 +54,7 @@ internal static class ElectionHistory
         return InventedValue(file, election, entries);
     }
 
-    /// <summary>What was answered to somebody about a token that leads; null: nothing.</summary>
+    /// <summary>Returns the leader token that a completed operation observed, or null if it observed none.</summary>
     private static Sighting? Sight(string file, Entry entry) => entry switch
     {
         { Outcome: not Outcome.Completed } => null,

@@ -5,7 +5,10 @@ using KvStore.Jepsen.Recording;
 
 namespace KvStore.Jepsen.Workloads;
 
-/// <summary>Elections: clients lead in turn, say so, and resign or are lost; others ask who leads.</summary>
+/// <summary>
+/// Writers campaign in elections, proclaim a value, and then resign or let their lease expire. Readers query the
+/// current leader.
+/// </summary>
 internal sealed class ElectionWorkload : IWorkload
 {
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(1);

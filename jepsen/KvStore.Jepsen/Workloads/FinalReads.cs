@@ -1,11 +1,11 @@
 namespace KvStore.Jepsen.Workloads;
 
-/// <summary>Reads at the end of a run, when the cluster is whole: repeated until there is an answer.</summary>
+/// <summary>Retries the reads at the end of a run, after the cluster has been healed.</summary>
 internal static class FinalReads
 {
     private const int AttemptsMax = 12;
 
-    /// <returns>Whether there was an answer at last.</returns>
+    /// <returns>Whether an attempt succeeded.</returns>
     public static async Task<bool> RepeatAsync(Func<Task<bool>> read)
     {
         for (var i = 0; i < AttemptsMax; i++)

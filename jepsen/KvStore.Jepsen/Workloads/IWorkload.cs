@@ -3,36 +3,37 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// A kind of load with its own check. To add one: one file that implements this, one line in
-/// <see cref="WorkloadList"/>. An instance serves one run; its methods are called by all clients at once.
+/// Generates the client operations of a run. To add a workload, implement this interface and list it with its checker
+/// in <see cref="WorkloadList"/>. An instance serves one run, and all clients call its methods concurrently.
 /// </summary>
 internal interface IWorkload
 {
     /// <summary>The keyspace of its keys, by which the report assigns operations to groups.</summary>
     string Keyspace => "default";
 
-    /// <summary>Whether the check requires watches that compaction never ends.</summary>
+    /// <summary>Whether the check requires that compaction never cancels a watch.</summary>
     bool NeedsHistory => false;
 
     /// <summary>
-    /// Returns a split key inside a prefix that divides keys in current use, or null if the check needs its prefixes
-    /// whole.
+    /// Returns a split key that divides the keys in use under one prefix, or null if the check requires each prefix to
+    /// stay in one range.
     /// </summary>
     string? PickCut(Random random) => null;
 
-    /// <summary>Writes the initial data, before the load and the faults begin. Nothing of it is recorded.</summary>
+    /// <summary>Writes the initial data before the load and the faults begin. These writes are not recorded.</summary>
     Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>
-    /// The next operation of one sequential client, waiting included. Called again and again until the load ends.
+    /// Executes the next operation of one sequential client, including any pause. It is called repeatedly until the
+    /// load stops.
     /// </summary>
     Task StepAsync(Actor actor, CancellationToken stop);
 
     /// <summary>
-    /// Reads everything that the check wants to see at the end. The cluster is whole again; the reads are part of the
+    /// Performs the final reads that the check needs, after the cluster has been healed. The reads are recorded in the
     /// history.
     /// </summary>
-    /// <returns>Whether every read was answered.</returns>
+    /// <returns>Whether every read succeeded.</returns>
     Task<bool> FinishAsync(Actor actor);
 
     /// <summary>Stops background work. It is called before the cluster stops, also if the run has failed.</summary>

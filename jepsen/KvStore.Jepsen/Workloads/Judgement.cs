@@ -4,20 +4,21 @@ using KvStore.Linearizability.Lists;
 
 namespace KvStore.Jepsen.Workloads;
 
-/// <summary>What the check of a workload says about a history.</summary>
+/// <summary>The result of checking a workload's history.</summary>
 /// <param name="Verdict">Only <see cref="Verdict.Linearizable"/> is a pass.</param>
-/// <param name="Text">The evidence in words; its first line is the summary.</param>
-/// <param name="Drawn">What to draw as the timeline.</param>
+/// <param name="Text">The findings as text. The first line is the summary.</param>
+/// <param name="Drawn">The result that the timeline displays.</param>
 internal sealed record Judgement(Verdict Verdict, string Text, CheckResult Drawn)
 {
-    // Generous, since the machine may be busy: what reaches it is Unknown, which is no pass.
+    // The limits are generous because the machine may be busy. A check that exceeds them returns Unknown, which fails
+    // the run.
     private static readonly CheckOptions Options = new()
     {
         MemoryBytesMax = 2L << 30, TimeMax = TimeSpan.FromMinutes(5),
     };
 
-    /// <summary>The linearizability checker on the file as it is.</summary>
-    /// <exception cref="HistoryFormatException">A line is broken.</exception>
+    /// <summary>Runs the linearizability checker on the unmodified history file.</summary>
+    /// <exception cref="HistoryFormatException">A line is malformed.</exception>
     public static Judgement ByChecker(string file, CancellationToken cancellationToken) =>
         Of(History.Read(file), cancellationToken);
 
@@ -27,8 +28,8 @@ internal sealed record Judgement(Verdict Verdict, string Text, CheckResult Drawn
         return new Judgement(result.Verdict, result.ToString(), result);
     }
 
-    /// <summary>The list-append checker on the file. The timeline shows the anomalies, if there are any.</summary>
-    /// <exception cref="HistoryFormatException">A line is broken.</exception>
+    /// <summary>Runs the list-append checker on the file. The timeline shows the anomalies, if there are any.</summary>
+    /// <exception cref="HistoryFormatException">A line is malformed.</exception>
     public static Judgement ByListAppend(string file, CancellationToken cancellationToken)
     {
         var result = ListAppendChecker.Check(History.Read(file), cancellationToken);
@@ -37,7 +38,9 @@ internal sealed record Judgement(Verdict Verdict, string Text, CheckResult Drawn
         return new Judgement(result.Verdict, result.ToString(), Drawing(result.Verdict, drawn));
     }
 
-    /// <summary>The verdict of a check that orders no operations. The timeline shows the given answers.</summary>
+    /// <summary>
+    /// Creates the result of an invariant check, which does not order operations. The timeline shows the given entries.
+    /// </summary>
     public static Judgement OfInvariant(Verdict verdict, string finding, IEnumerable<Entry> answered) =>
         new(verdict, $"{verdict}: {finding}", Drawing(verdict, History.Of([.. answered.Select(
             e => Operation.Get(e.Client, e.Op, e.Call).ReturnedValue($"line {e.Line}", e.Return))])));

@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// The few keys that all clients use at a time. They lie in different ranges, so in different groups. A key is given up
-/// for a fresh one after some seconds, one at a time, so that no key gets more operations than the checker can search,
-/// yet each lives through several faults. Thread-safe.
+/// The small set of keys that all clients currently use, spread over different ranges and groups. The keys are replaced
+/// one at a time after several seconds, so each key sees several faults but no more operations than the checker can
+/// search. Thread-safe.
 /// </summary>
 internal sealed class KeyRing(string name, int slots, TimeSpan lifetime)
 {
@@ -16,7 +16,7 @@ internal sealed class KeyRing(string name, int slots, TimeSpan lifetime)
     /// <summary>One prefix in each range. The default keyspace begins with ranges split at g, n and t.</summary>
     public static IReadOnlyList<string> Prefixes { get; } = ["a", "h", "p", "u"];
 
-    /// <summary>All keys that were ever given out.</summary>
+    /// <summary>All keys that have been picked so far.</summary>
     public IReadOnlyList<string> Used
     {
         get
@@ -31,7 +31,7 @@ internal sealed class KeyRing(string name, int slots, TimeSpan lifetime)
     public string Pick(Random random)
     {
         var slot = random.Next(slots);
-        // Each slot changes at another time.
+        // Stagger the slots, so that their keys are replaced at different times.
         var age = Stopwatch.GetElapsedTime(_start) + (lifetime * slot / slots);
         var key = $"{Prefix(slot)}/{name}/{slot}-{(int)(age / lifetime)}";
         lock (_gate) _used.Add(key);

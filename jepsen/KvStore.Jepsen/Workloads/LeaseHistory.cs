@@ -7,30 +7,32 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Decides about leases. Each key of the history stands for one lease and one key that was put with it. (1) Never
-/// early: from the call of the newest grant or renewal that was answered until 95 % of the time to live later, unless
-/// it was revoked, the lease can be renewed and its key, once put, is read. (2) What was refused once is never renewed
-/// again. (3) After a revocation was answered nothing is renewed. (4) In the end, long after the last renewal, no key
-/// is left.
+/// Checks lease histories. Each key in the history represents one lease and one attached key. (1) A lease never expires
+/// early: unless it was revoked, it can be renewed and its key can be read for 95% of the TTL after the start of the
+/// latest acknowledged grant or renewal. (2) A lease that was reported as missing is never renewed again. (3) No
+/// renewal succeeds after an acknowledged revocation. (4) No key remains at the end of the run, long after the last
+/// renewal.
 /// </summary>
 internal static class LeaseHistory
 {
-    /// <summary>In: the time to live in milliseconds.</summary>
+    /// <summary>Grants a lease. The input is the TTL in milliseconds.</summary>
     public const string Grant = "grant";
-    /// <summary>Out: whether the lease was there.</summary>
+    /// <summary>Writes the attached key. The output is whether the lease existed.</summary>
     public const string Put = "put-with-lease";
-    /// <summary>Out: whether the lease was there.</summary>
+    /// <summary>Renews the lease. The output is whether the lease existed.</summary>
     public const string Renew = "renew";
     public const string Revoke = "revoke";
-    /// <summary>Out: whether the key was there.</summary>
+    /// <summary>Reads the attached key. The output is whether the key existed.</summary>
     public const string Read = "read";
-    /// <summary>Out: whether the key was there, after everything has ended.</summary>
+    /// <summary>Reads the key after all leases should have expired. The output is whether the key existed.</summary>
     public const string FinalRead = "final-read";
 
-    /// <summary>How far the clocks of client and servers may differ in rate.</summary>
+    /// <summary>
+    /// The fraction of the TTL that is guaranteed despite clock drift between the client and the servers.
+    /// </summary>
     private const double Certain = 0.95;
 
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken)
     {
         var (leases, renewals, reads) = (0, 0, 0);
@@ -51,7 +53,7 @@ internal static class LeaseHistory
                 $"{Verdict.Linearizable}: {leases} leases, {renewals} renewals, {reads} reads"), cancellationToken);
     }
 
-    /// <summary>There is nothing to draw.</summary>
+    /// <summary>Creates a result with an empty timeline.</summary>
     private static Judgement Of(Verdict verdict, string text, CancellationToken cancellationToken) =>
         new(verdict, text, LinearizabilityChecker.Check(History.Of([]), cancellation: cancellationToken));
 
@@ -85,7 +87,7 @@ internal static class LeaseHistory
         return null;
     }
 
-    /// <summary>The answer says that the lease had ended.</summary>
+    /// <summary>Returns whether the response shows that the lease no longer existed.</summary>
     private static bool IsRefusal(string file, Entry entry, List<Entry> answered) => entry.Op switch
     {
         Renew or Put => !IsTrue(file, entry),
@@ -94,7 +96,10 @@ internal static class LeaseHistory
         _ => false,
     };
 
-    /// <summary>Until when the lease certainly lasted, by what had been answered before the call.</summary>
+    /// <summary>
+    /// Returns the earliest time at which the lease may expire, given the grants and renewals that were acknowledged
+    /// before the entry's call.
+    /// </summary>
     private static long? CertainUntil(string file, List<Entry> answered, Entry entry, long timeToLive)
     {
         long? newest = null;

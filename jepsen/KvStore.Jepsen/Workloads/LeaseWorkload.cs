@@ -6,15 +6,15 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Leases, each with one key in some range, mostly in another group than the lease's own. Clients grant, attach, renew
-/// and read; some leases are revoked, the others are left to end.
+/// Clients grant a lease, attach one key, renew the lease and read the key. The key is usually in a different group
+/// than the lease. Some leases are revoked, and the others are left to expire.
 /// </summary>
 internal sealed class LeaseWorkload : IWorkload
 {
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(60);
     private static readonly TimeSpan TimeToLiveMin = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan TimeToLiveMax = TimeSpan.FromSeconds(6);
-    /// <summary>What the end of a lease may take at last, when the cluster is whole.</summary>
+    /// <summary>The time that a healthy cluster may take to delete the key of an expired lease.</summary>
     private static readonly TimeSpan EndMax = TimeSpan.FromSeconds(5);
     private static readonly string[] Prefixes = ["a", "h", "p", "u"];
 
@@ -37,7 +37,7 @@ internal sealed class LeaseWorkload : IWorkload
 
     public async Task<bool> FinishAsync(Actor actor)
     {
-        // Another client may have renewed its lease just now.
+        // Wait for the longest TTL, because another client may have just renewed its lease.
         await Task.Delay(TimeToLiveMax + EndMax).ConfigureAwait(false);
         return await FinalReads.AllAsync(_keys.Keys.Order(StringComparer.Ordinal),
             key => ReadAsync(actor, key, LeaseHistory.FinalRead)).ConfigureAwait(false);
@@ -61,7 +61,7 @@ internal sealed class LeaseWorkload : IWorkload
         }).ConfigureAwait(false);
     }
 
-    /// <returns>Whether the lease is kept.</returns>
+    /// <returns>Whether the client keeps using the lease.</returns>
     private static async Task<bool> GoOnAsync(Actor actor, Held held)
     {
         if (held.StepsLeft-- == 0)
@@ -98,7 +98,7 @@ internal sealed class LeaseWorkload : IWorkload
     private static Task<bool> ReadAsync(Actor actor, string key, string op) =>
         actor.ReadAsync(key, op, async client => await client.GetAsync(key).ConfigureAwait(false) is not null);
 
-    /// <summary>Whether the lease was there.</summary>
+    /// <summary>Executes the call and returns whether the lease existed.</summary>
     private static async Task<bool> FoundAsync(Func<Task> call)
     {
         try

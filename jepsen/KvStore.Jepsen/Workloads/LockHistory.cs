@@ -6,23 +6,23 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Decides about critical sections. Tokens of a lock grow: an acquisition that was called after another had returned
-/// has the greater one. No write with an older token is accepted that was called after an acquisition had returned; and
-/// of the writes of a key, in the order of their revisions, none has an older token than one before it. No two accepted
-/// writes of a key have the same number: one of them would have overwritten what it had not read. And what is read of
-/// the keys is linearizable, without the writes that were refused.
+/// Checks lock histories. (1) An acquisition that starts after another has completed receives a greater token. (2) A
+/// write is rejected if it starts after an acquisition with a newer token has completed. (3) The tokens of a key's
+/// writes never decrease in revision order. (4) No two accepted writes of a key contain the same number, which would be
+/// a lost update. (5) The reads and writes of the keys are linearizable, ignoring rejected writes.
 /// </summary>
 internal static class LockHistory
 {
     public const string Acquire = "acquire", Get = "get", Write = "write";
 
     /// <summary>
-    /// What a section writes: the number after the one that it found, and its token, so that no value is written twice.
+    /// Returns the value that a critical section writes: the incremented number, followed by the token to make the
+    /// value unique.
     /// </summary>
     public static string Next(string? found, ulong token) =>
         string.Create(CultureInfo.InvariantCulture, $"{(found is null ? 1 : NumberOf(found) + 1)} by {token}");
 
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken)
     {
         var entries = HistoryFile.Read(file);
@@ -36,7 +36,7 @@ internal static class LockHistory
         if (wrong is not null)
             return new Judgement(Verdict.NotLinearizable, $"{Verdict.NotLinearizable}: {wrong.Reason}",
                 Judgement.Of(Registers(entries.Where(e => e.Key == wrong.Key)), cancellationToken).Drawn);
-        // What was read: accepted writes in order, and nothing of a refused one.
+        // Reads must observe the accepted writes in order, and must never observe a rejected write.
         var read = Judgement.Of(Registers(entries), cancellationToken);
         if (read.Verdict != Verdict.Linearizable) return read;
         var refused = entries.Count(e => e is { Op: Write, Outcome: Outcome.Failed });
@@ -51,7 +51,10 @@ internal static class LockHistory
         ? number
         : throw new UsageException($"{file}:{entry.Line}: \"{entry.Op}\" needs a whole number");
 
-    /// <summary>Null: those that were called after another one had returned have the greater token.</summary>
+    /// <summary>
+    /// Finds an acquisition whose token is not greater than that of an acquisition that completed before it started.
+    /// Returns null if there is none.
+    /// </summary>
     public static HistoryFault? TokensThatDoNotGrow(IEnumerable<Acquisition> acquisitions)
     {
         foreach (var of in acquisitions.GroupBy(a => a.Lock, StringComparer.Ordinal))
@@ -139,16 +142,16 @@ internal static class LockHistory
         long.Parse(value.AsSpan(0, value.IndexOf(' ')), NumberStyles.None, CultureInfo.InvariantCulture);
 }
 
-/// <summary>A lock that was acquired, or an election that was won.</summary>
+/// <summary>A successful lock acquisition or election campaign.</summary>
 internal sealed record Acquisition(string Lock, ulong Token, Entry Entry);
 
-/// <summary>What is wrong, and where.</summary>
+/// <summary>A violation in a history, with the affected key.</summary>
 internal sealed record HistoryFault(string Key, string Reason);
 
 /// <summary>An accepted write of a critical section.</summary>
 internal sealed record SectionWrite(string Lock, ulong Token, string Value, ulong Revision, Entry Entry)
 {
-    /// <exception cref="UsageException">The line is broken.</exception>
+    /// <exception cref="UsageException">The line is malformed.</exception>
     public static SectionWrite Of(string file, Entry entry)
     {
         if (entry.In is not JsonObject request || request["lock"] is not JsonValue name

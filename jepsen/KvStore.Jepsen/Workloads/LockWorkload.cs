@@ -7,9 +7,9 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Critical sections: each reads a number in one of several groups, and writes it back greater by one, under a lock
-/// that all who use the key take. In half of them the client stands still for longer than its lease lasts between the
-/// two, and goes on as if it still had the lock.
+/// Runs critical sections that read a number and write it back incremented, while holding the lock for its key. The
+/// keys are in several groups. In half of the sections, the client pauses between the read and the write until its
+/// lease has expired, and then continues as if it still held the lock.
 /// </summary>
 internal sealed class LockWorkload(Fencing fencing) : IWorkload
 {
@@ -26,7 +26,8 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
     }
 
     /// <summary>
-    /// Whatever became of those who held a lock or waited for it, it can be had; and what is there is read.
+    /// Verifies that every lock can still be acquired, regardless of what happened to earlier holders and waiters, and
+    /// then reads every key.
     /// </summary>
     public async Task<bool> FinishAsync(Actor actor) =>
         await FinalReads.AllAsync(_keys.Used, key => TakeAsync(actor, key)).ConfigureAwait(false)
@@ -91,7 +92,7 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
     private static string LockOf(string key) => string.Create(CultureInfo.InvariantCulture, $"of {key}");
 }
 
-/// <summary>Whether the writes of a section carry its token.</summary>
+/// <summary>Whether the writes of a critical section carry its fencing token.</summary>
 internal enum Fencing
 {
     On,

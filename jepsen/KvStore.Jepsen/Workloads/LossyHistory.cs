@@ -11,7 +11,7 @@ namespace KvStore.Jepsen.Workloads;
 /// </summary>
 internal static class LossyHistory
 {
-    /// <exception cref="UsageException">The workload promises nothing once writes are lost.</exception>
+    /// <exception cref="UsageException">The workload has no guarantees to check once writes are lost.</exception>
     public static WorkloadKind Adapt(WorkloadKind workload) => workload.Name switch
     {
         "lock" => workload with { Judge = JudgeLocks },

@@ -2,14 +2,15 @@ using KvStore.Jepsen.Recording;
 
 namespace KvStore.Jepsen.Workloads;
 
-/// <summary>How long clients wait between two operations.</summary>
+/// <summary>Controls the pauses between a client's operations.</summary>
 internal static class Pace
 {
     private const int LongRestOfReader = 30;
     private static readonly TimeSpan LongRest = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Waits a random time up to twice the mean, a reader sometimes much longer; ends early when the load ends.
+    /// Waits for a random time of up to twice the mean. A reader sometimes waits much longer. Returns early when the
+    /// load stops.
     /// </summary>
     public static async Task RestAsync(Actor actor, TimeSpan mean, CancellationToken stop)
     {

@@ -4,15 +4,16 @@ using KvStore.Jepsen.Recording;
 
 namespace KvStore.Jepsen.Workloads;
 
-/// <summary>The operations on one key, recorded as the checker reads them.</summary>
+/// <summary>Executes single-key operations and records them in the checker's format.</summary>
 internal static class RegisterOperations
 {
     private static readonly KvReadOptions Quorum = new() { Consistency = KvConsistency.Quorum };
     private static readonly KvReadOptions Follower = new() { Consistency = KvConsistency.Follower };
 
     /// <summary>
-    /// By one of the consistencies that promise linearizability, most often the default one. A reader uses that alone:
-    /// the others would make it wait at a leader that lost its quorum, instead of hearing what such a leader says.
+    /// Reads a key with a random linearizable consistency level, usually the default. Readers always use the default,
+    /// because the other levels would block at a leader that has lost its quorum instead of exposing its stale
+    /// responses.
     /// </summary>
     public static Task<bool> GetAsync(Actor actor, string key)
     {
@@ -38,11 +39,11 @@ internal static class RegisterOperations
         actor.WriteAsync(key, "delete", null,
             async client => (await client.DeleteAsync(key).ConfigureAwait(false)).Existed);
 
-    /// <param name="actor">Who does it.</param>
+    /// <param name="actor">The client that executes the swap.</param>
     /// <param name="key">The key.</param>
-    /// <param name="expected">Null: that there is no such key.</param>
+    /// <param name="expected">The expected value, or null if the key must not exist.</param>
     /// <param name="value">The new value.</param>
-    /// <param name="learn">Takes the whole answer, which the history does not need.</param>
+    /// <param name="learn">Receives the full response, of which the history records only a part.</param>
     public static Task<bool> SwapAsync(Actor actor, string key, string? expected, string value,
         Action<CompareAndSwapResult> learn) =>
             actor.WriteAsync(key, "cas", new JsonArray(expected, value), async client =>

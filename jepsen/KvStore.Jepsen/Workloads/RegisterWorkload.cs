@@ -3,8 +3,8 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Registers: every value is written once. A third of the clients only read: what serves a stale value has no reason to
-/// send them elsewhere.
+/// Runs gets, puts and deletes on registers. Every written value is unique. A third of the clients only read, so a node
+/// that serves stale values has no reason to redirect them.
 /// </summary>
 internal sealed class RegisterWorkload : IWorkload
 {

@@ -66,7 +66,7 @@ internal sealed class SchedulerWorkload : IWorkload
             MissedRuns = KvMissedRuns.RunAll, MaxAttempts = int.MaxValue, RetryDelay = TimeSpan.Zero,
         });
 
-    /// <param name="luck">With 0 the worker pauses beyond its lease, and with 1 it fails.</param>
+    /// <param name="luck">Selects the behaviour: 0 pauses the worker beyond its lease, and 1 makes it fail.</param>
     /// <returns>False if no job was available.</returns>
     private static async Task<bool> WorkAsync(KvClient client, int luck)
     {

@@ -7,18 +7,18 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Decides about sets that only grow. A history is linearizable if and only if (1) every element of a read was being
-/// added, or had been, before the read ended; (2) of any two reads one contains the other, and one that was called
-/// after the other had returned contains it; (3) a read that was called after an add had returned, or that found an
-/// element whose add was called after that, has the element. For what is wrong, the history of the one element as a
-/// register is drawn, as the register checker sees it.
+/// Checks histories of grow-only sets. A history is linearizable if and only if three conditions hold. (1) The add of
+/// every element in a read started before the read completed. (2) Of any two reads, one contains the other, and a read
+/// contains every read that completed before it started. (3) If an add completed before a read started, or before the
+/// add of any element in that read started, the read contains the added element. For a violation, the timeline shows
+/// the affected element as a register.
 /// </summary>
 internal static class SetHistory
 {
     public const string Add = "add";
     public const string Read = "read";
 
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken)
     {
         var sets = new List<SetReads>();
@@ -47,17 +47,17 @@ internal static class SetHistory
     }
 }
 
-/// <summary>What is wrong with which element.</summary>
+/// <summary>A violation in a set's history, with the affected element.</summary>
 internal sealed record SetFault(int Element, string Reason);
 
-/// <summary>The adds and the answered reads of one set.</summary>
+/// <summary>The adds and the completed reads of one set.</summary>
 internal sealed class SetReads
 {
     private SetReads(string key) => Key = key;
 
     public string Key { get; }
 
-    /// <summary>By element; those that certainly failed are left out.</summary>
+    /// <summary>The add of each element, excluding adds that certainly failed.</summary>
     public SortedDictionary<int, Entry> Adds { get; } = [];
 
     public List<(Entry Entry, HashSet<int> Elements)> Reads { get; } = [];
@@ -90,10 +90,10 @@ internal sealed class SetReads
         return set;
     }
 
-    /// <summary>Null: the history is linearizable.</summary>
+    /// <summary>Returns the first violation, or null if the history is linearizable.</summary>
     public SetFault? FirstWrong() => WrongOfElements() ?? WrongOfReads();
 
-    /// <summary>One element as a register that is put once and read by every scan.</summary>
+    /// <summary>Returns the history of one element as a register that is written once and read by every scan.</summary>
     public History AsRegister(int element)
     {
         var key = $"{Key}/{element}";
@@ -121,7 +121,7 @@ internal sealed class SetReads
             foreach (var element in elements)
                 if (!Adds.TryGetValue(element, out var add) || add.Call > entry.Return)
                     return new SetFault(element, $"a read (line {entry.Line}) found {element}, which nobody had added");
-            // The read came after all that it found began.
+            // The read took effect after the adds of all elements that it returned had started.
             var after = elements.Count > 0 ? Math.Max(entry.Call, elements.Max(e => Adds[e].Call)) : entry.Call;
             foreach (var (element, add) in Adds)
                 if (add.Outcome == Outcome.Completed && add.Return < after && !elements.Contains(element))
@@ -146,8 +146,8 @@ internal sealed class SetReads
                         + $"the second misses {element}");
         }
 
-        // Every read is contained in the next now, so a read that returned before a smaller one was called is the only
-        // thing left that can be wrong.
+        // Each read is now known to be a subset of the next. The only remaining violation is a read that completed
+        // before a smaller read started.
         var latestCall = (long.MinValue, Reads: ordered.Count > 0 ? ordered[0] : default);
         foreach (var read in ordered)
         {

@@ -6,8 +6,9 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// A set whose elements are keys under one prefix, so in one range: clients add elements, others scan. A scan is one
-/// snapshot, so it has all that was added before it, and of any two scans one contains the other.
+/// Writers add elements to a set, and readers scan it. The elements are keys under one prefix, and therefore in one
+/// range. A scan reads one snapshot, so it must contain all earlier adds, and of any two scans one must contain the
+/// other.
 /// </summary>
 internal sealed class SetWorkload : IWorkload
 {

@@ -6,12 +6,15 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Workloads;
 
-/// <summary>Transactions, carried out and recorded as the checker reads them.</summary>
+/// <summary>Executes transactions and records them in the checker's format.</summary>
 internal static class TransactionOperations
 {
     public const string Op = "txn";
 
-    /// <summary>What the gets of the branch that was taken found, in order; null when there was no answer.</summary>
+    /// <summary>
+    /// Returns whether the conditions held and the results of the executed gets in order, or null if the call did not
+    /// complete.
+    /// </summary>
     public static Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAsync(Actor actor,
         Transaction transaction) => CallAsync(actor, transaction, client => client.Transaction());
 

@@ -6,10 +6,10 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Decides about watches. The whole history of a feed, watched at the end, is the measure: its revisions grow; each
-/// acknowledged write is in it, at its revision; and each event in it is a write that somebody had called. Every
-/// stretch of every watch tells exactly what the whole history has behind its beginning up to its end, and begins where
-/// the watch's stretch before it ended.
+/// Checks watch histories against the complete history of each feed, which is read at the end of the run. In that
+/// history, revisions must increase, every acknowledged write must appear at its revision, and every event must come
+/// from a client's write. Each segment of a watch must contain exactly the events after its start revision up to its
+/// end revision, and must start where the previous segment ended.
 /// </summary>
 internal static class WatchHistory
 {
@@ -18,12 +18,12 @@ internal static class WatchHistory
     public const string Watch = "watch";
     public const string Whole = "whole";
 
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken) =>
         Judge(file, HistoryFile.Read(file), cancellationToken);
 
-    /// <summary>Judges a part of the entries of a file.</summary>
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <summary>Checks a subset of a file's entries.</summary>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, IEnumerable<Entry> history, CancellationToken cancellationToken)
     {
         var nothing = LinearizabilityChecker.Check(History.Of([]), cancellation: cancellationToken);
@@ -111,10 +111,10 @@ internal static class WatchHistory
         return null;
     }
 
-    /// <summary>One write as a watch told it; a null value: the key was deleted.</summary>
+    /// <summary>A write that a watch reported. A null value means that the key was deleted.</summary>
     private sealed record Told(ulong Revision, string Key, string? Value);
 
-    /// <summary>What a watch told at one go.</summary>
+    /// <summary>The events that a watch reported in one uninterrupted segment.</summary>
     private sealed record Stretch(int Watch, ulong? From, ulong? Through, IReadOnlyList<Told> Events, long Call,
         long Return, int Line)
     {

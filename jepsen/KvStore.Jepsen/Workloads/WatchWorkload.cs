@@ -7,9 +7,9 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Writers put and delete keys of a few feeds, each of which lies in one range; readers watch a feed, stop, and go on
-/// behind their resume token at whatever node serves them. At the end each feed's whole history is watched from its
-/// first revision: what everybody was told is compared with it.
+/// Writers put and delete the keys of a few feeds, each of which is a prefix in one range. Readers watch a feed, stop,
+/// and resume from their resume token at any node. At the end, each feed is watched from its first revision, and the
+/// events that the readers received are compared with that complete history.
 /// </summary>
 internal sealed class WatchWorkload : IWorkload
 {
@@ -55,14 +55,14 @@ internal sealed class WatchWorkload : IWorkload
         await Pace.RestAsync(actor, RestOfWriter, stop).ConfigureAwait(false);
     }
 
-    /// <summary>One stretch of a watch: some seconds, then it is left and resumed by the next step.</summary>
+    /// <summary>Runs one segment of a watch for up to a few seconds. The next step resumes the watch.</summary>
     private async Task WatchAsync(Actor actor, CancellationToken stop)
     {
         var place =
             _places.GetOrAdd(actor,
                 _ => new Place(Feeds[actor.Random.Next(Feeds.Length)], Interlocked.Increment(ref _watches), null,
                     null));
-        // Now and then another watch begins.
+        // Occasionally start a new watch instead of resuming.
         if (actor.Random.Next(12) == 0)
             place = new Place(Feeds[actor.Random.Next(Feeds.Length)], Interlocked.Increment(ref _watches), null, null);
         using var leave = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -79,12 +79,12 @@ internal sealed class WatchWorkload : IWorkload
             }
             catch (OperationCanceledException) when (leave.IsCancellationRequested)
             {
-                // That is how a stretch ends.
+                // Cancellation is the normal end of a segment.
                 place = stretch.End;
             }
             catch (KvException) when (stretch.HasBegun)
             {
-                // What came before the failure counts.
+                // Keep the events that arrived before the failure.
                 place = stretch.End;
             }
             return stretch.ToJson();
@@ -92,7 +92,7 @@ internal sealed class WatchWorkload : IWorkload
         _places[actor] = place;
     }
 
-    /// <summary>Everything that was ever written to a feed.</summary>
+    /// <summary>Writes a final key, and then records all events of the feed up to that write.</summary>
     private static async Task<bool> WholeAsync(Actor actor, string feed)
     {
         ulong last = 0;
@@ -116,7 +116,7 @@ internal sealed class WatchWorkload : IWorkload
             }
             catch (OperationCanceledException) when (patience.IsCancellationRequested)
             {
-                // Not all of it: the caller tries again.
+                // The history is incomplete, so the caller retries.
                 isWhole = false;
             }
             return stretch.ToJson();
@@ -124,7 +124,7 @@ internal sealed class WatchWorkload : IWorkload
         return isAnswered && isWhole;
     }
 
-    /// <summary>Where a watch stands; without a revision it has not begun.</summary>
+    /// <summary>The position of a watch. The revision is null until the watch has started.</summary>
     private sealed record Place(string Feed, int Watch, KvResumeToken? Token, ulong? Revision);
 
     private sealed class Stretch

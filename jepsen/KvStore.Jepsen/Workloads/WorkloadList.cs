@@ -3,18 +3,17 @@ using KvStore.Jepsen.Workloads.EtcdApi;
 
 namespace KvStore.Jepsen.Workloads;
 
-/// <summary>One kind of load.</summary>
-/// <param name="Name">As the command line names it.</param>
-/// <param name="Summary">One line for people.</param>
-/// <param name="Begin">Makes the load of one run.</param>
-/// <param name="Judge">Decides about a history that it recorded: from a file, so that an old history can be judged
-/// again.</param>
+/// <summary>The definition of a workload and its checker.</summary>
+/// <param name="Name">The name on the command line.</param>
+/// <param name="Summary">A one-line description for the help text.</param>
+/// <param name="Begin">Creates the workload instance for one run.</param>
+/// <param name="Judge">Checks a recorded history. It reads a file, so that old histories can be checked again.</param>
 internal sealed record WorkloadKind(string Name, string Summary, Func<IWorkload> Begin,
     Func<string, CancellationToken, Judgement> Judge)
 {
     /// <summary>
-    /// A call may take long because another client holds what it wants: how long it takes says nothing about the
-    /// cluster.
+    /// Whether calls may block on other clients, for example while waiting for a lock. Their latency then says nothing
+    /// about the cluster's health.
     /// </summary>
     public bool CallsWaitForOthers { get; init; }
 
@@ -22,7 +21,7 @@ internal sealed record WorkloadKind(string Name, string Summary, Func<IWorkload>
     public bool SupportsTls { get; init; } = true;
 }
 
-/// <summary>All workloads.</summary>
+/// <summary>The registry of all workloads.</summary>
 internal static class WorkloadList
 {
     public static IReadOnlyList<WorkloadKind> All { get; } =
@@ -79,7 +78,7 @@ internal static class WorkloadList
         },
     ];
 
-    /// <summary>What goes wrong without something that the product has: these must not pass.</summary>
+    /// <summary>Workloads that deliberately omit a safety feature of the product, and are expected to fail.</summary>
     public static IReadOnlyList<WorkloadKind> Demonstrations { get; } =
     [
         new("lock-without-fencing", "the same critical sections without fences, which lose updates",

@@ -3,7 +3,7 @@ using KvStore.Jepsen.Recording;
 
 namespace KvStore.Jepsen.Workloads;
 
-/// <summary>What a workload may use for work outside its clients' steps.</summary>
+/// <summary>The resources that a workload may use for setup and background work.</summary>
 /// <param name="Client">A client with default timeouts.</param>
 /// <param name="Recorder">The run's recorder. Its clock starts again when the load begins.</param>
 /// <param name="Directory">The output directory of the run.</param>

@@ -7,7 +7,7 @@ namespace KvStore.Cli.Bundles;
 /// <summary>The contents of <c>kvctl debug bundle</c>.</summary>
 internal sealed record DebugBundle(DateTimeOffset Time, KvInspection Inspection, KvEventList Events, KvSlowReport Slow)
 {
-    /// <summary>The parts that are missing of nodes that answered.</summary>
+    /// <summary>The parts that are missing from the reports of nodes that responded.</summary>
     public IEnumerable<(ulong Node, string Omission)> Omissions =>
         from node in Inspection.Nodes
         let id = node.Status.NodeId

@@ -7,15 +7,18 @@ using System.Text.RegularExpressions;
 namespace KvStore.Cli.Certificates;
 
 /// <summary>
-/// Makes certificates, without a network: ECDSA on P-256, which every TLS library takes. What a certificate stands for
-/// is a URI among its names: <c>kvstore://CLUSTER/node/ID</c> or <c>kvstore://CLUSTER/client/NAME</c>.
+/// An offline certificate authority (CA). It uses ECDSA P-256 keys, which every TLS library supports. A certificate's
+/// identity is a URI in its subject alternative names: <c>kvstore://CLUSTER/node/ID</c> or
+/// <c>kvstore://CLUSTER/client/NAME</c>.
 /// </summary>
 internal sealed partial class Authority : IDisposable
 {
     public const string Name = "ca";
     private const string ServerUsage = "1.3.6.1.5.5.7.3.1", ClientUsage = "1.3.6.1.5.5.7.3.2";
     private const string Names = "2.5.29.17", ExtendedUsage = "2.5.29.37";
-    /// <summary>A machine whose clock is behind takes a new certificate all the same.</summary>
+    /// <summary>
+    /// Certificates are backdated by this much, so that a machine whose clock is behind accepts them.
+    /// </summary>
     private static readonly TimeSpan ClockDifference = TimeSpan.FromHours(1);
     private readonly X509Certificate2 _certificate;
     private readonly CertificateFiles _files;
@@ -47,12 +50,12 @@ internal sealed partial class Authority : IDisposable
         return certificate;
     }
 
-    /// <param name="directory">Where ca.crt and ca.key are.</param>
-    /// <param name="cluster">Null: as the authority is called.</param>
+    /// <param name="directory">The directory that contains ca.crt and ca.key.</param>
+    /// <param name="cluster">The cluster name, or null to use the CA's common name.</param>
     public static Authority Open(string directory, string? cluster = null) =>
         new(new CertificateFiles(directory, Name), cluster);
 
-    /// <summary>For a node: it serves with the certificate, and calls other nodes with it.</summary>
+    /// <summary>Issues a node certificate, which is valid for both server and client authentication.</summary>
     public X509Certificate2 IssueNode(CertificateFiles files, int node, IEnumerable<string> hosts, int days)
     {
         var names = new SubjectAlternativeNameBuilder();
@@ -74,7 +77,7 @@ internal sealed partial class Authority : IDisposable
         return Issue(files, client, names, [ClientUsage], days);
     }
 
-    /// <summary>The same names and usages with a new key and a new end.</summary>
+    /// <summary>Reissues a certificate with the same names and usages, but with a new key and expiry date.</summary>
     public X509Certificate2 Renew(CertificateFiles files, int days)
     {
         using var old = files.ReadWithoutKey();
@@ -139,8 +142,8 @@ internal sealed partial class Authority : IDisposable
     }
 
     /// <summary>
-    /// Up to a twelfth earlier, by the name: certificates that were made together must not end together, and those of
-    /// nodes 1 to 29 all differ.
+    /// Returns the expiry date, shortened by up to a twelfth of the lifetime depending on the name. This staggers the
+    /// expiry of certificates that were issued together. Nodes 1 to 29 all get different offsets.
     /// </summary>
     private static DateTimeOffset EndFor(string name, DateTimeOffset now, int days)
     {

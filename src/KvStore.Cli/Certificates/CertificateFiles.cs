@@ -5,7 +5,7 @@ using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Certificates;
 
-/// <summary>A certificate and its key: the files NAME.crt and NAME.key of a directory, in PEM.</summary>
+/// <summary>The PEM files NAME.crt and NAME.key, which hold a certificate and its private key.</summary>
 internal sealed record CertificateFiles(string Directory, string Name)
 {
     public const string CertificateEnding = ".crt";
@@ -14,7 +14,7 @@ internal sealed record CertificateFiles(string Directory, string Name)
 
     public string Key => Path.Combine(Directory, Name + ".key");
 
-    /// <exception cref="CommandException">One of them is there already.</exception>
+    /// <exception cref="CommandException">One of the files already exists.</exception>
     public void MustBeNew()
     {
         foreach (var file in (string[])[Certificate, Key])
@@ -22,7 +22,7 @@ internal sealed record CertificateFiles(string Directory, string Name)
                 throw new CommandException(ExitCode.Error, $"{file} already exists; renew it, or remove it first");
     }
 
-    /// <exception cref="CommandException">They cannot be used.</exception>
+    /// <exception cref="CommandException">A file is missing or invalid, or the key does not match.</exception>
     public X509Certificate2 Read()
     {
         foreach (var file in (string[])[Certificate, Key])
@@ -40,8 +40,8 @@ internal sealed record CertificateFiles(string Directory, string Name)
         }
     }
 
-    /// <summary>The key may be on its owner's machine alone, or lost.</summary>
-    /// <exception cref="CommandException">It cannot be used.</exception>
+    /// <summary>Reads only the certificate, because the key may be lost or exist only on its owner's machine.</summary>
+    /// <exception cref="CommandException">The certificate file is missing or invalid.</exception>
     public X509Certificate2 ReadWithoutKey()
     {
         if (!File.Exists(Certificate)) throw new CommandException(ExitCode.Error, $"{Certificate} does not exist");
@@ -57,7 +57,7 @@ internal sealed record CertificateFiles(string Directory, string Name)
 
     public bool CertificateContainsKey() => ReadPem(Certificate).Contains("PRIVATE KEY-----", StringComparison.Ordinal);
 
-    /// <summary>Each file is replaced whole; only its owner may read the key.</summary>
+    /// <summary>Replaces each file atomically. The key file is readable only by its owner.</summary>
     public void Write(X509Certificate2 certificate, ECDsa key)
     {
         System.IO.Directory.CreateDirectory(Directory);
@@ -70,9 +70,9 @@ internal sealed record CertificateFiles(string Directory, string Name)
 
     private static void Replace(string file, string pem, UnixFileMode mode)
     {
-        // Not ".new", which is a likely name for the next key that an operator has prepared.
+        // Avoid the suffix ".new", which an operator might use for a key that is prepared for rotation.
         var temporary = file + ".kvctl-tmp";
-        // What an interrupted run left would keep its own mode.
+        // Delete any file that an interrupted run left behind, because it would keep its old permissions.
         File.Delete(temporary);
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = mode;

@@ -2,6 +2,6 @@ namespace KvStore.Cli.Certificates;
 
 internal static class NodeHosts
 {
-    /// <summary>By which a node's own machine reaches it.</summary>
+    /// <summary>The host names and addresses by which a node is reached from its own machine.</summary>
     public static readonly string[] OwnMachine = ["localhost", "127.0.0.1", "::1"];
 }

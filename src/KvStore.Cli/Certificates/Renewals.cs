@@ -46,7 +46,7 @@ internal sealed class Renewals(Authority authority, string directory)
             if (IsAuthority(certificate)) return "it is a CA certificate";
             if (!authority.HasIssued(certificate)) return "another CA issued it" + byName;
             if (files.CertificateContainsKey()) return "it also contains a private key" + byName;
-            // A key that does not match the certificate belongs to something else.
+            // A key that does not match the certificate belongs to something else, and must not be overwritten.
             if (File.Exists(files.Key)) files.Read().Dispose();
             return null;
         }

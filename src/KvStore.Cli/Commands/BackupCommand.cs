@@ -183,7 +183,9 @@ internal static class BackupCommand
         backup.Keyspaces.Count == 0 ? "-" : string.Join(',', backup.Keyspaces), backup.ClusterId ?? "-",
     ];
 
-    /// <summary>Scripts depend on these words.</summary>
+    /// <summary>
+    /// Returns the name of the backup's state. Scripts depend on these names, so they must not change.
+    /// </summary>
     private static string StateOf(KvBackupInfo backup) => backup.State switch
     {
         KvBackupState.Finished => backup.IsEncrypted ? "whole, encrypted" : "whole",

@@ -20,7 +20,7 @@ internal static class BenchCommand
     {
         public IReadOnlyList<KvBytes> Prefixes { get; init; } = [DefaultPrefix];
 
-        /// <summary>The most operations per second, or 0 for no limit.</summary>
+        /// <summary>The maximum number of operations per second, or 0 for no limit.</summary>
         public int Rate { get; init; }
     }
 
@@ -86,7 +86,7 @@ internal static class BenchCommand
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // No call has failed: that would have been thrown instead.
+            // Print the partial results. No call has failed, because its exception would have been thrown instead.
             var elapsed = Stopwatch.GetElapsedTime(started);
             if (latencies.Take(next + 1).Where(ticks => ticks > 0).ToArray() is { Length: > 0 } done)
                 context.Print(Describe(options, done, elapsed));

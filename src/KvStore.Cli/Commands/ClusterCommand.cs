@@ -28,7 +28,7 @@ internal static class ClusterCommand
         return command;
     }
 
-    /// <summary>Exit code 5 when a node does not serve.</summary>
+    /// <summary>Prints the status of every node, and returns exit code 5 if any node is not ready.</summary>
     internal static async Task<ExitCode> StatusAsync(CommandContext context, CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);

@@ -2,9 +2,7 @@ using System.CommandLine;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>
-/// What all commands share when they are built: how their work is run and where their options come from.
-/// </summary>
+/// <summary>Creates commands and connects their handlers to the global options and the shared error handling.</summary>
 internal sealed class CommandBuilder(GlobalOptions globals, CliConsole console)
 {
     public CliConsole Console => console;
@@ -16,7 +14,7 @@ internal sealed class CommandBuilder(GlobalOptions globals, CliConsole console)
         return command;
     }
 
-    /// <summary>The words of a command that `lock` and `elect` run.</summary>
+    /// <summary>Creates the argument for the child command that `lock` and `elect` run.</summary>
     public static Argument<string[]> HeldCommand(string meanwhile) =>
         new BytesArgument<string[]>("COMMAND")
         {
@@ -26,7 +24,7 @@ internal sealed class CommandBuilder(GlobalOptions globals, CliConsole console)
         };
 
     /// <summary>
-    /// As <see cref="Runs"/>, for one that goes on until it is interrupted, or until nobody reads what it prints.
+    /// Like <see cref="Runs"/>, but for a command that runs until it is interrupted or its output is closed.
     /// </summary>
     public Command RunsOn(Command command, Func<ParseResult, CommandContext, CancellationToken, Task<ExitCode>> run) =>
         Runs(command, async (parsed, context, token) =>
@@ -35,7 +33,7 @@ internal sealed class CommandBuilder(GlobalOptions globals, CliConsole console)
         return await run(parsed, context, reader.Token).ConfigureAwait(false);
     });
 
-    /// <summary>Gives a command its work; <paramref name="run"/> reads the parsed options and does it.</summary>
+    /// <summary>Sets the handler of a command. <paramref name="run"/> receives the parsed options.</summary>
     public Command Runs(Command command, Func<ParseResult, CommandContext, CancellationToken, Task<ExitCode>> run)
     {
         command.SetAction(

@@ -45,7 +45,7 @@ internal static class DeleteCommand
             var given = (result.GetValue(key) is not null ? 1 : 0)
                 + (!string.IsNullOrEmpty(result.GetValue(prefix)) ? 1 : 0) + (interval ? 1 : 0)
                 + (result.GetValue(all) ? 1 : 0);
-            // A variable that is not set must not delete everything.
+            // Treat an empty prefix or interval as missing, so that an unset script variable cannot delete all keys.
             if (given != 1)
                 result.AddError(
                     "specify exactly one of KEY, --prefix, --start/--end and --all; an empty prefix or interval is not "
@@ -105,14 +105,14 @@ internal static class DeleteCommand
     private static async Task<long?> TryDeleteAtomicallyAsync(KvClient client, KvRange range, KvWriteOptions write,
         CancellationToken cancellationToken)
     {
-        // An operation needs a start key, and no key precedes this one.
+        // The operation needs a non-empty start key, so use the smallest possible key.
         if (range.Start.Length == 0) range = range with { Start = new byte[] { 0 } };
         try
         {
             return (await client.Transaction().Then(KvOperation.Delete(range)).CommitAsync(write, cancellationToken)
                 .ConfigureAwait(false)).Delete(0).Deleted;
         }
-        // An invalid interval remains an error. A valid one can have too many keys.
+        // An invalid interval remains an error. For a valid interval, the exception can mean that it has too many keys.
         catch (KvException e) when (e is KvNotColocatedException || (e is KvInvalidArgumentException
             && (range.End.Length == 0 || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)))
         {

@@ -2,11 +2,11 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>Waits until a node is empty, or gone, and says meanwhile what it waits for.</summary>
+/// <summary>Waits until a node has been drained or removed, and reports the progress.</summary>
 internal sealed class Departure(KvClient client, CommandContext context, ulong node)
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
-    /// <summary>So often is told how far it is when nothing else has changed.</summary>
+    /// <summary>The interval at which progress is reported while the reasons for waiting stay the same.</summary>
     private static readonly TimeSpan TellInterval = TimeSpan.FromSeconds(10);
 
     private KvClusterMap? _newest;
@@ -28,7 +28,7 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
                 case { State: KvNodeState.Draining or KvNodeState.Leaving }:
                     break;
                 case not null when told.Length == 0 && time.GetElapsedTime(begin) < TellInterval:
-                    // The node that gave the map has not applied the drain yet.
+                    // The node that returned the map has not applied the drain yet.
                     await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false);
                     continue;
                 default:
@@ -59,7 +59,7 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
         while (await MapAsync(cancellationToken).ConfigureAwait(false) is var map
             && map.Nodes.FirstOrDefault(each => each.Id == node) is { } known)
         {
-            // At first the node that gave the map may not have applied the removal.
+            // Allow some time, because the node that returned the map may not have applied the removal yet.
             if (known.State != KvNodeState.Leaving && TimeProvider.System.GetElapsedTime(begin) >= TellInterval)
                 return Say($"node {node} stays in the cluster: its removal was cancelled", ExitCode.Error);
             var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
@@ -71,7 +71,9 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
         return Say($"node {node} has left the cluster: you can stop its process and delete its data", ExitCode.Ok);
     }
 
-    /// <summary>The newest map that any node gave: a node that has left answers with its last one.</summary>
+    /// <summary>
+    /// Returns the newest map seen so far, because a node that has left the cluster keeps returning its outdated map.
+    /// </summary>
     private async Task<KvClusterMap> MapAsync(CancellationToken cancellationToken)
     {
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);

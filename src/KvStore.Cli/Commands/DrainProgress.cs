@@ -3,20 +3,24 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>What a node that is drained still has, how long that takes, and what it waits for.</summary>
+/// <summary>
+/// Describes a drain: the data left on the node, the estimated completion time and the pending steps.
+/// </summary>
 internal sealed class DrainProgress(ulong node)
 {
     private const ulong MetaGroup = 0;
 
     private (int Replicas, ulong Keys)? _first;
 
-    /// <summary>For each group that is left; empty when there is none.</summary>
+    /// <summary>Describes the state of each remaining group. Returns an empty string if no group remains.</summary>
     public string Reasons(KvClusterMap map, IReadOnlyList<NodeState> states) => string.Join("; ",
         Left(map).Select(group => $"group {group.Id} {Reason(group, states)}").Concat(
             map.Groups.Where(group => group.Leader == node && !Left(map).Contains(group))
                 .Select(group => $"group {group.Id} is changing its leader")));
 
-    /// <summary>As in "2 of 4 replicas left, 1200 of 5000 keys, 950 keys/s, until about 14:07:31".</summary>
+    /// <summary>
+    /// Returns a summary such as "node 3: 2 of 4 replicas left, 1200 keys, 950 keys/s, until about 14:07:31".
+    /// </summary>
     public string Extent(KvClusterMap map, IReadOnlyList<NodeState> states, TimeSpan elapsed, DateTimeOffset now)
     {
         var left = Left(map).ToList();
@@ -31,7 +35,9 @@ internal sealed class DrainProgress(ulong node)
             $"{text}, {rate:0} keys/s, until about {now + TimeSpan.FromSeconds(keys / rate):HH:mm:ss}");
     }
 
-    /// <summary>What keeps an empty node in the cluster; null when it is about to leave.</summary>
+    /// <summary>
+    /// Returns the reason why a drained node cannot leave the cluster yet, or null if it is about to leave.
+    /// </summary>
     public string? WhyItStays(KvClusterMap map, IReadOnlyList<NodeState> states)
     {
         var voters = map.Groups.Where(group => group.Id == MetaGroup).SelectMany(group => group.Replicas)
@@ -40,7 +46,9 @@ internal sealed class DrainProgress(ulong node)
             ? $"node {node} {silent}: start, replace or remove that node" : null;
     }
 
-    /// <summary>The meta group's replica stays for as long as the node is in the cluster.</summary>
+    /// <summary>
+    /// Returns the data groups that still involve the node. Its meta group replica remains until the node is removed.
+    /// </summary>
     private IEnumerable<KvGroup> Left(KvClusterMap map) => map.Groups.Where(
         group => group.Id != MetaGroup && group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == node));
 

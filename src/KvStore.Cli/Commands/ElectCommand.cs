@@ -110,7 +110,7 @@ internal static class ElectCommand
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // An interrupt is how it ends.
+            // An interrupt is the normal way to end this command.
         }
         return ExitCode.Ok;
     }

@@ -5,7 +5,7 @@ using System.Runtime.CompilerServices;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>Each command's working example, shown at the end of its help.</summary>
+/// <summary>Stores a working example for each command, which is shown at the end of its help.</summary>
 internal static class Examples
 {
     private static readonly ConditionalWeakTable<Command, string> ByCommand = [];
@@ -17,7 +17,7 @@ internal static class Examples
     public static bool IsHelp(ParseResult parsed) => parsed.Action is HelpWithExample;
 
     /// <summary>
-    /// Lets the help of all commands end with their example, and that of the root with the exit codes too.
+    /// Appends the example to the help of every command, and the exit codes to the help of the root command.
     /// </summary>
     public static void ShowInHelp(RootCommand root)
     {

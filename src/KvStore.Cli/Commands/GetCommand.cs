@@ -8,7 +8,7 @@ internal static class GetCommand
 {
     internal sealed record Options(KvBytes Key, KvReadOptions Read, ValueEnding Ending);
 
-    /// <summary>What follows the value in the text format.</summary>
+    /// <summary>The terminator that is printed after the value in the text format.</summary>
     internal enum ValueEnding
     {
         NewLine,

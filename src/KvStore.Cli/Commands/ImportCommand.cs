@@ -38,7 +38,7 @@ internal static class ImportCommand
             }
             finally
             {
-                // What stands before a bad line is written, too.
+                // Entries that precede an invalid line are still written.
                 await writer.FlushAsync(cancellationToken).ConfigureAwait(false);
             }
         }

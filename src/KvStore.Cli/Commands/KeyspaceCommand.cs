@@ -135,7 +135,10 @@ internal static class KeyspaceCommand
         });
     }
 
-    /// <summary>Returns the keyspace that the user has seen, because the name may mean another one by now.</summary>
+    /// <summary>
+    /// Asks for confirmation and returns the keyspace that the user confirmed, because its name may meanwhile refer to
+    /// a different keyspace.
+    /// </summary>
     private static async Task<KvKeyspaceInfo> ConfirmAsync(KvClient client, string name, CliConsole console,
         CancellationToken cancellationToken)
     {

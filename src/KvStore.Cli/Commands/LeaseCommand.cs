@@ -8,7 +8,7 @@ namespace KvStore.Cli.Commands;
 
 internal static class LeaseCommand
 {
-    /// <summary>Whether `keep-alive` ends after one renewal.</summary>
+    /// <summary>Whether `keep-alive` exits after one renewal.</summary>
     internal enum Renewals
     {
         One,
@@ -138,7 +138,7 @@ internal static class LeaseCommand
             if (renewals == Renewals.One) return ExitCode.Ok;
             await Task.Delay(status.TimeToLive / 3, cancellationToken).ConfigureAwait(
                 ConfigureAwaitOptions.SuppressThrowing);
-            // An interrupt is how it ends.
+            // An interrupt is the normal way to end this command.
             if (cancellationToken.IsCancellationRequested) return ExitCode.Ok;
         }
     }

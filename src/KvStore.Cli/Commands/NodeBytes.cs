@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>Adds up the keys and values of the groups that have a replica on each node.</summary>
+/// <summary>Calculates, for each node, the total size of the keys and values in its replicas.</summary>
 internal static class NodeBytes
 {
     /// <summary>A working node answers within a second, even if some groups have no leader.</summary>

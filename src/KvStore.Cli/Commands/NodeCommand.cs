@@ -74,7 +74,10 @@ internal static class NodeCommand
             state.Status?.Memory is { } memory ? MemoryOf(memory, format) : null,
         });
 
-    /// <summary>No field is called "node", because scripts search the list's lines for that name.</summary>
+    /// <summary>
+    /// Formats the round-trip times to the peers. The JSON field is not called "node", because scripts search the node
+    /// list for that name.
+    /// </summary>
     private static object RoundTripsOf(KvNodeStatus status, OutputFormat format)
     {
         var peers = status.RoundTrips.OrderBy(peer => peer.Key)
@@ -84,7 +87,9 @@ internal static class NodeCommand
             : string.Join(',', peers.Select(peer => FormattableString.Invariant($"{peer.Node}={peer.Time:0.0}ms")));
     }
 
-    /// <summary>The text omits the uses below 1 MiB, and the level of a node with enough memory.</summary>
+    /// <summary>
+    /// Formats the memory usage. The text format omits categories below 1 MiB, and the memory level if it is normal.
+    /// </summary>
     private static object MemoryOf(KvMemoryStatus memory, OutputFormat format)
     {
         var level = JsonNamingPolicy.SnakeCaseLower.ConvertName(memory.Level.ToString());

@@ -2,9 +2,9 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>One node's line in a listing.</summary>
-/// <param name="Node">As the map has it.</param>
-/// <param name="Status">What it says of itself; null when it does not answer.</param>
+/// <summary>A node and its status, shown as one row of a listing.</summary>
+/// <param name="Node">The node's entry in the cluster map.</param>
+/// <param name="Status">The status that the node reported, or null if it reported none.</param>
 internal sealed record NodeState(KvNode Node, KvNodeStatus? Status)
 {
     public bool Serves => Status is { Ready: true };
@@ -29,8 +29,8 @@ internal static class NodeStates
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The cluster map with all leaders: the node that gave it knows only those of its own groups. Others are asked
-    /// when some are missing, if the user is permitted to ask them.
+    /// Returns the cluster map with the leaders filled in. A node knows only the leaders of its own groups, so the
+    /// other nodes are queried if a leader is missing and the user has the permission.
     /// </summary>
     public static async Task<KvClusterMap> MapAsync(KvClient client, CancellationToken cancellationToken)
     {
@@ -50,7 +50,7 @@ internal static class NodeStates
         ],
     };
 
-    /// <summary>Asks every node of the map at once.</summary>
+    /// <summary>Queries the status of all nodes in the map concurrently.</summary>
     /// <exception cref="KvPermissionDeniedException">
     /// Every node that answered refused the caller. A refusal by only some nodes, whose list of users may be out of
     /// date, appears in their rows.
@@ -71,7 +71,7 @@ internal static class NodeStates
         return state.Denial is { } denial ? throw denial : state;
     }
 
-    /// <summary>Asks every node at once. A node that refuses the caller gets a state without a status.</summary>
+    /// <summary>Queries all nodes concurrently. A node that refuses the caller gets a state without a status.</summary>
     public static Task<NodeState[]> AskEachAsync(KvClient client, KvClusterMap map,
         CancellationToken cancellationToken) =>
         Task.WhenAll(map.Nodes.Select(node => AskOneAsync(client, node, cancellationToken)));

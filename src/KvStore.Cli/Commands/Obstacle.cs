@@ -1,6 +1,9 @@
 namespace KvStore.Cli.Commands;
 
-/// <summary>Something that stops the work that a command waits for, until an operator removes it.</summary>
-/// <param name="Message">What is wrong and what to do.</param>
-/// <param name="Patience">How long it may last before the command gives up, since a restart looks the same.</param>
+/// <summary>
+/// A condition that blocks the operation for which a command is waiting, until an operator resolves it.
+/// </summary>
+/// <param name="Message">A description of the problem and its remedy.</param>
+/// <param name="Patience">How long the command waits before it fails, because a restarting node has the same
+/// symptoms.</param>
 internal sealed record Obstacle(string Message, TimeSpan Patience);

@@ -1,6 +1,6 @@
 namespace KvStore.Cli.Commands;
 
-/// <summary>Ends a waiting command when the same obstacle has lasted too long.</summary>
+/// <summary>Aborts a waiting command when the same obstacle has lasted too long.</summary>
 /// <param name="command">The command to repeat, without the name of the program.</param>
 internal sealed class ObstacleWatch(string command, TimeProvider time)
 {

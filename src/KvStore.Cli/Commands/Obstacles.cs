@@ -2,14 +2,14 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>Finds out from the map and the status of the nodes why a change of members cannot finish.</summary>
+/// <summary>Determines from the cluster map and the node statuses why a membership change cannot finish.</summary>
 internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> states)
 {
     private const ulong MetaGroup = 0;
     private static readonly TimeSpan ElectionPatience = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan RestartPatience = TimeSpan.FromSeconds(60);
 
-    /// <summary>Null while the replacement of the node can finish.</summary>
+    /// <summary>Returns the obstacle to replacing the node, or null if there is none.</summary>
     public Obstacle? ToReplace(ulong node)
     {
         var groups = map.Groups.Where(group => Involves(group, node)).ToList();
@@ -22,7 +22,7 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
                 ? new Obstacle($"the disk of node {node} is nearly full. Free some space", RestartPatience) : null;
     }
 
-    /// <summary>Null while the replicas of the node can be moved away.</summary>
+    /// <summary>Returns the obstacle to moving the node's replicas away, or null if there is none.</summary>
     public Obstacle? ToDrain(ulong node)
     {
         // A user without the permission to read the status sees no node at all.
@@ -33,15 +33,19 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
                 .FirstOrDefault(obstacle => obstacle is not null);
     }
 
-    /// <summary>Null while the drained node can leave the cluster.</summary>
+    /// <summary>Returns the obstacle to removing the drained node, or null if there is none.</summary>
     public Obstacle? ToRemove(ulong node) => FirstWithoutQuorum(map.Groups.Where(group => group.Id == MetaGroup))
         ?? (new DrainProgress(node).WhyItStays(map, states) is { } reason
             ? new Obstacle(reason, RestartPatience) : null);
 
-    /// <summary>Null while every group has a quorum, which the reconciliation after a recovery needs.</summary>
+    /// <summary>
+    /// Returns an obstacle if any group lacks a quorum, which blocks the reconciliation after a recovery.
+    /// </summary>
     public Obstacle? ToRecover() => FirstWithoutQuorum(map.Groups);
 
-    /// <summary>The node runs with an empty data directory and has not been admitted yet.</summary>
+    /// <summary>
+    /// Returns whether the node is running with an empty data directory and has not been admitted yet.
+    /// </summary>
     public static bool AwaitsReplacement(KvNodeStatus status) => status.NotReadyCause == KvErrorReason.NodeWiped;
 
     private Obstacle? ToMove(KvGroup group, ulong node)
@@ -51,7 +55,7 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
             return new Obstacle($"group {group.Id} keeps its replica on node {node} while node {absent.Node} does not "
                 + $"respond. Start node {absent.Node}, or replace it with `kvctl node replace {absent.Node}`",
                 RestartPatience);
-        // A read replica needs no successor, and can become the successor of a voter.
+        // A read replica needs no replacement, and can itself replace a voter.
         var voters = group.Replicas.Where(replica => !replica.IsReadReplica).Select(replica => replica.Node).ToList();
         var hasTarget = group.Wanted.Count > 0 || !voters.Contains(node)
             || voters.Count > (group.DesiredVoters ?? map.ReplicasPerGroup)
@@ -68,7 +72,7 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
         {
             var voters = group.Replicas.Where(replica => replica.Kind == KvReplicaKind.Voter).ToList();
             var faults = voters.Select(FaultOf).OfType<string>().ToList();
-            // A learner has no election timeout, so it keeps naming a leader that is gone.
+            // A learner has no election timeout, so it keeps reporting a leader that no longer exists.
             var hasLeader = RunningReplicas(group).Any(replica => replica.Role == "leader"
                 || (replica.Leader != 0 && voters.Exists(voter => voter.Id == replica.Id)));
             if (hasLeader || voters.Count - faults.Count > voters.Count / 2) continue;

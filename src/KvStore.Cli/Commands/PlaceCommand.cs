@@ -63,7 +63,8 @@ internal static class PlaceCommand
             {
                 var placed = await client.Keyspaces.PlaceAsync(keyspace, isGiven ? placement : null, token)
                     .ConfigureAwait(false);
-                // The state needs the metrics permission, which a change of the policy does not.
+                // Return without querying the placement state, which needs the metrics permission. Changing the policy
+                // does not.
                 if (!parsed.GetValue(wait)) return Print(context, placed, isGiven ? "accepted" : "none", null);
             }
             var status = parsed.GetValue(wait)

@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>Finds the ranges that lose data in a recovery. A pure function of what the survivors report.</summary>
+/// <summary>Finds the ranges that lose data in a recovery, based only on the reports of the surviving nodes.</summary>
 /// <param name="map">The newest map of any survivor.</param>
 /// <param name="plan">The replica with which each group continues.</param>
 /// <param name="held">The ranges that each node has applied. A node that cannot list them has no entry.</param>
@@ -41,7 +41,7 @@ internal sealed class RangeLosses(KvClusterMap map, RecoveryPlan plan,
         // The group may hold the keys in the ranges from before a split or merge. An earlier epoch of the same range
         // does not count, because the range has left the group since then.
         var here = own.Where(each => each.Group == step.Group && (each.Id != range.Id || each.Epoch >= range.Epoch));
-        // The map may have missed a hand-off. It then adopts the ranges that the groups hold.
+        // The map may have missed a hand-off. In that case, it later adopts the ranges that the groups actually hold.
         var elsewhere = plan.Steps.SelectMany(other => (held.GetValueOrDefault(other.Source) ?? [])
             .Where(each => each.Group == other.Group && each.Epoch > range.Epoch));
         return !Cover([.. here.Concat(elsewhere).Where(each => each.Keyspace == range.Keyspace)], range.Keys);

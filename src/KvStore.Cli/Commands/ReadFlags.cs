@@ -3,7 +3,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>How fresh a read must be; shared by get and scan.</summary>
+/// <summary>The read consistency options that get and scan share.</summary>
 internal sealed class ReadFlags
 {
     public Option<bool> Quorum { get; } = new("--quorum")

@@ -7,29 +7,40 @@ namespace KvStore.Cli.Commands;
 /// Waits until every group has a leader, has reconciled its fences and leases, and has settled its open transactions.
 /// The nodes do the work themselves.
 /// </summary>
-/// <param name="lost">The nodes that the recovery has given up.</param>
+/// <param name="lost">The nodes that the recovery has declared lost.</param>
 /// <param name="time">Measures how long an obstacle has lasted.</param>
 internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimeProvider time)
 {
     /// <summary>The first cluster version in which groups reconcile.</summary>
     public const int ClusterVersion = 3;
 
-    /// <summary>A group can finish notifying another one between the two status calls of a single poll.</summary>
+    /// <summary>
+    /// The number of consecutive polls that must show no work. One poll is not enough, because a group can finish
+    /// notifying another group between two status calls of that poll.
+    /// </summary>
     private const int QuietPollsMin = 2;
     private const int PollsPerReport = 50;
     private const string NoLeader = "has no leader";
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan StepPatience = TimeSpan.FromMinutes(5);
-    /// <summary>Client writes also advance a log, so they must not keep a stuck step waiting for ever.</summary>
+    /// <summary>
+    /// The timeout of a step while its group's log advances. Client writes also advance the log, and must not hide a
+    /// stuck step forever.
+    /// </summary>
     private static readonly TimeSpan BusyStepPatience = TimeSpan.FromHours(1);
 
     private readonly ObstacleWatch _obstacles = new($"cluster recover --lost {string.Join(',', lost)}", time);
-    /// <summary>Starts again whenever the leader of a group with work left applies an entry.</summary>
+    /// <summary>
+    /// Detects a stalled step. It is reset whenever the leader of an unfinished group applies an entry.
+    /// </summary>
     private readonly ObstacleWatch _idleSteps = new($"cluster recover --lost {string.Join(',', lost)}", time);
     private readonly Dictionary<ulong, ulong> _applied = [];
 
-    /// <summary>A new leader reports nothing to reconcile until it has applied the log it was elected with.</summary>
+    /// <summary>
+    /// The log index that each group's leader must apply before its status is trusted. A new leader reports nothing to
+    /// reconcile until it has applied the log that it was elected with.
+    /// </summary>
     private readonly Dictionary<ulong, ulong> _logEnds = [];
     private readonly HashSet<string> _reportedTransactions = new(StringComparer.Ordinal);
 

@@ -6,7 +6,9 @@ using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>After the loss of a quorum: lets the survivors go on without the lost nodes.</summary>
+/// <summary>
+/// Recovers from a permanent loss of quorum, so that the surviving nodes continue without the lost nodes.
+/// </summary>
 internal static class RecoverCommand
 {
     private const ulong MetaGroup = 0;
@@ -59,7 +61,7 @@ internal static class RecoverCommand
         var (map, survivors, held) =
             await Survivors.AskAsync(client, options.Lost, cancellationToken).ConfigureAwait(false);
         var plan = RecoveryPlan.Of(map, options.Lost, survivors);
-        // No group is taken over before the meta group has marked the recovery.
+        // No group can be taken over until the meta group has recorded the recovery.
         if (plan.Obstacle is not null
             && (!plan.TakeOvers.Any() || plan.Steps.Any(step => step is { Group: MetaGroup, IsStuck: true })))
             throw new CommandException(ExitCode.Error, $"{plan.Obstacle}. Nothing has changed");

@@ -4,7 +4,9 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>Which node goes on in each group that has lost its quorum. A pure function of what the nodes say.</summary>
+/// <summary>
+/// Selects the node that takes over each group that has lost its quorum, based only on the nodes' status reports.
+/// </summary>
 internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
 {
     private const string Unknown = "unknown";
@@ -14,35 +16,42 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     /// <summary>A node that supports this cluster version can start a lost group again.</summary>
     private const int RestartingVersion = 4;
 
-    /// <summary>What becomes of a group.</summary>
+    /// <summary>The planned action for one group.</summary>
     /// <param name="Group">The group's id.</param>
-    /// <param name="Node">Who takes it over; 0: nobody.</param>
-    /// <param name="Does">In words.</param>
-    /// <param name="Replica">What that node has of it; null: nothing.</param>
+    /// <param name="Node">The node that takes the group over, or 0 if no node does.</param>
+    /// <param name="Does">A description of the action for the operator.</param>
+    /// <param name="Replica">The most up-to-date surviving replica of the group, or null if there is none.</param>
     internal sealed record Step(ulong Group, ulong Node, string Does, KvReplicaStatus? Replica)
     {
-        /// <summary>It stays without a quorum, since survivors that it counts on have no replica that runs.</summary>
+        /// <summary>
+        /// Whether the group stays without a quorum, because surviving nodes that it needs have no running replica.
+        /// </summary>
         public bool IsStuck => Remedy is not null;
 
-        /// <summary>What the operator can do for a group that stays without a quorum; null for any other.</summary>
+        /// <summary>
+        /// The operator's remedy for a group that stays without a quorum, or null for any other group.
+        /// </summary>
         public string? Remedy { get; init; }
 
-        /// <summary>The node that has <see cref="Replica"/>, also if the group keeps its quorum.</summary>
+        /// <summary>The node that hosts <see cref="Replica"/>. It is set even if the group keeps its quorum.</summary>
         public ulong Source { get; init; }
     }
 
-    /// <summary>The groups that change.</summary>
+    /// <summary>The steps in which a node takes over a group.</summary>
     public IEnumerable<Step> TakeOvers => Steps.Where(step => step.Node != 0);
 
-    /// <summary>Which groups this plan cannot help, and what would; null: there is none.</summary>
+    /// <summary>
+    /// A description of the groups that this plan cannot recover and of the remedies, or null if there are none.
+    /// </summary>
     public string? Obstacle => !Steps.Any(step => step.IsStuck) ? null
         : string.Join("; ", Steps.Where(step => step.IsStuck).GroupBy(step => step.Remedy).Select(
             same => $"{string.Join("; ", same.Select(step => $"group {step.Group} {step.Does}"))}: {same.Key}"));
 
     /// <summary>
-    /// No survivor knows what the lost nodes acknowledged without it, so the number of lost writes has no bound.
-    /// <c>whole_until</c> is a bound: the start of the last read that a quorum confirmed to the survivor.
-    /// The two estimates come from the last heartbeat that the survivor processed and the highest write rate it saw.
+    /// Formats the plan with the expected data loss. No survivor knows which writes the lost nodes acknowledged without
+    /// it, so the number of lost writes has no upper bound. <c>whole_until</c> is the time until which the data is
+    /// certainly complete: the start of the last read that a quorum confirmed to the survivor. The two estimates are
+    /// based on the last heartbeat that the survivor processed and the highest write rate that it observed.
     /// </summary>
     /// <param name="askedAt">A time before the survivors were asked for their status.</param>
     public CommandResult Describe(DateTimeOffset askedAt) => CommandResult.List(
@@ -72,9 +81,9 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
             },
         ]));
 
-    /// <param name="map">As a survivor knows it.</param>
-    /// <param name="lost">The nodes that never come back.</param>
-    /// <param name="survivors">What each other node says about itself.</param>
+    /// <param name="map">The cluster map of a surviving node.</param>
+    /// <param name="lost">The nodes that are permanently lost.</param>
+    /// <param name="survivors">The status of each surviving node.</param>
     /// <exception cref="CommandException">A group with data has no replica left.</exception>
     public static RecoveryPlan Of(KvClusterMap map, IReadOnlyCollection<ulong> lost,
         IReadOnlyCollection<KvNodeStatus> survivors)
@@ -95,7 +104,9 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
             $"{kind}{(ids.Count == 1 ? "" : "s")} {string.Join(", ", ids)}";
     }
 
-    /// <summary>Plans the empty restart of a group without a running voter. Returns null if it had data.</summary>
+    /// <summary>
+    /// Plans to recreate, without data, a group that has no running voter. Returns null if the group had data.
+    /// </summary>
     private static Step? RestartOf(KvGroup group, KvClusterMap map, IReadOnlyCollection<ulong> lost,
         IReadOnlyCollection<KvNodeStatus> survivors)
     {
@@ -120,7 +131,7 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
         Step Stuck(string does, string remedy) => new(group.Id, 0, does, null) { Remedy = remedy };
     }
 
-    /// <summary>Returns null if none of the group's voters runs.</summary>
+    /// <summary>Plans the action for a group. Returns null if none of its voters is running.</summary>
     private static Step? StepOf(KvGroup group, IReadOnlyCollection<ulong> lost,
         IReadOnlyCollection<KvNodeStatus> survivors)
     {

@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>Waits until a node that has got the place of a lost one holds all that the lost one held.</summary>
+/// <summary>Waits until a replacement node has received all replicas of the node that it replaces.</summary>
 internal static class Refill
 {
     private const ulong MetaGroup = 0;
@@ -49,7 +49,10 @@ internal static class Refill
     public static int GroupsLeft(KvClusterMap map, NodeState state) =>
         map.Groups.Count(group => IsAwaited(group, state) || IsNextToCome(group, state.Node, map.ReplicasPerGroup));
 
-    /// <summary>After a recovery groups have too few replicas, and the map wishes for one after the other.</summary>
+    /// <summary>
+    /// Returns whether the group is about to add a replica on the node. After a recovery, groups are under-replicated,
+    /// and the map schedules their new replicas one at a time.
+    /// </summary>
     private static bool IsNextToCome(KvGroup group, KvNode node, int replicasPerGroup) =>
         group.Id != MetaGroup && node.State is not (KvNodeState.Draining or KvNodeState.Leaving)
         && group.Replicas.Count(replica => !replica.IsReadReplica) < (group.DesiredVoters ?? replicasPerGroup)

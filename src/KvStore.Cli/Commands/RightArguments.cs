@@ -4,7 +4,10 @@ using KvStore.Client.Users;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>How a right is written. An empty variable in a script must not come to mean all keys.</summary>
+/// <summary>
+/// Parses the arguments that specify a permission. Empty values are rejected, so that an unset script variable cannot
+/// select all keys.
+/// </summary>
 internal sealed class RightArguments
 {
     public const string Admin = "admin";
@@ -30,7 +33,7 @@ internal sealed class RightArguments
         Description = "The scope of an admin permission: cluster, users, backups or metrics", HelpName = "WHAT",
     };
 
-    /// <summary>One of the two.</summary>
+    /// <summary>Either a permission on keys or locks, or an admin permission.</summary>
     internal sealed record Right(KvPermission? Keys, KvAdmin Admin);
 
     public void AddTo(Command command)
@@ -39,7 +42,7 @@ internal sealed class RightArguments
         foreach (var option in (Option[])[_prefix, _only, _start, _end, _all, _locks, _on]) command.Add(option);
     }
 
-    /// <exception cref="CommandException">They name no right, or more than one.</exception>
+    /// <exception cref="CommandException">The arguments do not specify exactly one permission.</exception>
     public Right Read(ParseResult parsed, CommandContext context)
     {
         var (prefix, only, start, end) = (Given(_prefix), Given(_only), Given(_start), Given(_end));

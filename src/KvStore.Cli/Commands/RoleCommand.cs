@@ -26,7 +26,9 @@ internal static class RoleCommand
         return command;
     }
 
-    /// <summary>An empty role of that name is the result of an interrupted attempt.</summary>
+    /// <summary>
+    /// Creates a role. An existing empty role of that name is treated as the result of an interrupted attempt.
+    /// </summary>
     private static async Task AddAsync(KvRoles roles, string name, CancellationToken cancellationToken)
     {
         try

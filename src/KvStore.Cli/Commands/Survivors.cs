@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>What the nodes that survive a loss of quorum report about themselves.</summary>
+/// <summary>The status reports of the nodes that survived a loss of quorum.</summary>
 /// <param name="Map">The newest map among them. The map of a node that was down can be old.</param>
 /// <param name="Statuses">The status of each node that responds.</param>
 /// <param name="HeldRanges">The ranges that each node has applied. A node that cannot list them has no entry.</param>

@@ -48,7 +48,7 @@ internal static class SwapCommand
                 }, context, token));
     }
 
-    /// <exception cref="CommandException">The arguments do not fit together.</exception>
+    /// <exception cref="CommandException">The combination of arguments is invalid.</exception>
     internal static Options Read(KvBytes key, string[] values, bool absent, ulong? revision, bool delete)
     {
         if (absent && revision is not null)

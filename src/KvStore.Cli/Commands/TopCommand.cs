@@ -94,7 +94,7 @@ internal static class TopCommand
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // An interrupt is the usual way to leave.
+            // An interrupt is the normal way to end this command.
             return ExitCode.Ok;
         }
     }
@@ -113,7 +113,7 @@ internal static class TopCommand
         }
     }
 
-    /// <summary>Writes the report at once, so that a terminal does not flicker.</summary>
+    /// <summary>Prints the report in a single write, so that the terminal does not flicker.</summary>
     private static ExitCode Show(KvTopReport report, Options options, CommandContext context)
     {
         using var frame = new MemoryStream();
@@ -147,7 +147,7 @@ internal static class TopCommand
     private static int RowsThatFit(CliConsole console)
     {
         var lines = Console.WindowHeight;
-        // To answer that, .NET switches the terminal's keypad to application mode and never switches it back.
+        // To read the window height, .NET switches the terminal's keypad to application mode, so switch it back.
         console.Write("\e[?1l\e>");
         return lines > 0 ? Math.Clamp((lines - 3) / TopTables.Tables - 2, 2, LimitDefault) : LimitDefault;
     }

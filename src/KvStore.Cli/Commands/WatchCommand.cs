@@ -85,7 +85,7 @@ internal static class WatchCommand
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        // It waits because nothing happens; there is nothing to say about that.
+        // Waiting for events is normal for a watch, so suppress the "still working" notice.
         Waiting.Silenced = true;
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         var shown = new TerminalText(context.Console);
@@ -98,7 +98,7 @@ internal static class WatchCommand
                 using var lines = new MemoryStream();
                 for (var i = 0; i < batch.Events.Count && left > 0; i++, left--)
                 {
-                    // Only behind the last event of a batch is there a place to resume.
+                    // A watch can resume only after the last event of a batch.
                     var token = i == batch.Events.Count - 1 ? batch.ResumeToken : null;
                     if (context.Format == OutputFormat.Json)
                         WatchPrinter.Json(batch.Events[i], context.Keys, batch.RangeId, token, lines);
@@ -111,7 +111,7 @@ internal static class WatchCommand
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // Ctrl-C is how a watch ends.
+            // An interrupt is the normal way to end a watch.
             return ExitCode.Ok;
         }
         return ExitCode.Ok;

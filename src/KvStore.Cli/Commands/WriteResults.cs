@@ -3,7 +3,7 @@ using KvStore.Cli.Output;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>What all writes print: `revision N`.</summary>
+/// <summary>Formats the common output of write commands, `revision N`.</summary>
 internal static class WriteResults
 {
     public static CommandResult Revision(ulong revision, params (string Name, object? Value)[] more)

@@ -5,7 +5,7 @@ using KvStore.Client.Migration;
 namespace KvStore.Cli.Etcd;
 
 /// <summary>Completes a migration, provided that no client writes to etcd any more.</summary>
-/// <param name="quietPeriod">How long etcd must be without a write.</param>
+/// <param name="quietPeriod">The time for which etcd must receive no client writes.</param>
 internal sealed class CutOver(EtcdSource source, KvMigrations migrations, Replication replication,
     MigrationReporter reporter, TimeSpan quietPeriod, Func<KvBytes, string> showKey)
 {
@@ -24,7 +24,7 @@ internal sealed class CutOver(EtcdSource source, KvMigrations migrations, Replic
         Dictionary<long, long>? leases = null;
         while (true)
         {
-            // The last look at etcd begins after the period has ended.
+            // The final check for writes must begin after the quiet period has ended.
             if (Stopwatch.GetElapsedTime(quietSince) >= quietPeriod)
                 leases ??= await source.LeasesAsync(cancellationToken).ConfigureAwait(false);
             var (head, write) = await FindWriteAsync(examined, cancellationToken).ConfigureAwait(false);
@@ -48,7 +48,9 @@ internal sealed class CutOver(EtcdSource source, KvMigrations migrations, Replic
         return status;
     }
 
-    /// <summary>Returns etcd's revision, and describes a client's write after a revision, if any.</summary>
+    /// <summary>
+    /// Returns etcd's current revision, and a description of the first client write after the given revision, if any.
+    /// </summary>
     private async Task<(ulong Head, string? Write)> FindWriteAsync(ulong after, CancellationToken cancellationToken)
     {
         var head = (await source.HeadAsync(cancellationToken).ConfigureAwait(false)).Revision;

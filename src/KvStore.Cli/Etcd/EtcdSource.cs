@@ -23,7 +23,9 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
     private readonly SemaphoreSlim _signIn = new(1);
     private string? _token;
 
-    /// <summary>As a key, the lowest key. As the end of an interval, the end of all keys.</summary>
+    /// <summary>
+    /// The single zero byte, which etcd treats as the lowest key and, as a range end, as no upper bound.
+    /// </summary>
     public static ByteString Unbounded { get; } = ByteString.CopyFrom(0);
 
     public TimeSpan Timeout => timeout;
@@ -40,8 +42,8 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
         CallAsync((channel, options) => new KV.KVClient(channel).RangeAsync(request, options), cancellationToken);
 
     /// <summary>
-    /// Returns keys that exist at the revision, in the given order. Each key has its own call, because a full etcd
-    /// before 3.5.7 refuses even a transaction that only reads, and raises its NOSPACE alarm.
+    /// Reads keys that exist at the revision, in the given order. Each key is read in a separate call, because etcd
+    /// before 3.5.7 rejects even a read-only transaction when its storage is full, and raises its NOSPACE alarm.
     /// </summary>
     /// <exception cref="SourceCompactedException">The revision has been compacted.</exception>
     public async Task<IEnumerable<KeyValue>> GetAsync(IEnumerable<ByteString> keys, long revision,
@@ -102,7 +104,8 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
             catch (RpcException e)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                // Every endpoint gets one attempt. Waiting would not help a certificate that is not trusted.
+                // Try every endpoint at least once. Do not retry further for an untrusted certificate, which waiting
+                // cannot fix.
                 var hasTime = attempt < _channels.Length
                     || (Stopwatch.GetElapsedTime(started) < timeout
                         && e.Status.DebugException?.GetBaseException() is not AuthenticationException);

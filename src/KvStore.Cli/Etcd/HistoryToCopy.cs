@@ -1,12 +1,14 @@
 namespace KvStore.Cli.Etcd;
 
-/// <summary>Which of the revisions before its start a migration copies.</summary>
+/// <summary>Selects how much of etcd's existing history a migration copies.</summary>
 internal enum HistoryToCopy
 {
-    /// <summary>All that etcd has not compacted, so that every watch that etcd could resume can be resumed.</summary>
+    /// <summary>All uncompacted revisions, so that any watch that could resume on etcd can also resume here.</summary>
     All,
 
-    /// <summary>As <see cref="All"/>, but a history whose replay would stall the writes of etcd is refused.</summary>
+    /// <summary>
+    /// Like <see cref="All"/>, but fails if the history is so long that reading it would stall etcd's writes.
+    /// </summary>
     AllIfShort,
     None,
 }

@@ -14,13 +14,15 @@ internal sealed class RecordLoader(KvMigrations migrations, KvMigrationStatus st
     private int _bytes;
     private ulong _after = status.Revision;
 
-    /// <summary>The number of entries of the first entry's revision that earlier batches have carried.</summary>
+    /// <summary>
+    /// The number of entries that earlier batches already sent for the revision of the first pending entry.
+    /// </summary>
     private ulong _skip;
 
     /// <summary>The newest revision that was added, and the number of its entries so far.</summary>
     private (ulong Revision, ulong Entries) _newest;
 
-    /// <summary>The newest answer of the cluster. It may be ahead if another process loads the same writes.</summary>
+    /// <summary>The latest status from the cluster. It may be ahead if another process loads the same writes.</summary>
     public KvMigrationStatus Status { get; private set; } = status;
 
     public static KvEntry ToEntry(KeyValue record) =>

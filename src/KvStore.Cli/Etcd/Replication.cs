@@ -16,8 +16,9 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
     private const int KeysPerPage = 10_000, ConcurrentReads = 64;
 
     /// <summary>
-    /// For every 1,000 revisions that it sends to a watch, etcd decodes all remaining ones while its writes wait. A
-    /// client cannot shorten those stalls, because a watch has no last revision.
+    /// The longest history that is safe to read from a live etcd. For every 1,000 revisions that it sends to a watch,
+    /// etcd decodes all remaining revisions while blocking its writes. A client cannot shorten these stalls, because a
+    /// watch has no end revision.
     /// </summary>
     private const int HarmlessRevisionsMax = 20_000;
 
@@ -48,7 +49,8 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
             throw new CommandException(ExitCode.Error, $"keyspace '{keyspace}' is being migrated from the etcd cluster "
                 + $"{status.Source}, but --from names the cluster {name}. Correct --from, or discard that migration "
                 + "with --abandon.");
-        // The status was read first, so another process cannot have moved it past the head.
+        // The status was read before etcd's revision, so concurrent progress by another process cannot trigger this
+        // error.
         if (status.Revision > (ulong)head.Revision)
             throw new CommandException(ExitCode.Error, $"etcd is at revision {head.Revision}, but the keyspace already "
                 + $"has revision {status.Revision}, so etcd was probably restored from a snapshot. Discard the "
@@ -121,7 +123,10 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
         return loader.Status;
     }
 
-    /// <summary>A range stores records in order of revision, so the keys are listed and sorted first.</summary>
+    /// <summary>
+    /// Copies the keys of the base revision. A range stores records in revision order, so the keys are listed and
+    /// sorted first.
+    /// </summary>
     private async Task<KvMigrationStatus> CopyBaseAsync(KvMigrationStatus status, CancellationToken cancellationToken)
     {
         if (status.Revision >= status.BaseRevision) return status;
@@ -146,7 +151,10 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
         return loader.Status;
     }
 
-    /// <summary>Returns, in key order, the keys of a revision that were last modified after another one.</summary>
+    /// <summary>
+    /// Lists, in key order, the keys that exist at <paramref name="revision"/> and were last modified after
+    /// <paramref name="modifiedAfter"/>.
+    /// </summary>
     private async Task<List<(ByteString Key, long Modified)>> ListAsync(long revision, long modifiedAfter,
         CancellationToken cancellationToken)
     {

@@ -34,7 +34,7 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
         try
         {
             status = await LoadAsync(status, cancellationToken).ConfigureAwait(false);
-            // The keyspace must not open before its users protect it.
+            // Load the users first, so that the keyspace is never open without access control.
             if (!accounts.IsEmpty) await LoadAccountsAsync(keyspace, cancellationToken).ConfigureAwait(false);
             return await _migrations.CompleteAsync(status,
                 _content.Leases.ToDictionary(lease => new KvLeaseId((ulong)lease.Id), lease => lease.Ttl),
@@ -42,7 +42,7 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
         }
         catch (Exception e) when (e is KvInvalidArgumentException or KvPreconditionFailedException)
         {
-            // A repetition would be refused at the same place.
+            // Abandon the restore, because a retry would fail at the same point.
             await _migrations.AbandonAsync(status, cancellationToken).ConfigureAwait(false);
             throw new CommandException(ExitCode.Error,
                 $"{e.Message.TrimEnd('.')}. The restore has been abandoned, and its keys have been discarded.");

@@ -8,7 +8,7 @@ namespace KvStore.Cli.Etcd;
 /// <summary>Reads the writes of etcd through a watch on all keys. Every revision has at least one event.</summary>
 internal sealed class SourceHistory(EtcdSource source)
 {
-    /// <summary>A response without events, which says that no further response is waiting.</summary>
+    /// <summary>A marker response without events, which indicates that no further response is available yet.</summary>
     public static readonly WatchResponse Idle = new();
 
     private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(1);
@@ -50,8 +50,8 @@ internal sealed class SourceHistory(EtcdSource source)
     }
 
     /// <summary>
-    /// Yields the responses of a watch. <see cref="Idle"/> precedes each wait, and follows each second of waiting. The
-    /// only end is a response that has a compaction revision.
+    /// Yields the responses of a watch. It yields <see cref="Idle"/> before each wait and after each second of waiting.
+    /// The sequence ends only with a response that has a compaction revision.
     /// </summary>
     /// <remarks>
     /// Some releases of etcd omit the deletions of the compaction revision without an error. So the revision before the
@@ -127,7 +127,10 @@ internal sealed class SourceHistory(EtcdSource source)
         }
     }
 
-    /// <summary>A failure is a result, because the reader may leave without awaiting the last call.</summary>
+    /// <summary>
+    /// Reads the next response. A failure is returned instead of thrown, because the caller may never await the last
+    /// call.
+    /// </summary>
     private static async Task<(WatchResponse? Response, string Failure)> NextAsync(
         AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, WatchCreateRequest? create,
         CancellationToken cancellationToken)

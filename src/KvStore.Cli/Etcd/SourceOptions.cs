@@ -8,7 +8,7 @@ using KvStore.Protocol.Tls;
 
 namespace KvStore.Cli.Etcd;
 
-/// <summary>The options that say how to reach the etcd cluster that is migrated.</summary>
+/// <summary>The options for connecting to the source etcd cluster of a migration.</summary>
 internal sealed class SourceOptions
 {
     private const string PasswordVariable = "KVCTL_ETCD_PASSWORD";

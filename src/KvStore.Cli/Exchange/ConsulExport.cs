@@ -11,13 +11,17 @@ internal static class ConsulExport
     /// <summary>Consul Enterprise adds the namespace and the partition that were exported.</summary>
     private static readonly KnownFields Fields = new("key", "flags", "value", "namespace", "partition");
 
-    /// <summary>Only "flags" shows that the value is base64. The JSON of kvctl has plain text there.</summary>
+    /// <summary>
+    /// Recognizes a Consul entry by its "flags" field, the only sign that its value is base64. In kvctl's own format,
+    /// the value is plain text.
+    /// </summary>
     public static bool IsEntry(JsonElement json) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty("flags"u8, out _);
 
     /// <summary>
-    /// A script that has put the items into lines may also have decoded their values. A text such as "true" is valid
-    /// base64 too, but it rarely decodes to UTF-8.
+    /// Reads an entry from a JSON line, and requires its value to decode to UTF-8. The script that split the export
+    /// into lines may already have decoded the values. A text such as "true" is also valid base64, but rarely decodes
+    /// to UTF-8.
     /// </summary>
     /// <exception cref="FormatException">The line is not an entry of a Consul export with a text value.</exception>
     public static EntryLine ReadLine(JsonElement json, long line) =>

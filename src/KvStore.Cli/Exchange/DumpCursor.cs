@@ -21,14 +21,14 @@ internal sealed class DumpCursor
 
     public bool HasEnded { get; private set; }
 
-    /// <summary>Keys that were found so far.</summary>
+    /// <summary>The number of keys that have been read so far.</summary>
     public long Count { get; private set; }
 
-    /// <summary>Goes on to the next key, as far as there are bytes.</summary>
-    /// <param name="bytes">What follows on what was consumed.</param>
-    /// <param name="isLast">No more will come.</param>
-    /// <param name="key">One entry; null: none in these bytes.</param>
-    /// <returns>How many bytes are consumed.</returns>
+    /// <summary>Advances to the next entry, or as far as the available bytes allow.</summary>
+    /// <param name="bytes">The input that has not been consumed yet.</param>
+    /// <param name="isLast">Whether these bytes are the end of the input.</param>
+    /// <param name="key">The next entry, or null if the bytes contain no complete entry.</param>
+    /// <returns>The number of consumed bytes.</returns>
     /// <exception cref="JsonException">The JSON is invalid or truncated.</exception>
     /// <exception cref="FormatException">The document is not a dump.</exception>
     public int Read(ReadOnlySpan<byte> bytes, bool isLast, out JsonDocument? key)

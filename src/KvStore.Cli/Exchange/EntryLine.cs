@@ -4,7 +4,7 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Cli.Exchange;
 
-/// <summary>One key with its value, as one JSON object in one line.</summary>
+/// <summary>A key and its value in the JSON Lines format of import and export.</summary>
 /// <param name="Line">The line number, from 1.</param>
 /// <param name="Keyspace">The keyspace, or null if the line names none.</param>
 /// <param name="Key">The key.</param>

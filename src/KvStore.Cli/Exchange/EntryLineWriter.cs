@@ -5,16 +5,16 @@ using KvStore.Client;
 namespace KvStore.Cli.Exchange;
 
 /// <summary>
-/// Writes keys for <see cref="EntryLine"/> to read. Bytes that are no UTF-8 become base64 under the field's name with
-/// `_base64`.
+/// Writes entries in the format that <see cref="EntryLine"/> reads. Bytes that are not valid UTF-8 are written as
+/// base64, in a field with the suffix `_base64`.
 /// </summary>
 internal sealed class EntryLineWriter(Stream output, KeyEncoding keys) : IDisposable
 {
     private readonly JsonLines _lines = new(output);
 
-    /// <param name="keyspace">Null: it is not named.</param>
-    /// <param name="entry">The key.</param>
-    /// <param name="version">How often it was written; 0: not told.</param>
+    /// <param name="keyspace">The keyspace, or null to omit the field.</param>
+    /// <param name="entry">The entry to write.</param>
+    /// <param name="version">The key's version, or 0 to omit the field.</param>
     public void Write(string? keyspace, KvEntry entry, ulong version = 0)
     {
         var json = _lines.Begin();

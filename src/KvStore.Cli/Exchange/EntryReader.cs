@@ -17,12 +17,12 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
     private int _start;
     private int _end;
     private bool _hasEnded;
-    /// <summary>Of the first byte that was not consumed, from 1.</summary>
+    /// <summary>The one-based line number of the first unconsumed byte.</summary>
     private long _line = 1;
 
     private ReadOnlySpan<byte> Left => _buffer.AsSpan(_start, _end - _start);
 
-    /// <exception cref="CommandException">A line is not what it should be; it is named.</exception>
+    /// <exception cref="CommandException">The input is invalid. The message identifies the line.</exception>
     public async IAsyncEnumerable<EntryLine> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var isTruncated = false;
@@ -95,7 +95,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         });
     }
 
-    /// <summary>The next key of a dump; null: there is none in what was read.</summary>
+    /// <summary>Returns the next entry of a dump, or null if the buffered input contains no complete entry.</summary>
     private EntryLine? Step(DumpCursor answer)
     {
         JsonDocument? found = null;
@@ -128,7 +128,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         }
         catch (InvalidOperationException)
         {
-            // Of a text with an escape like \ud800 alone.
+            // The JSON reader throws this for a string with a lone surrogate escape, such as \ud800.
             throw Bad(what + "the text contains half of a surrogate pair, or bytes that are not UTF-8");
         }
     }

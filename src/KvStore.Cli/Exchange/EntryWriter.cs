@@ -2,8 +2,8 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Exchange;
 
-/// <summary>Puts keys, many at once. Of two lines with the same key the later one counts.</summary>
-/// <param name="putOne">Puts one.</param>
+/// <summary>Writes entries in batches of concurrent puts. If a key appears twice, the later entry wins.</summary>
+/// <param name="putOne">Writes a single entry.</param>
 internal sealed class EntryWriter(Func<EntryLine, CancellationToken, Task> putOne)
 {
     private const int TogetherMax = 4096;
@@ -12,16 +12,16 @@ internal sealed class EntryWriter(Func<EntryLine, CancellationToken, Task> putOn
     private readonly Dictionary<(string? Keyspace, KvBytes Key), EntryLine> _waiting = [];
     private long _waitingBytes;
 
-    /// <summary>Keys that are written.</summary>
+    /// <summary>The number of keys that have been written.</summary>
     public long Written { get; private set; }
 
-    /// <summary>Those of them that had a lease where they come from.</summary>
+    /// <summary>The number of written keys that had a lease in the source.</summary>
     public long HadLease { get; private set; }
 
     /// <summary>The number of written keys that had Consul flags.</summary>
     public long HadFlags { get; private set; }
 
-    /// <exception cref="CommandException">A key could not be written; its line is named.</exception>
+    /// <exception cref="CommandException">A key could not be written. The message identifies its line.</exception>
     public async ValueTask AddAsync(EntryLine entry, CancellationToken cancellationToken)
     {
         _waiting[(entry.Keyspace, entry.Key)] = entry;
@@ -30,7 +30,7 @@ internal sealed class EntryWriter(Func<EntryLine, CancellationToken, Task> putOn
             await FlushAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <exception cref="CommandException">As <see cref="AddAsync"/>.</exception>
+    /// <exception cref="CommandException">A key could not be written. The message identifies its line.</exception>
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
         var puts = _waiting.Values.Select(entry => (Entry: entry, Done: PutAsync(entry, cancellationToken))).ToList();

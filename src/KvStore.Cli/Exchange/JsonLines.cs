@@ -4,7 +4,9 @@ using System.Text.Json;
 
 namespace KvStore.Cli.Exchange;
 
-/// <summary>Writes one JSON object a line. It never flushes: that would end a compressor's block each time.</summary>
+/// <summary>
+/// Writes one JSON object per line. It never flushes the output, because each flush would end a compression block.
+/// </summary>
 internal sealed class JsonLines : IDisposable
 {
     private readonly ArrayBufferWriter<byte> _line = new();
@@ -17,7 +19,7 @@ internal sealed class JsonLines : IDisposable
         _json = new(_line, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
     }
 
-    /// <summary>Returns what takes the object's fields.</summary>
+    /// <summary>Starts an object and returns the writer for its fields.</summary>
     public Utf8JsonWriter Begin()
     {
         _json.WriteStartObject();

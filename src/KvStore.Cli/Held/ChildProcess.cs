@@ -2,21 +2,24 @@ using System.Runtime.InteropServices;
 
 namespace KvStore.Cli.Held;
 
-/// <summary>Which process group a command runs in.</summary>
+/// <summary>The process group in which a child command runs.</summary>
 internal enum ProcessGroup
 {
-    /// <summary>kvctl's own.</summary>
+    /// <summary>The process group of kvctl.</summary>
     Shared,
-    /// <summary>One that has the command's process id as its number.</summary>
+    /// <summary>A new process group whose id is the command's process id.</summary>
     Own,
 }
 
 /// <summary>
-/// A command with kvctl's input, output and environment. Words go to it byte by byte, whatever their encoding.
+/// A child process that inherits kvctl's standard streams and environment. Its arguments are passed as raw bytes,
+/// regardless of their encoding.
 /// </summary>
 internal sealed class ChildProcess
 {
-    /// <summary>More than the C libraries' structures for attributes, actions and sets of signals take.</summary>
+    /// <summary>
+    /// Upper bounds for the sizes of libc's posix_spawnattr_t, posix_spawn_file_actions_t and sigset_t.
+    /// </summary>
     public const int AttributesBytes = 1024, ActionsBytes = 256, SignalsBytes = 256;
     private const int BrokenPipe = 13, BackgroundWrite = 22;
 
@@ -26,16 +29,18 @@ internal sealed class ChildProcess
 
     public int Id { get; }
 
-    /// <summary>Its exit code; 128 + the signal for one that a signal ended.</summary>
+    /// <summary>
+    /// Completes with the exit code, or with 128 plus the signal number if a signal terminated the process.
+    /// </summary>
     public Task<int> Ended => _ended.Task;
 
-    /// <summary>Null when it cannot be started; then with the system's error.</summary>
-    /// <param name="command">Program and arguments.</param>
-    /// <param name="variables">Added to its environment.</param>
-    /// <param name="group">Its process group.</param>
-    /// <param name="terminal">Given to that group.</param>
-    /// <param name="stopped">Called with the signal each time that it was stopped.</param>
-    /// <param name="error">0 when it runs.</param>
+    /// <summary>Starts the command. Returns null if it cannot be started.</summary>
+    /// <param name="command">The program and its arguments.</param>
+    /// <param name="variables">Additional environment variables.</param>
+    /// <param name="group">The process group in which the command runs.</param>
+    /// <param name="terminal">The terminal to hand over to that process group, or null.</param>
+    /// <param name="stopped">Called with the signal number each time the process is stopped.</param>
+    /// <param name="error">The system error code, or 0 on success.</param>
     public static ChildProcess? Start(
         IReadOnlyList<string> command, IEnumerable<(string Name, string Value)> variables, ProcessGroup group,
         Terminal? terminal, Action<ChildProcess, int> stopped, out int error)
@@ -49,7 +54,7 @@ internal sealed class ChildProcess
         {
             for (var i = 0; i < command.Count; i++) words[i] = Copy(Terminated(command[i]));
             _ = ProcessCalls.NewAttributes(attributes);
-            // What .NET and the terminal's hand-over ignore is no business of the command's.
+            // Restore the defaults for SIGPIPE, which .NET ignores, and SIGTTOU, which the terminal hand-over ignores.
             _ = ProcessCalls.EmptySignals(signals);
             foreach (var signal in (int[])[BrokenPipe, BackgroundWrite]) _ = ProcessCalls.AddSignal(signals, signal);
             _ = ProcessCalls.SetDefaultSignals(attributes, signals);
@@ -76,8 +81,8 @@ internal sealed class ChildProcess
     }
 
     /// <summary>
-    /// Takes the exit codes of all children: the orphans that this process inherits would stay as zombies for as long
-    /// as the command runs.
+    /// Waits for the command to exit, and also reaps all other children. Adopted orphans would otherwise remain zombies
+    /// while the command runs.
     /// </summary>
     private void Wait(Action<ChildProcess, int> stopped)
     {
@@ -87,7 +92,7 @@ internal sealed class ChildProcess
             if (child < 0)
             {
                 if (Marshal.GetLastPInvokeError() == ProcessCalls.ErrorInterrupted) continue;
-                // Somebody else has taken its exit code, such as a parent that had SIGCHLD ignored.
+                // The child was reaped elsewhere, for example because kvctl's parent had set SIGCHLD to be ignored.
                 _ended.SetException(
                     new CommandException(ExitCode.Error, "the command has exited, but its exit code is unavailable"));
                 return;
@@ -104,7 +109,9 @@ internal sealed class ChildProcess
         }
     }
 
-    /// <summary>The C library's own list of variables, with those just set.</summary>
+    /// <summary>
+    /// Returns libc's <c>environ</c> array, which includes the variables that were added with setenv.
+    /// </summary>
     public static nint Environment() =>
         Marshal.ReadIntPtr(NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), "environ"));
 

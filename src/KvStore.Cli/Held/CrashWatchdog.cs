@@ -15,8 +15,9 @@ internal sealed class CrashWatchdog : IDisposable
     private const string Dismissal = "dismissed";
 
     /// <summary>
-    /// The shell forks, so that the watchdog is not kvctl's child. Orphans are no longer below kvctl when it has died,
-    /// so they are found by an inherited variable. Several passes catch processes that fork in the meantime.
+    /// The shell forks, so that the watchdog is not kvctl's child. After kvctl has died, orphans are no longer its
+    /// descendants, so the script finds them by an inherited environment variable. Several passes catch processes that
+    /// fork in the meantime.
     /// </summary>
     private const string Script = $$"""
         exec 3<&0 >/dev/null 2>&1
@@ -48,7 +49,9 @@ internal sealed class CrashWatchdog : IDisposable
     /// <summary>The variable that marks the command's processes. Its name is unique, so that locks can nest.</summary>
     public string Variable { get; } = $"KVCTL_RUN_{Guid.NewGuid():N}";
 
-    /// <summary>Names the command's process and its group, which are killed even if they drop the variable.</summary>
+    /// <summary>
+    /// Registers the command's process and its group, which are killed even if they unset the variable.
+    /// </summary>
     public void Watch(int process, ProcessGroup group) => Send(group == ProcessGroup.Own
         ? string.Create(CultureInfo.InvariantCulture, $"{process} -{process}")
         : process.ToString(CultureInfo.InvariantCulture));

@@ -4,9 +4,9 @@ using System.Runtime.InteropServices;
 namespace KvStore.Cli.Held;
 
 /// <summary>
-/// What runs below this process, whatever group or session it went to: this process inherits those whose parent has
-/// ended, so that each can be found by its ancestors. Where there is no /proc only the process group of the command can
-/// be told.
+/// Finds and signals all descendants of this process, regardless of their process group or session. This process adopts
+/// orphans as a subreaper, so every descendant can be found through its parents. Without /proc, only the command's
+/// process group can be signalled.
 /// </summary>
 internal sealed class Descendants
 {
@@ -14,7 +14,8 @@ internal sealed class Descendants
 
     private static readonly string Processes = "/proc";
     /// <summary>
-    /// Children from before, such as those of a shell that became kvctl: they have nothing to do with the command.
+    /// Children that existed before the command started, such as those of a shell that exec'd kvctl. They are never
+    /// signalled.
     /// </summary>
     private readonly HashSet<int> _others;
     private readonly HashSet<int> _outOfReach = [];
@@ -26,18 +27,19 @@ internal sealed class Descendants
             .. Read().Where(process => process.Value.Parent == Environment.ProcessId).Select(process => process.Key)];
     }
 
-    /// <summary>Those that refused a signal, because they run as another user.</summary>
+    /// <summary>The processes that could not be signalled because they run as another user.</summary>
     public IReadOnlyCollection<int> OutOfReach => _outOfReach;
 
-    /// <summary>Signals all of them.</summary>
-    /// <param name="signal">The signal.</param>
-    /// <param name="group">The process group of the command; 0 when it has none of its own.</param>
-    /// <returns>Whether there was anybody.</returns>
+    /// <summary>Sends a signal to all descendants.</summary>
+    /// <param name="signal">The signal number.</param>
+    /// <param name="group">The command's process group, or 0 if it shares kvctl's group.</param>
+    /// <returns>Whether any descendant was alive.</returns>
     public bool Signal(int signal, int group)
     {
         if (!Directory.Exists(Processes + "/self")) return group > 0 && Signals.Send(-group, signal) == 0;
         var living = Living();
-        // A process that forked and ended while the list was read can have left a child that is not in it.
+        // Read the list again, because a process that forked and exited during the first read may have left an unlisted
+        // child.
         if (living.Count == 0) living = Living();
         foreach (var process in living)
             if (Signals.Send(process, signal) != 0 && Marshal.GetLastPInvokeError() == ProcessCalls.ErrorNotPermitted)
@@ -46,8 +48,8 @@ internal sealed class Descendants
     }
 
     /// <summary>
-    /// Whether this process shares its process group with others: with other commands of a pipeline, or the shell that
-    /// runs a script.
+    /// Returns whether other processes are in this process's group, such as the other commands of a pipeline or the
+    /// shell that runs a script.
     /// </summary>
     public static bool GroupIsShared()
     {
@@ -70,7 +72,9 @@ internal sealed class Descendants
         return found;
     }
 
-    /// <summary>One whose first thread has ended can have others.</summary>
+    /// <summary>
+    /// Returns whether all threads have exited. A process whose main thread is a zombie may still have other threads.
+    /// </summary>
     private static bool HasEnded(int process, Status status)
     {
         if (status.State is not ('Z' or 'X')) return false;
@@ -96,7 +100,8 @@ internal sealed class Descendants
             try
             {
                 var stat = File.ReadAllText(directory + "/stat");
-                // The program's name, in parentheses, may hold anything.
+                // The program name in parentheses may contain any character, so parse from the last closing
+                // parenthesis.
                 var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ', 4);
                 all[process] =
                     new Status(int.Parse(fields[1], CultureInfo.InvariantCulture),
@@ -104,7 +109,7 @@ internal sealed class Descendants
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // It has ended since.
+                // The process has exited since the directory was listed.
             }
         }
         return all;

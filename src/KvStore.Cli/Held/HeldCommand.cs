@@ -2,23 +2,23 @@ using System.Runtime.InteropServices;
 
 namespace KvStore.Cli.Held;
 
-/// <summary>Why a command under a lock came to its end.</summary>
+/// <summary>The reason why a command that ran under a lock ended.</summary>
 internal enum HeldEnd
 {
     ByItself,
     Interrupted,
-    /// <summary>What is held could not be renewed in time.</summary>
+    /// <summary>The lock or leadership could not be renewed in time.</summary>
     Lost,
 }
 
-/// <param name="ExitCode">Its exit code; 128 + the signal for one that a signal ended.</param>
-/// <param name="End">Why it ended.</param>
+/// <param name="ExitCode">The command's exit code, or 128 plus the signal number if a signal terminated it.</param>
+/// <param name="End">The reason why the command ended.</param>
 internal sealed record HeldOutcome(int ExitCode, HeldEnd End);
 
 /// <summary>
-/// A command that runs while something is held. Nothing below it outlives that, whether it ends by itself, kvctl is
-/// interrupted, or the lock is lost: all that it started gets SIGTERM, and after a time SIGKILL, while the lock is
-/// still held. Only then the command is over.
+/// Runs a command while a lock or leadership is held, and ensures that none of its processes outlives the lock. When
+/// the command exits, kvctl is interrupted or the lock is about to be lost, all remaining descendants receive SIGTERM,
+/// and SIGKILL after a grace period, while the lock is still held. The run completes only after they have exited.
 /// </summary>
 internal sealed class HeldCommand(
     IReadOnlyList<string> command, IEnumerable<(string Name, string Value)> variables, Tenure tenure,
@@ -26,7 +26,7 @@ internal sealed class HeldCommand(
 {
     private static readonly TimeSpan TerminationTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(20);
-    /// <summary>As shells have it.</summary>
+    /// <summary>The exit codes that shells use for a command that cannot be executed or is not found.</summary>
     private const int CannotRun = 126, NotFound = 127;
 
     private int _group;
@@ -36,8 +36,8 @@ internal sealed class HeldCommand(
         using var watchdog = new CrashWatchdog(console.Error);
         var descendants = new Descendants();
         using var terminal = Terminal.ToHandOver();
-        // Without /proc a process group is all that tells what belongs to the command. Else it stays where whoever
-        // signals kvctl's group finds it.
+        // The command needs its own process group to receive the terminal, or to be identifiable without /proc.
+        // Otherwise it stays in kvctl's group, so that signals to that group reach it.
         var group = terminal is not null || !OperatingSystem.IsLinux() ? ProcessGroup.Own : ProcessGroup.Shared;
         var child = ChildProcess.Start(
             command, variables.Append((watchdog.Variable, "1")), group, terminal,
@@ -72,13 +72,13 @@ internal sealed class HeldCommand(
         return interrupted.IsCancellationRequested ? HeldEnd.Interrupted : HeldEnd.Lost;
     }
 
-    /// <summary>Ends all that is left of the command.</summary>
-    /// <returns>False when what is held was nearly lost meanwhile.</returns>
+    /// <summary>Terminates all remaining processes of the command.</summary>
+    /// <returns>False if the lock or leadership was lost during the termination.</returns>
     private async Task<bool> TerminateAsync(Descendants descendants, HeldEnd end)
     {
         if (descendants.Signal(Signals.Terminate, _group))
         {
-            // A stopped process takes the signal when it goes on.
+            // A stopped process handles SIGTERM only after it is resumed.
             descendants.Signal(Signals.Continue, _group);
             var told = tenure.Time.GetTimestamp();
             while (tenure.Time.GetElapsedTime(told) < TerminationTime && tenure.SafeFor() > tenure.Last

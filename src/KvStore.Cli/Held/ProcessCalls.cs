@@ -2,13 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace KvStore.Cli.Held;
 
-/// <summary>System calls about processes, as libc exports them.</summary>
+/// <summary>The libc functions for process control.</summary>
 internal static class ProcessCalls
 {
     public const int ErrorNoEntry = 2;
     public const int ErrorInterrupted = 4;
     public const int ErrorNotPermitted = 1;
-    /// <summary>waitpid tells of processes that were stopped, too.</summary>
+    /// <summary>WUNTRACED, which makes waitpid also report stopped processes.</summary>
     public const int WaitStopped = 2;
     public const int AnyChild = -1;
     public const short SpawnInOwnGroup = 0x2;
@@ -19,7 +19,9 @@ internal static class ProcessCalls
     [DllImport("libc", EntryPoint = "waitpid", SetLastError = true)]
     public static extern int Wait(int processId, out int status, int options);
 
-    /// <summary>Signals this thread: what stops the process has done so when this returns.</summary>
+    /// <summary>
+    /// Signals the calling thread. A stop signal has therefore taken effect before this call returns.
+    /// </summary>
     [DllImport("libc", EntryPoint = "raise")]
     public static extern int SignalSelf(int signal);
 
@@ -32,12 +34,12 @@ internal static class ProcessCalls
     [DllImport("libc", EntryPoint = "tcsetpgrp", SetLastError = true)]
     public static extern int SetForegroundGroup(SafeHandle terminal, int group);
 
-    /// <param name="signal">The signal.</param>
-    /// <param name="handler">0: what the system does by default; 1: nothing.</param>
+    /// <param name="signal">The signal number.</param>
+    /// <param name="handler">0 for the default action (SIG_DFL), or 1 to ignore the signal (SIG_IGN).</param>
     [DllImport("libc", EntryPoint = "signal", SetLastError = true)]
     public static extern nint SetHandler(int signal, nint handler);
 
-    /// <summary>Lets this process inherit descendants whose parent ends, where the system can (Linux).</summary>
+    /// <summary>On Linux, makes this process a subreaper, which adopts its orphaned descendants.</summary>
     public static void AdoptOrphans()
     {
         if (OperatingSystem.IsLinux()) _ = Control(SetChildSubreaper, 1, 0, 0, 0);
@@ -62,7 +64,7 @@ internal static class ProcessCalls
     [DllImport("libc", EntryPoint = "posix_spawn_file_actions_destroy")]
     public static extern int EndActions(nint actions);
 
-    /// <summary>Whether the C library has <see cref="SpawnInForeground"/>: glibc from 2.35 on.</summary>
+    /// <summary>Whether libc supports <see cref="SpawnInForeground"/>, which requires glibc 2.35 or later.</summary>
     public static bool CanSpawnInForeground =>
         NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), ForegroundAction, out _);
 

@@ -3,10 +3,11 @@ using KvStore.Client.Locks;
 
 namespace KvStore.Cli.Held;
 
-/// <summary>For how long a command may run: while what is held certainly stays held.</summary>
-/// <param name="TimeToLive">How long it stays held after it was last renewed.</param>
-/// <param name="SafeFor">How long it certainly stays held from now on, without a further renewal.</param>
-/// <param name="Lost">Cancelled when nothing is certain any more.</param>
+/// <summary>The remaining validity of a lock or leadership, which limits how long a command may run under it.</summary>
+/// <param name="TimeToLive">The time for which the lock stays held after its last renewal.</param>
+/// <param name="SafeFor">Returns the time for which the lock is guaranteed to stay held without another
+/// renewal.</param>
+/// <param name="Lost">Cancelled when the lock is no longer guaranteed to be held.</param>
 /// <param name="Time">The clock.</param>
 internal sealed record Tenure(TimeSpan TimeToLive, Func<TimeSpan> SafeFor, CancellationToken Lost, TimeProvider Time)
 {
@@ -20,15 +21,18 @@ internal sealed record Tenure(TimeSpan TimeToLive, Func<TimeSpan> SafeFor, Cance
         new(timeToLive, () => led.SafeFor, led.Lost, TimeProvider.System);
 
     /// <summary>
-    /// With so much left the command is told to end: it was not renewed for two thirds of its time to live then, which
-    /// is two renewals that failed.
+    /// The remaining validity at which the command receives SIGTERM. By then the lock has not been renewed for at least
+    /// two thirds of its TTL, so two renewals have failed.
     /// </summary>
     public TimeSpan Notice => TimeToLive / 4 < NoticeMax ? TimeToLive / 4 : NoticeMax;
 
-    /// <summary>With so much left it is killed, so that it has gone when another one can have the lock.</summary>
+    /// <summary>
+    /// The remaining validity at which the command receives SIGKILL, so that it exits before another client can acquire
+    /// the lock.
+    /// </summary>
     public TimeSpan Last => TimeToLive / 20 > KillTime ? TimeToLive / 20 : KillTime;
 
-    /// <summary>Ends when there is no more left than that, or with the token.</summary>
+    /// <summary>Waits until at most the given validity remains, the lock is lost, or the token is cancelled.</summary>
     public async Task WhenLeftAsync(TimeSpan left, CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Lost, cancellationToken);

@@ -3,9 +3,10 @@ using Microsoft.Win32.SafeHandles;
 namespace KvStore.Cli.Held;
 
 /// <summary>
-/// The terminal of a job that is kvctl alone. The command gets it, as a shell would give it: Ctrl-C and Ctrl-Z reach
-/// the command and not kvctl, which stops along with it. Where others share kvctl's process group (a pipeline, a
-/// script), the command stays in that group, and has the terminal with them.
+/// Hands the controlling terminal to the command, as a shell would, if kvctl is the only process of its job. Ctrl-C and
+/// Ctrl-Z then reach the command instead of kvctl, and kvctl suspends itself when the command is suspended. If other
+/// processes share kvctl's process group, as in a pipeline or a script, the command stays in that group and shares the
+/// terminal with them.
 /// </summary>
 internal sealed class Terminal : IDisposable
 {
@@ -16,7 +17,9 @@ internal sealed class Terminal : IDisposable
 
     private Terminal(SafeFileHandle handle) => _handle = handle;
 
-    /// <summary>Null when this process has none to give.</summary>
+    /// <summary>
+    /// Opens the controlling terminal. Returns null unless kvctl is the only process in its foreground group.
+    /// </summary>
     public static Terminal? ToHandOver()
     {
         SafeFileHandle handle;
@@ -30,7 +33,7 @@ internal sealed class Terminal : IDisposable
         }
         if (ProcessCalls.ForegroundGroup(handle) == ProcessCalls.OwnGroup() && !Descendants.GroupIsShared())
         {
-            // Else taking it back would stop this process, which is in the background then.
+            // Ignore SIGTTOU, which would stop this process when it takes the terminal back from the background.
             _ = ProcessCalls.SetHandler(BackgroundWrite, Ignore);
             return new Terminal(handle);
         }
@@ -39,13 +42,15 @@ internal sealed class Terminal : IDisposable
     }
 
     /// <summary>
-    /// Lets a command take the terminal before its first instruction, so that no key that is meant for it reaches
-    /// kvctl. False where the system cannot do that.
+    /// Arranges for the command to receive the terminal before it starts executing, so that no keystroke meant for it
+    /// reaches kvctl. Returns false if the system does not support this.
     /// </summary>
     public bool GiveAtStart(nint spawnActions) =>
         ProcessCalls.CanSpawnInForeground && ProcessCalls.SpawnInForeground(spawnActions, _handle) == 0;
 
-    /// <summary>What was stopped because it did not have the terminal yet goes on.</summary>
+    /// <summary>
+    /// Makes the group the foreground group, and resumes any process that was stopped for using the terminal too early.
+    /// </summary>
     public void GiveTo(int group)
     {
         if (ProcessCalls.ForegroundGroup(_handle) == ProcessCalls.OwnGroup())
@@ -53,18 +58,21 @@ internal sealed class Terminal : IDisposable
         _ = Signals.Send(-group, Signals.Continue);
     }
 
-    /// <summary>The command was stopped: so does kvctl, whose shell then has its say; and both go on.</summary>
-    /// <param name="group">The command's.</param>
-    /// <param name="signal">What stopped it.</param>
-    /// <param name="mayGoOn">Asked after a pause of any length.</param>
+    /// <summary>
+    /// Handles a suspension of the command. kvctl suspends itself to return control to its shell, and resumes the
+    /// command when it is resumed itself.
+    /// </summary>
+    /// <param name="group">The command's process group.</param>
+    /// <param name="signal">The signal that stopped the command.</param>
+    /// <param name="mayGoOn">Returns whether the command may still resume, since the suspension can last arbitrarily
+    /// long.</param>
     public void Stopped(int group, int signal, Func<bool> mayGoOn)
     {
-        // It can have asked for the terminal in the moment before it was given.
+        // The command may have accessed the terminal just before it was handed over.
         var foreground = ProcessCalls.ForegroundGroup(_handle);
         var hadNoneYet = signal is BackgroundRead or BackgroundWrite
             && (foreground == group || foreground == ProcessCalls.OwnGroup());
-        // When the terminal has gone there is no shell that would let this process go on: it has to live, to end the
-        // command.
+        // If the terminal is gone, no shell would resume this process. It must keep running to terminate the command.
         if (!hadNoneYet && foreground > 0)
         {
             TakeBack(group);
@@ -73,7 +81,9 @@ internal sealed class Terminal : IDisposable
         if (mayGoOn()) GiveTo(group);
     }
 
-    /// <summary>Unless somebody else has it by now: a shell that put kvctl into the background.</summary>
+    /// <summary>
+    /// Takes the terminal back, unless another live group owns it, such as a shell that moved kvctl to the background.
+    /// </summary>
     public void TakeBack(int group)
     {
         var foreground = ProcessCalls.ForegroundGroup(_handle);
@@ -83,7 +93,7 @@ internal sealed class Terminal : IDisposable
 
     public void Dispose()
     {
-        // From a command that took it and could not be run.
+        // Reclaim the terminal from a child that received it but then failed to execute the command.
         TakeBack(group: 0);
         _handle.Dispose();
     }

@@ -27,7 +27,7 @@ internal sealed class TerminationSignals : IDisposable
             _registrations.Add(PosixSignalRegistration.Create((PosixSignal)signal, Interrupt));
     }
 
-    /// <summary>Cancelled by one of the signals, or with the token that was passed in.</summary>
+    /// <summary>Cancelled when one of the signals arrives, or when the caller's token is cancelled.</summary>
     public CancellationToken Token => _interrupted.Token;
 
     public void Dispose()

@@ -3,10 +3,10 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Held;
 
-/// <summary>What `lock` and `elect` do once they have the lock, and what they say when it was lost.</summary>
+/// <summary>The behaviour of `lock` and `elect` while they hold the lock, including the report of its loss.</summary>
 internal static class UnderLock
 {
-    /// <summary>Runs a command that is told the lock and its token.</summary>
+    /// <summary>Runs a command with the lock name and the fencing token in its environment.</summary>
     public static async Task<ExitCode> RunAsync(IReadOnlyList<string> command, string what, KvFence fence,
         Tenure tenure, CliConsole console, CancellationToken interrupted)
     {
@@ -17,7 +17,7 @@ internal static class UnderLock
         return outcome.End == HeldEnd.Lost ? Lost(what, ExitCode.LockLost, console) : (ExitCode)outcome.ExitCode;
     }
 
-    /// <summary>Until it is interrupted, or nobody reads its output any more, which is how that ends.</summary>
+    /// <summary>Holds the lock until it is lost. An interrupt or a closed output ends the wait successfully.</summary>
     public static async Task<ExitCode> HoldAsync(string what, CancellationToken lost, CliConsole console,
         CancellationToken interrupted)
     {

@@ -40,7 +40,7 @@ internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
 
     public async Task DeleteAsync(PodCertificate certificate, CancellationToken cancellationToken)
     {
-        // In the other order, cert-manager would create the secret again.
+        // Delete the Certificate first, because cert-manager would otherwise recreate the secret.
         await api.DeleteAsync($"{release.Certificates}/{certificate.Secret}", cancellationToken);
         await api.DeleteAsync($"{release.Secrets}/{certificate.Secret}", cancellationToken);
     }

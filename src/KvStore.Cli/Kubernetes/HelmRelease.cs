@@ -14,7 +14,7 @@ internal sealed record HelmRelease(string Name, string Namespace)
 
     public string ClusterDomain { get; init; } = "cluster.local";
 
-    /// <summary>Tests replace the addresses of the nodes' services.</summary>
+    /// <summary>Overrides the addresses of the nodes' services in tests.</summary>
     public Func<int, (string Client, string Peer)>? Addresses { get; init; }
 
     public string Secrets => $"/api/v1/namespaces/{Namespace}/secrets";
@@ -58,7 +58,9 @@ internal sealed record HelmRelease(string Name, string Namespace)
     public PodCertificate ClientCertificate(string user) =>
         new($"{Name}-client-{user}", PodCertificate.ClientRole, user, []);
 
-    /// <summary>Returns an object with the labels by which an operator finds what Helm does not own.</summary>
+    /// <summary>
+    /// Creates an object with labels that let an operator find the release's objects that Helm does not manage.
+    /// </summary>
     public JsonNode NewObject(string apiVersion, string kind, string name) => new JsonObject
     {
         ["apiVersion"] = apiVersion, ["kind"] = kind,

@@ -2,10 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace KvStore.Cli.Kubernetes;
 
-/// <summary>What a rolling restart needs to know about the pod of one node.</summary>
+/// <summary>The state of one node's pod, as needed for a rolling restart.</summary>
 /// <param name="Name">The pod's name.</param>
 /// <param name="Uid">Distinguishes the pod from its replacement. It is empty unless the state is known.</param>
-/// <param name="State">Whether the pod serves.</param>
+/// <param name="State">The pod's readiness.</param>
 /// <param name="IsOutdated">Whether the pod was created from an earlier template.</param>
 internal sealed record NodePod(string Name, string Uid, NodePodState State, bool IsOutdated)
 {

@@ -20,7 +20,10 @@ internal static class PodLocation
         return settings.ToJsonString();
     }
 
-    /// <summary>A second pod would have the same node id, and could replace the first one during a restart.</summary>
+    /// <summary>
+    /// Rejects any additional pod of a node's StatefulSet. It would have the same node id, and could replace the first
+    /// pod during a restart.
+    /// </summary>
     /// <exception cref="CommandException">The pod is not the first of its StatefulSet.</exception>
     public static void RequireFirstPod(string pod)
     {

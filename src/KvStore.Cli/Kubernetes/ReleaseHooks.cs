@@ -53,8 +53,8 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
     ];
 
     /// <summary>
-    /// Returns why a group cannot spare a node, or null if it can. A lost or corrupt replica is removed before its
-    /// successor is added, so its node can be ready while the group has only two voters.
+    /// Returns the reason why a group cannot tolerate a node restart, or null if it can. A lost or corrupt replica is
+    /// removed before its replacement is added, so its node can be ready while the group has only two voters.
     /// </summary>
     public static string? ProblemOf(KvGroup group, IReadOnlySet<(ulong Group, ulong Id)> healthy)
     {

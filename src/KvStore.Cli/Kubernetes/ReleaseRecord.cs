@@ -4,9 +4,9 @@ using System.Security.Cryptography;
 namespace KvStore.Cli.Kubernetes;
 
 /// <summary>
-/// The state of a release, in a secret that is also the environment of its nodes. It has the token, the initial members
-/// and each ordinal's node id. It gains <c>Join</c> when the cluster has been seen running, and from then on no empty
-/// volume bootstraps a cluster.
+/// The state of a Helm release, stored in a secret that also provides the nodes' environment variables. It contains the
+/// token, the initial members and the node id of each ordinal. <c>Join</c> is added once the cluster has been seen
+/// running, and from then on prevents a node with an empty volume from bootstrapping a new cluster.
 /// </summary>
 internal sealed class ReleaseRecord(HelmRelease release, Secret secret)
 {
@@ -14,7 +14,7 @@ internal sealed class ReleaseRecord(HelmRelease release, Secret secret)
 
     public bool IsBootstrapped => secret[Join] is not null;
 
-    /// <summary>The <see cref="ICertificateIssuer.Name"/> at the installation.</summary>
+    /// <summary>The <see cref="ICertificateIssuer.Name"/> of the issuer with which the release was installed.</summary>
     public string Issuer => secret.Require(IssuerKey);
 
     public List<int> Ordinals => OrdinalsWith(NodeId);
@@ -91,7 +91,9 @@ internal sealed class ReleaseRecord(HelmRelease release, Secret secret)
         return SaveAsync(cancellationToken);
     }
 
-    /// <summary>Every change follows a response of the cluster, so every change also sets <c>Join</c>.</summary>
+    /// <summary>
+    /// Saves the record and sets <c>Join</c>, because the record changes only after the cluster has responded.
+    /// </summary>
     private Task SaveAsync(CancellationToken cancellationToken)
     {
         secret[Join] = Endpoints;

@@ -5,7 +5,7 @@ namespace KvStore.Cli.Kubernetes;
 /// evicted only while all other pods are ready and every voting replica has caught up, so each group keeps its quorum.
 /// Kubernetes' own rolling update checks neither the replicas nor the disruption budget.
 /// </summary>
-/// <param name="clusterProblem">Returns why the cluster cannot spare a node, or null if it can.</param>
+/// <param name="clusterProblem">Returns the reason why the cluster cannot tolerate a node restart, or null.</param>
 internal sealed class RollingRestart(KubernetesApi api, HelmRelease release, IReadOnlyList<int> ordinals,
     Func<CancellationToken, Task<string?>> clusterProblem, TextWriter log)
 {

@@ -75,7 +75,7 @@ internal sealed class Scaling(KubernetesApi api, HelmRelease release, ReleaseRec
         var id = record.IdOf(ordinal);
         var departure = new Departure(client, context, id);
         Require(await departure.DrainedAsync(cancellationToken));
-        // The leader refuses this call while the node has data, whatever an outdated map has shown.
+        // The leader rejects this call while the node has data, so acting on an outdated map is safe.
         await client.Cluster.RemoveNodeAsync(id, cancellationToken);
         Require(await departure.GoneAsync(cancellationToken));
         await DeleteAsync(ordinal, cancellationToken);

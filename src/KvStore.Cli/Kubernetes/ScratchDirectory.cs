@@ -3,7 +3,7 @@ using KvStore.Cli.Local;
 
 namespace KvStore.Cli.Kubernetes;
 
-/// <summary>A private directory for keys that must be files for a while. In the jobs, /tmp is in memory.</summary>
+/// <summary>A private temporary directory for key files. In the chart's jobs, /tmp is an in-memory volume.</summary>
 internal sealed class ScratchDirectory : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("kvctl-").FullName;

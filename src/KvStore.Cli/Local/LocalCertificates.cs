@@ -4,13 +4,12 @@ using KvStore.Cli.Certificates;
 namespace KvStore.Cli.Local;
 
 /// <summary>
-/// What a local cluster with TLS has beside its nodes: an authority, certificates, and a profile by which kvctl finds
-/// them.
+/// The TLS files of a local cluster: a CA, the certificates, and a profile that points kvctl to them.
 /// </summary>
 internal sealed class LocalCertificates(string directory)
 {
     private const string Folder = "certs", Cluster = "local", Client = "client-kvctl";
-    /// <summary>Such a cluster is for development: nobody thinks of its certificates.</summary>
+    /// <summary>A long lifetime, so that a development cluster never needs its certificates renewed.</summary>
     private const int Days = 3650;
     private readonly string _folder = Path.Combine(directory, Folder);
     private readonly string _profile = Path.Combine(directory, Path.GetFileName(Profile.Usual));
@@ -20,7 +19,10 @@ internal sealed class LocalCertificates(string directory)
 
     public string ProfileFile => _profile;
 
-    /// <summary>With what kvctl reaches the nodes: as their owner, whoever the users are.</summary>
+    /// <summary>
+    /// The credentials for managing the cluster. A node certificate is preferred, because it works regardless of the
+    /// configured users.
+    /// </summary>
     public CredentialPaths Credentials =>
         Directory.EnumerateFiles(_folder, "node-*.crt").Min(StringComparer.Ordinal) is { } node
             ? new CredentialPaths(Path.Combine(_folder, "ca.crt"), node, Path.ChangeExtension(node, ".key"))
@@ -42,7 +44,10 @@ internal sealed class LocalCertificates(string directory)
         static string InFolder(string file) => Path.Combine(Folder, file);
     }
 
-    /// <summary>The configuration of a node that has a certificate from here on; as it was without TLS.</summary>
+    /// <summary>
+    /// Adds the TLS settings to a node's configuration, and issues its certificate if necessary. Returns the
+    /// configuration unchanged if the cluster has no TLS.
+    /// </summary>
     public NodeConfig Secure(NodeConfig config)
     {
         if (!Exist) return config;

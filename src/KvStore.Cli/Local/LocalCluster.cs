@@ -14,12 +14,12 @@ internal enum DataAfterwards
 
 internal enum LocalTls
 {
-    /// <summary>None for a new cluster, and what it has for one that is there.</summary>
+    /// <summary>A new cluster has no TLS, and an existing cluster keeps its setting.</summary>
     AsItIs,
     Wanted,
 }
 
-/// <summary>Nodes on this machine: started in the background, found again by `cluster.json`.</summary>
+/// <summary>Manages a cluster of background processes on this machine, which are tracked in `cluster.json`.</summary>
 internal sealed class LocalCluster(string directory, string shownDirectory, CommandContext context)
 {
     public const int NodesAtFirst = 3;
@@ -35,15 +35,16 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
 
     private string Program => context.Console.Program;
 
-    /// <summary>A command about this cluster, to be pasted.</summary>
+    /// <summary>Returns a `kvctl local` command line for this cluster that the user can copy and paste.</summary>
     private string Command(string words) =>
         $"{Program} local {words}{(shownDirectory == LocalStore.UsualDirectory ? "" : $" --directory {ProgramName.Quoted(shownDirectory)}")}";
 
-    /// <param name="asked">How many nodes; null: those that there are, or three.</param>
-    /// <param name="basePort">The first one's port for clients.</param>
-    /// <param name="tls">Whether a new cluster has it.</param>
-    /// <param name="regions">The regions of a new cluster. Null keeps those of an existing one.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <param name="asked">The number of nodes. Null keeps the existing number, or defaults to three for a new cluster,
+    /// or to one per region if that is more.</param>
+    /// <param name="basePort">The client port of the first node.</param>
+    /// <param name="tls">Whether a new cluster uses TLS.</param>
+    /// <param name="regions">The regions of a new cluster. Null keeps the regions of an existing cluster.</param>
+    /// <param name="cancellationToken">Cancels the wait for the nodes.</param>
     public async Task<ExitCode> UpAsync(int? asked, int basePort, LocalTls tls, LocalRegions? regions,
         CancellationToken cancellationToken)
     {
@@ -71,7 +72,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         state ??= await CreateAsync(nodes, basePort, tls, regions, cancellationToken).ConfigureAwait(false);
         var wasUp = state.Nodes.All(n => NodeProcess.StateOf(n) == ProcessState.Running);
         Dictionary<int, Process> started;
-        // A node that was killed just now can have seemed to run.
+        // Repeat if necessary, because a node that was just killed may still have appeared to be running.
         do started = await StartStoppedAsync(server, state, cancellationToken).ConfigureAwait(false);
         while (!await AreReadyAsync(state, started, cancellationToken).ConfigureAwait(false));
         if (state.JoiningNode is not null) _store.Write(state with { JoiningNode = null });
@@ -81,7 +82,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         return ExitCode.Ok;
     }
 
-    /// <summary>To be pasted into the shell that started the cluster.</summary>
+    /// <summary>Returns example commands to paste into the shell that started the cluster.</summary>
     private string FirstSteps(LocalState state)
     {
         var console = $"{(_store.Certificates.Exist ? "https" : "http")}://{state.Nodes[0].HttpAddress}/";
@@ -90,7 +91,9 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
                 ? $"  {RegionVariable}={region} {Program} get greeting    # as a client in {region}\n" : "");
     }
 
-    /// <summary>Empty when kvctl finds the cluster by itself.</summary>
+    /// <summary>
+    /// Returns the export command that points kvctl to this cluster, or an empty string if none is needed.
+    /// </summary>
     private string WhereItIs(LocalState state)
     {
         if (_store.Certificates.Exist)
@@ -279,7 +282,9 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         return started;
     }
 
-    /// <summary>Waits until all nodes serve. False when one has ended that was not started here.</summary>
+    /// <summary>
+    /// Waits until all nodes are ready. Returns false if a node that is not in <paramref name="started"/> has exited.
+    /// </summary>
     private async Task<bool> AreReadyAsync(LocalState state, Dictionary<int, Process> started,
         CancellationToken cancellationToken)
     {
@@ -384,7 +389,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         public const string Ready = "ready";
         private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(1);
 
-        /// <summary>Ready, or why not.</summary>
+        /// <summary>Returns "ready", or the reason why the node is not ready.</summary>
         public static async Task<(string Text, KvErrorReason Cause)> AskAsync(KvClient client, LocalNode node,
             CancellationToken cancellationToken)
         {

@@ -3,21 +3,27 @@ using System.Globalization;
 namespace KvStore.Cli.Local;
 
 /// <summary>The regions of a local cluster and the simulated distance between them.</summary>
-/// <param name="Names">The regions that the nodes take in turn. A name may appear several times.</param>
+/// <param name="Names">The regions, which are assigned to the nodes round-robin. A name may be repeated.</param>
 /// <param name="RoundTripMilliseconds">The round trip between any two regions, or 0 for no delay.</param>
 /// <param name="JitterMilliseconds">The greatest random addition to a round trip.</param>
 internal sealed record LocalRegions(List<string> Names, int RoundTripMilliseconds, int JitterMilliseconds)
 {
-    /// <summary>Nodes measure round trips of up to a second, and both delays add up.</summary>
+    /// <summary>
+    /// The limit for the round trip and for the jitter. Their sum must stay below one second, the longest round trip
+    /// that nodes measure.
+    /// </summary>
     private const int DelayMillisecondsMax = 400;
     private const int NameLengthMax = 63;
     private const int UsualElectionTimeoutMilliseconds = 500;
 
-    /// <summary>A node warns below five round trips, and its measurements are slightly above the delay.</summary>
+    /// <summary>
+    /// A node warns if its election timeout is below five round trips, and it measures slightly more than the
+    /// configured delay.
+    /// </summary>
     private const int RoundTripsPerElectionTimeout = 6;
 
     /// <returns>Null if none of the options is given.</returns>
-    /// <exception cref="CommandException">An option is invalid, or lacks another one.</exception>
+    /// <exception cref="CommandException">An option is invalid, or requires another option that is missing.</exception>
     public static LocalRegions? Parse(string? names, string? roundTrip, string? jitter)
     {
         if (roundTrip is not null && names is null)
@@ -36,7 +42,7 @@ internal sealed record LocalRegions(List<string> Names, int RoundTripMillisecond
                 $"{option}: '{name}' is not a valid region; expected 1 to {NameLengthMax} ASCII letters, digits, "
                 + "hyphens, underscores and dots");
 
-    /// <summary>Returns the node in the region, in a zone that none of the other nodes has.</summary>
+    /// <summary>Assigns the node to the region, and to a zone that no other node uses.</summary>
     public static LocalNode Locate(LocalNode node, string? region, IEnumerable<LocalNode> others) =>
         region is null ? node : node with
         {

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace KvStore.Cli.Local;
 
-/// <summary>The file `cluster.json`: what `kvctl local` knows about the nodes it started.</summary>
+/// <summary>The contents of `cluster.json`, in which `kvctl local` tracks the nodes that it started.</summary>
 internal sealed record LocalState(int Version, string Token, int BasePort, List<LocalNode> Nodes)
 {
     public const int CurrentVersion = 1;
@@ -14,7 +14,7 @@ internal sealed record LocalState(int Version, string Token, int BasePort, List<
     public LocalRegions? Regions { get; init; }
 }
 
-/// <summary>One node. <see cref="ProcessId"/> is 0 when it does not run.</summary>
+/// <summary>A node of the local cluster. <see cref="ProcessId"/> is 0 while the node is stopped.</summary>
 internal sealed record LocalNode(int NodeId, int ProcessId, string ClientAddress, string PeerAddress,
     string HttpAddress, string ConfigFile, string LogFile)
 {
@@ -22,7 +22,7 @@ internal sealed record LocalNode(int NodeId, int ProcessId, string ClientAddress
     public string? Zone { get; init; }
 }
 
-/// <summary>A node's configuration file: of a founder, or of one that joined.</summary>
+/// <summary>The contents of the configuration file of an initial member or of a node that joined later.</summary>
 internal sealed record NodeConfig(int NodeId, string DataDirectory, string ClientAddress, string PeerAddress,
     string HttpAddress)
 {

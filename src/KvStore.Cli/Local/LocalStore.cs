@@ -11,7 +11,7 @@ internal sealed class LocalStore(string directory, string shown)
 
     public LocalCertificates Certificates { get; } = new(directory);
 
-    /// <summary>As the user wrote it.</summary>
+    /// <summary>The directory path as the user specified it, for use in messages.</summary>
     public string Shown => shown;
 
     private string StateFile => Path.Combine(directory, "cluster.json");
@@ -20,7 +20,7 @@ internal sealed class LocalStore(string directory, string shown)
 
     public string ConfigFile(int node) => Path.Combine(directory, $"node-{node}.json");
 
-    /// <summary>Null when there is no cluster.</summary>
+    /// <summary>Reads `cluster.json`. Returns null if there is no cluster.</summary>
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public LocalState? Read()
     {
@@ -32,7 +32,7 @@ internal sealed class LocalStore(string directory, string shown)
         }
         catch (JsonException)
         {
-            // Told below.
+            // The exception below reports the corrupt file.
         }
         throw new CommandException(ExitCode.Error,
             $"{shown}/cluster.json is corrupt or was written by another version of kvctl; stop the nodes and remove "
@@ -54,7 +54,9 @@ internal sealed class LocalStore(string directory, string shown)
             JsonSerializer.SerializeToUtf8Bytes(config, LocalJson.Default.NodeConfig));
     }
 
-    /// <summary>A node's data without a cluster.json, if there is any.</summary>
+    /// <summary>
+    /// Returns the path of a leftover node file or directory, or null. It is used when cluster.json is missing.
+    /// </summary>
     public string? LeftOver() =>
         !System.IO.Directory.Exists(directory)
             ? null : System.IO.Directory.EnumerateFileSystemEntries(directory, "node-*").Order(StringComparer.Ordinal)

@@ -4,17 +4,18 @@ using System.Net.Sockets;
 
 namespace KvStore.Cli.Local;
 
-/// <summary>Sees to it that a node can have its ports.</summary>
+/// <summary>Waits until the ports of a node are free.</summary>
 internal static class NodePorts
 {
     /// <summary>
-    /// A killed process has its ports until its memory is given back, which takes a moment for a large one.
+    /// How long to wait for an exiting process. It keeps its ports until its memory is freed, which can be slow for a
+    /// large process.
     /// </summary>
     private static readonly TimeSpan EndingMax = TimeSpan.FromSeconds(10);
-    /// <summary>For a signal to arrive.</summary>
+    /// <summary>How long to wait for any other process, which may be about to receive a kill signal.</summary>
     private static readonly TimeSpan SignalMax = TimeSpan.FromSeconds(1);
 
-    /// <exception cref="CommandException">Somebody has one, and keeps it.</exception>
+    /// <exception cref="CommandException">Another process keeps one of the ports in use.</exception>
     public static async Task WaitUntilFreeAsync(LocalNode node, CancellationToken cancellationToken)
     {
         var began = Stopwatch.GetTimestamp();

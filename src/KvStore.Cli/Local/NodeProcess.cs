@@ -12,8 +12,8 @@ internal enum ProcessState
 }
 
 /// <summary>
-/// The operating system's side of a node: starts it so that it survives the shell, and signals it, but never a process
-/// that got its number later.
+/// Starts a node's process detached from the shell, and sends signals to it. It never signals an unrelated process that
+/// has reused the node's process id.
 /// </summary>
 internal static class NodeProcess
 {
@@ -21,15 +21,15 @@ internal static class NodeProcess
     public const int SignalTerminate = 15;
     public const int SignalContinue = 18;
     public const int SignalStop = 19;
-    /// <summary>For the system to load a program.</summary>
+    /// <summary>The longest time to wait for an exec to complete.</summary>
     private static readonly TimeSpan LoadingMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>Starts a node in a session of its own, its output appended to its log.</summary>
+    /// <summary>Starts a node in its own session, with its output appended to its log file.</summary>
     public static Process Start(string server, LocalNode node)
     {
         const string Script =
             """log=$1; shift; if command -v setsid >/dev/null 2>&1; then exec setsid "$@" >>"$log" 2>&1 </dev/null; else exec nohup "$@" >>"$log" 2>&1 </dev/null; fi""";
-        // Who deletes a node's data deletes its log, too.
+        // Recreate the directory, because the log is stored in the data directory, which the user may have deleted.
         PrivateFiles.CreateDirectory(Path.GetDirectoryName(node.LogFile)!);
         PrivateFiles.CreateIfMissing(node.LogFile);
         var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false };
@@ -52,7 +52,7 @@ internal static class NodeProcess
         };
     }
 
-    /// <returns>False when the node's process is gone already.</returns>
+    /// <returns>False if the node's process has already exited.</returns>
     public static bool Signal(LocalNode node, int signal)
     {
         if (StateOf(node) == ProcessState.Stopped) return false;
@@ -63,7 +63,7 @@ internal static class NodeProcess
         return true;
     }
 
-    /// <summary>Waits until a process that was just told to end holds no port and no file any more.</summary>
+    /// <summary>Waits until a signalled process has released its ports and files. Returns false on timeout.</summary>
     public static async Task<bool> HasEndedAsync(LocalNode node, TimeSpan within)
     {
         var started = Stopwatch.GetTimestamp();
@@ -76,8 +76,8 @@ internal static class NodeProcess
     }
 
     /// <summary>
-    /// A process that ends loses its command line first, then its threads one by one, its first thread perhaps before
-    /// the others: the last one closes what they share.
+    /// Returns whether the process has exited completely. An exiting process loses its command line first and then its
+    /// threads, possibly starting with the main thread. Only the last thread closes the shared files and sockets.
     /// </summary>
     private static bool IsGone(int processId)
     {
@@ -97,8 +97,8 @@ internal static class NodeProcess
     }
 
     /// <summary>
-    /// Its command line names the node's configuration file. A process has none while it loads a program, which one
-    /// that starts does three times.
+    /// Returns whether the process's command line contains the node's configuration file. The command line is empty
+    /// during an exec, of which a starting node performs three, so this method waits for the exec to finish.
     /// </summary>
     private static bool IsOurs(LocalNode node)
     {
@@ -118,11 +118,11 @@ internal static class NodeProcess
 
     private static char? StatusLetter(int processId) => Status(processId)?[0][0];
 
-    /// <summary>The fields behind the program's name, which may hold anything.</summary>
+    /// <summary>Returns the fields of /proc/PID/stat after the program name, which may contain any character.</summary>
     private static string[]? Status(int processId) =>
         Read(processId, "stat") is { } stat ? stat[(stat.LastIndexOf(')') + 2)..].Split(' ') : null;
 
-    /// <summary>Null when there is no such process.</summary>
+    /// <summary>Reads a file in /proc/PID. Returns null if the process does not exist.</summary>
     private static string? Read(int processId, string file)
     {
         try

@@ -2,15 +2,15 @@ using System.Globalization;
 
 namespace KvStore.Cli.Local;
 
-/// <summary>The process that listens on a port, as far as /proc tells.</summary>
-/// <param name="ProcessId">Its id.</param>
-/// <param name="Name">Its program; empty for one that is ending, which has no memory any more but still its
-/// ports.</param>
+/// <summary>The process that listens on a port, according to /proc.</summary>
+/// <param name="ProcessId">The process id.</param>
+/// <param name="Name">The program name. It is empty for an exiting process that has freed its memory but still holds
+/// its ports.</param>
 internal sealed record PortOwner(int ProcessId, string Name)
 {
     private const string Listening = "0A";
 
-    /// <summary>Null when nobody does, or somebody whose files this user may not see.</summary>
+    /// <summary>Returns null if no process listens on the port, or if this user may not inspect that process.</summary>
     public static PortOwner? Find(int port)
     {
         var end = port.ToString("X4", CultureInfo.InvariantCulture);
@@ -39,7 +39,7 @@ internal sealed record PortOwner(int ProcessId, string Name)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // It has ended since, or belongs to somebody else.
+            // The process has exited in the meantime, or belongs to another user.
             return null;
         }
     }

@@ -1,14 +1,17 @@
 namespace KvStore.Cli.Local;
 
-/// <summary>Finds the server that `local up` starts: a native program, or a dll for the runtime.</summary>
+/// <summary>Finds the server that `local up` starts, which is either a native executable or a .NET assembly.</summary>
 internal static class ServerBinary
 {
-    /// <summary>Where the server is; not meant for the server itself, which would take it for a setting.</summary>
+    /// <summary>
+    /// The environment variable that holds the server's path. It is not passed to the server, whose settings use the
+    /// same prefix.
+    /// </summary>
     public const string Variable = "KVSTORE_SERVER";
     private const string Name = "KvStore.Server";
     private const string Dll = Name + ".dll";
 
-    /// <exception cref="CommandException">There is none.</exception>
+    /// <exception cref="CommandException">The server was not found.</exception>
     public static string Find(CliConsole console)
     {
         if (console.Environment(Variable) is { Length: > 0 } given)
@@ -22,14 +25,14 @@ internal static class ServerBinary
                 $"{Name} was not found; set {Variable} to its path, or build it with: dotnet build src/KvStore.Server");
     }
 
-    /// <summary>The words that run it.</summary>
+    /// <summary>Returns the command line that starts the server.</summary>
     public static string[] CommandOf(string server) => !server.EndsWith(".dll", StringComparison.Ordinal) ? [server]
         : [Environment.ProcessPath is { } path && Path.GetFileNameWithoutExtension(path) == "dotnet" ? path : "dotnet",
             server];
 
     /// <summary>
-    /// Beside kvctl, as installed; else in the repository that kvctl was built in, preferably of the same
-    /// configuration.
+    /// Returns the directories to search: first the installation directories next to kvctl, and then the build output
+    /// of the repository in which kvctl was built, starting with the same build configuration.
     /// </summary>
     private static IEnumerable<string> Folders(string directory)
     {

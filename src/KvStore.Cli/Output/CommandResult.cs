@@ -1,9 +1,11 @@
 namespace KvStore.Cli.Output;
 
-/// <summary>What a command found, without regard to how it is printed. A cell may be another result.</summary>
+/// <summary>
+/// The output of a command as rows and columns, independent of the output format. A cell may contain a nested result.
+/// </summary>
 internal sealed class CommandResult
 {
-    /// <summary>One thing; JSON prints an object.</summary>
+    /// <summary>Creates a single record, which the JSON format prints as an object.</summary>
     public static CommandResult One(params (string Name, object? Value)[] fields) => new()
     {
         Columns = [.. fields.Select(f => f.Name)],
@@ -11,7 +13,7 @@ internal sealed class CommandResult
         IsList = false,
     };
 
-    /// <summary>Any number of things; JSON prints an array.</summary>
+    /// <summary>Creates a list of records, which the JSON format prints as an array.</summary>
     public static CommandResult List(string[] columns, IEnumerable<object?[]> rows) =>
         new() { Columns = columns, Rows = [.. rows], IsList = true };
 
@@ -21,6 +23,6 @@ internal sealed class CommandResult
 
     public required bool IsList { get; init; }
 
-    /// <summary>What the text format prints instead of columns.</summary>
+    /// <summary>If set, the text format prints these bytes instead of the columns.</summary>
     public ReadOnlyMemory<byte>? Text { get; init; }
 }

@@ -22,7 +22,7 @@ internal static class EventTable
 
     public static string NameOf(KvEventKind kind) => kind.ToString().ToLowerInvariant();
 
-    /// <summary>The same format as in a node's log.</summary>
+    /// <summary>Formats a time in the same format as a node's log.</summary>
     public static string TimeOf(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
 }

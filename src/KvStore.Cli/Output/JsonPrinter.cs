@@ -5,7 +5,8 @@ using System.Text.Json;
 namespace KvStore.Cli.Output;
 
 /// <summary>
-/// One JSON document and a newline. Bytes that are no UTF-8 become base64 under the field's name with `_base64`.
+/// Prints a result as one JSON document followed by a newline. Bytes that are not valid UTF-8 are written as base64, in
+/// a field with the suffix `_base64`.
 /// </summary>
 internal static class JsonPrinter
 {

@@ -3,7 +3,7 @@ using KvStore.Client.Diagnostics;
 
 namespace KvStore.Cli.Output;
 
-/// <summary>Tells the user which nodes a report about the cluster lacks.</summary>
+/// <summary>Reports the nodes that are missing from a cluster-wide report.</summary>
 internal static class MissingNodes
 {
     /// <summary>Writes one line per node to standard error, and returns exit code 5 if there is any.</summary>
@@ -14,7 +14,7 @@ internal static class MissingNodes
         return missing.Count == 0 ? ExitCode.Ok : ExitCode.Unavailable;
     }
 
-    /// <summary>The list <c>missing</c> of a report in JSON.</summary>
+    /// <summary>Returns the <c>missing</c> list of a JSON report.</summary>
     public static CommandResult Fields(IEnumerable<KvMissingNode> missing) =>
         CommandResult.List(["node", "address", "cause", "detail"], missing.Select(node => new object?[]
         {

@@ -4,7 +4,7 @@ using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Output;
 
-/// <summary>Chooses the printer.</summary>
+/// <summary>Selects the printer for an output format, and formats values as text.</summary>
 internal static class Printers
 {
     public static void Print(CommandResult result, OutputFormat format, CliConsole console)
@@ -17,7 +17,9 @@ internal static class Printers
         }
     }
 
-    /// <summary>A field as one piece of text. Bytes that are no UTF-8 are shown as 0x….</summary>
+    /// <summary>
+    /// Formats a field as text. Bytes that are not valid UTF-8 are shown in hexadecimal with the prefix 0x.
+    /// </summary>
     public static string Show(object? value) => value switch
     {
         null => "",
@@ -28,7 +30,9 @@ internal static class Printers
         _ => value.ToString() ?? "",
     };
 
-    /// <summary>A cell of a table. Control characters are always escaped, because they would forge rows.</summary>
+    /// <summary>
+    /// Formats a table cell. Control characters are always escaped, so that a value cannot forge extra rows.
+    /// </summary>
     public static string Cell(object? value) => ControlCharacters.Escape(Show(value));
 
     public static string? AsText(ReadOnlySpan<byte> bytes) =>

@@ -3,7 +3,10 @@ using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Output;
 
-/// <summary>The cells that <c>kvctl top</c> and <c>kvctl slow</c> share. JSON gets fields instead of marks.</summary>
+/// <summary>
+/// Formats the cells that <c>kvctl top</c> and <c>kvctl slow</c> share. JSON output has separate fields instead of
+/// placeholders such as "(hidden)".
+/// </summary>
 internal sealed class ReportCells(KeyEncoding keys, OutputFormat format)
 {
     public bool IsJson => format == OutputFormat.Json;
@@ -19,7 +22,7 @@ internal sealed class ReportCells(KeyEncoding keys, OutputFormat format)
         Columns = [], Rows = [], IsList = false, Text = System.Text.Encoding.UTF8.GetBytes(text + "\n"),
     };
 
-    /// <summary>Prints titles as they are, also among tables with borders.</summary>
+    /// <summary>Prints the results. Titles are printed as plain text, even in the table format.</summary>
     public void Print(IEnumerable<CommandResult> results, CliConsole console)
     {
         foreach (var result in results)

@@ -3,7 +3,7 @@ using Spectre.Console;
 
 namespace KvStore.Cli.Output;
 
-/// <summary>A table with borders.</summary>
+/// <summary>Prints a result as a table with borders.</summary>
 internal static class TablePrinter
 {
     public static void Print(CommandResult result, CliConsole console)

@@ -2,7 +2,9 @@ using System.Text;
 
 namespace KvStore.Cli.Output;
 
-/// <summary>Columns padded with blanks, for eyes and for awk; or the command's own text.</summary>
+/// <summary>
+/// Prints a result as space-padded columns that suit both people and awk, unless the result provides its own text.
+/// </summary>
 internal static class TextPrinter
 {
     public static void Print(CommandResult result, CliConsole console)

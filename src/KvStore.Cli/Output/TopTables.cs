@@ -5,7 +5,7 @@ namespace KvStore.Cli.Output;
 /// <summary>The result of <c>kvctl top</c>.</summary>
 internal sealed class TopTables(ReportCells cells)
 {
-    /// <summary>The most tables that a report has. Each has two lines besides its rows.</summary>
+    /// <summary>The maximum number of tables in a report. Each table needs two lines in addition to its rows.</summary>
     public const int Tables = 6;
 
     private string[] RateColumns => cells.IsJson

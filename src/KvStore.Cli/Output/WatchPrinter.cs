@@ -5,13 +5,13 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Output;
 
-/// <summary>Events of a watch, a line each.</summary>
+/// <summary>Prints the events of a watch, one per line.</summary>
 internal static class WatchPrinter
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>
-    /// Revision, kind, key, value and, if asked for, the value before; separated by tabs.
+    /// Prints the revision, event kind, key, value and optionally the previous value, separated by tabs.
     /// </summary>
     public static void Text(KvWatchEvent happened, KeyEncoding keys, KvWatchPrevious previous, Stream output,
         TerminalText shown = default)
@@ -29,7 +29,8 @@ internal static class WatchPrinter
     }
 
     /// <summary>
-    /// One object and a newline. Bytes that are no UTF-8 become base64 under the field's name with `_base64`.
+    /// Prints one JSON object followed by a newline. Bytes that are not valid UTF-8 are written as base64, in a field
+    /// with the suffix `_base64`.
     /// </summary>
     public static void Json(KvWatchEvent happened, KeyEncoding keys, ulong range, KvResumeToken? token, Stream output)
     {

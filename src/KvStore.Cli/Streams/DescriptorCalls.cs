@@ -2,12 +2,14 @@ using System.Runtime.InteropServices;
 
 namespace KvStore.Cli.Streams;
 
-/// <summary>System calls about open descriptors, as libc exports them.</summary>
+/// <summary>The libc functions for file descriptors.</summary>
 internal static class DescriptorCalls
 {
     public const int ErrorInterrupted = 4;
     public const int ErrorBrokenPipe = 32;
-    /// <summary>The reader of a pipe or socket has gone; told without being asked for.</summary>
+    /// <summary>
+    /// POLLERR | POLLHUP, which poll reports even if not requested when the reader closes a pipe or socket.
+    /// </summary>
     public const short ReaderGone = 0x8 | 0x10;
     public const short Writable = 0x4;
     private const int GetFlags = 1, CloseOnExec = 1;
@@ -27,8 +29,8 @@ internal static class DescriptorCalls
     public static extern int Poll(ref Polled polled, nuint count, int milliseconds);
 
     /// <summary>
-    /// Whether whoever started this process gave it the descriptor: one that has since been opened here is closed by an
-    /// exec, which those that came by one are not.
+    /// Returns whether the descriptor was inherited from the parent process. Descriptors that this process opened have
+    /// the close-on-exec flag, and inherited descriptors do not.
     /// </summary>
     public static bool WasGiven(int descriptor) =>
         Control(descriptor, GetFlags) is var flags && flags >= 0 && (flags & CloseOnExec) == 0;

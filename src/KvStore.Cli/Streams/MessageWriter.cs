@@ -4,8 +4,8 @@ using KvStore.Protocol.Text;
 namespace KvStore.Cli.Streams;
 
 /// <summary>
-/// Messages for people, on standard error. When they cannot be written there is nobody to tell that to, and the
-/// command's work goes on.
+/// Writes messages for the user to standard error. Write errors are ignored and the command continues, because there is
+/// nowhere to report them.
 /// </summary>
 internal sealed class MessageWriter(Stream output) : TextWriter
 {
@@ -21,7 +21,7 @@ internal sealed class MessageWriter(Stream output) : TextWriter
         }
         catch (IOException)
         {
-            // See above.
+            // There is nowhere to report a failure of standard error.
         }
     }
 

@@ -3,15 +3,15 @@ using System.Runtime.InteropServices;
 namespace KvStore.Cli.Streams;
 
 /// <summary>
-/// Standard output or error. Unlike the console's stream it tells when the reader has gone, and unlike a file's it
-/// writes where the descriptor stands, which other processes share.
+/// A stream for standard output or standard error. Unlike the console stream, it reports a broken pipe. Unlike a file
+/// stream, it writes at the descriptor's current offset, which other processes may share.
 /// </summary>
 internal sealed class OutputStream(int descriptor) : WriteOnlyStream, IOutputDevice
 {
     public bool IsTerminal => IsTerminalDevice(descriptor) == 1;
 
-    /// <exception cref="ReaderGoneException">Nobody reads any more.</exception>
-    /// <exception cref="IOException">It cannot be written.</exception>
+    /// <exception cref="ReaderGoneException">The reader has closed the pipe.</exception>
+    /// <exception cref="IOException">The write failed.</exception>
     public override void Write(ReadOnlySpan<byte> buffer)
     {
         while (!buffer.IsEmpty)
@@ -23,8 +23,8 @@ internal sealed class OutputStream(int descriptor) : WriteOnlyStream, IOutputDev
     }
 
     /// <summary>
-    /// Ends when the reader has gone, or with the token. What is no pipe, socket or terminal has no reader that could
-    /// go.
+    /// Blocks until the reader closes the output or the token is cancelled. Only a pipe, socket or terminal can be
+    /// closed by its reader.
     /// </summary>
     public void WaitUntilReaderGone(CancellationToken cancellationToken)
     {
@@ -46,7 +46,7 @@ internal sealed class OutputStream(int descriptor) : WriteOnlyStream, IOutputDev
         if (error == DescriptorCalls.ErrorBrokenPipe) throw new ReaderGoneException();
         if (error != (OperatingSystem.IsLinux() ? 11 : 35))
             throw new IOException($"the output cannot be written: {Marshal.GetPInvokeErrorMessage(error)}");
-        // Somebody who shares it, such as ssh, has made it one that does not wait.
+        // EAGAIN: another process that shares the descriptor, such as ssh, has made it non-blocking.
         var polled = new DescriptorCalls.Polled { Descriptor = descriptor, Events = DescriptorCalls.Writable };
         _ = DescriptorCalls.Poll(ref polled, 1, Timeout.Infinite);
     }

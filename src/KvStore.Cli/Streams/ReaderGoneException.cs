@@ -1,4 +1,4 @@
 namespace KvStore.Cli.Streams;
 
-/// <summary>Nobody reads any more what a command prints, as behind `| head -1`: it has nothing left to do.</summary>
+/// <summary>The reader has closed the command's output, as with `| head -1`, so the command can stop.</summary>
 internal sealed class ReaderGoneException() : IOException("the reader of the output closed the pipe");

@@ -1,6 +1,6 @@
 namespace KvStore.Cli.Streams;
 
-/// <summary>Looks after the reader of the output while a command waits for something to print.</summary>
+/// <summary>Detects that the reader has closed the output while a command has nothing to print.</summary>
 internal sealed class ReaderWatch : IDisposable
 {
     private readonly CancellationTokenSource _end;
@@ -18,7 +18,7 @@ internal sealed class ReaderWatch : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Cancelled with the caller's, or when the reader has gone.</summary>
+    /// <summary>Cancelled when the reader closes the output, or when the caller's token is cancelled.</summary>
     public CancellationToken Token => _end.Token;
 
     public void Dispose()

@@ -1,6 +1,6 @@
 namespace KvStore.Cli.Streams;
 
-/// <summary>A stream that is written from its beginning to its end.</summary>
+/// <summary>A base class for streams that support only sequential writes.</summary>
 internal abstract class WriteOnlyStream : Stream
 {
     public sealed override bool CanRead => false;

@@ -4,8 +4,8 @@ using Token = KvStore.Cli.Transactions.ScriptTokens.Token;
 namespace KvStore.Cli.Transactions;
 
 /// <summary>
-/// The words of one operation; options are taken out by name, and what is left at the end must be the key and one more
-/// word at most.
+/// Parses the arguments of one operation. Options are removed by name, and the remainder must be the key and at most
+/// one more argument.
 /// </summary>
 internal sealed class OperationArguments
 {
@@ -39,7 +39,7 @@ internal sealed class OperationArguments
         return value;
     }
 
-    /// <summary>The interval that KEY END or --prefix names; null: the one key.</summary>
+    /// <summary>Returns the interval given by KEY END or --prefix, or null for a single key.</summary>
     public KvRange? TakeRange()
     {
         var prefix = Flag("--prefix");

@@ -23,7 +23,10 @@ internal sealed class ScriptTokens
 
     private ScriptTokens(string line, SignMode mode) => (_line, _mode) = (line, mode);
 
-    /// <summary>Whether signs part words: in compares they do, in operations they belong to keys and values.</summary>
+    /// <summary>
+    /// Whether operator characters separate tokens. They do in comparisons, but in operations they are part of keys and
+    /// values.
+    /// </summary>
     internal enum SignMode { Apart, PartOfWords }
 
     /// <exception cref="CommandException">A quote is missing or misplaced, or an escape is unknown.</exception>

@@ -6,8 +6,9 @@ using Token = KvStore.Cli.Transactions.ScriptTokens.Token;
 namespace KvStore.Cli.Transactions;
 
 /// <summary>
-/// Transactions as text, close to etcdctl's: compares, an empty line, the operations if all of them hold, an empty
-/// line, the operations otherwise. Lines that begin with # say nothing.
+/// Parses a transaction in a text format similar to etcdctl's. It has three sections separated by empty lines: the
+/// comparisons, the operations to run if all comparisons hold, and the operations to run otherwise. Lines that begin
+/// with # are comments.
 /// </summary>
 internal sealed class TransactionScript(KeyEncoding keys)
 {
@@ -15,7 +16,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
     public List<KvOperation> Then { get; } = [];
     public List<KvOperation> Else { get; } = [];
 
-    /// <exception cref="CommandException">A line cannot be read; it is shown.</exception>
+    /// <exception cref="CommandException">A line is invalid. The message quotes it.</exception>
     public static TransactionScript Parse(string text, KeyEncoding keys)
     {
         var script = new TransactionScript(keys);
@@ -39,8 +40,8 @@ internal sealed class TransactionScript(KeyEncoding keys)
     }
 
     /// <summary>
-    /// <c>TARGET(KEY) SIGN VALUE</c>, <c>exists(KEY)</c> or <c>missing(KEY)</c>; with <c>(START, END)</c> for every key
-    /// of an interval.
+    /// Parses <c>TARGET(KEY) OPERATOR VALUE</c>, <c>exists(KEY)</c> or <c>missing(KEY)</c>. With <c>(START, END)</c>,
+    /// the comparison applies to every key in the interval.
     /// </summary>
     public KvCompare Compare(string line)
     {
@@ -78,7 +79,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
         };
     }
 
-    /// <summary><c>get KEY [END]</c>, <c>put KEY VALUE</c> or <c>del KEY [END]</c>, each with its options.</summary>
+    /// <summary>Parses <c>get KEY [END]</c>, <c>put KEY VALUE</c> or <c>del KEY [END]</c>, including options.</summary>
     public KvOperation Operation(string line)
     {
         var arguments = new OperationArguments(line, keys);

@@ -33,7 +33,7 @@ internal static class Bank
         return Describe(entries);
     }
 
-    /// <summary>The state as <see cref="BankHistory"/> reads it. A missing account has the balance null.</summary>
+    /// <summary>Formats the state for <see cref="BankHistory"/>. The balance of a missing account is null.</summary>
     public static JsonNode Describe(IEnumerable<KvEntry> entries)
     {
         var (balances, receipts) = (new JsonArray(new JsonNode?[Accounts]), new JsonArray());

@@ -16,7 +16,7 @@ internal sealed class BankHistory
 
     private readonly Dictionary<int, (Transfer Request, Entry Entry)> _transfers = [];
 
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken)
     {
         var history = new BankHistory();

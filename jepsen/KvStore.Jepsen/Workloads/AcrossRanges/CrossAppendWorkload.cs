@@ -6,8 +6,8 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads.AcrossRanges;
 
 /// <summary>
-/// Lists in all ranges. One-shot transactions and <c>RunAsync</c> append to them and snapshots read them, while plain
-/// gets, compare-and-swaps and puts use the same keys.
+/// A list-append workload with lists in all ranges. One-shot transactions and <c>RunAsync</c> append to the lists and
+/// snapshots read them, while plain gets, compare-and-swaps and puts use the same keys.
 /// </summary>
 internal sealed class CrossAppendWorkload : IWorkload
 {

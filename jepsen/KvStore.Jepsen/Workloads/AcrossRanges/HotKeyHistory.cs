@@ -5,19 +5,19 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads.AcrossRanges;
 
 /// <summary>
-/// Checks pairs of keys that every transaction raises by one. The keys of a pair are always equal, and no two
-/// increments return the same count. A count includes the writes that were acknowledged and the counts that were seen
-/// before its call, and no write that failed or was called after its answer.
+/// Checks pairs of keys that every transaction increments together. The keys of a pair are always equal, and no two
+/// increments return the same count. A returned count must include all writes that were acknowledged or observed before
+/// the call, and no write that failed or started after the response.
 /// </summary>
 internal static class HotKeyHistory
 {
-    /// <summary>Out: the values of both keys after the operation.</summary>
+    /// <summary>Operations whose output is the values of both keys afterwards.</summary>
     public const string Increment = "incr", Get = "get";
 
     /// <summary>A blind increment, which has no result.</summary>
     public const string Add = "add";
 
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken)
     {
         var entries = HistoryFile.Read(file);

@@ -7,9 +7,9 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads.AcrossRanges;
 
 /// <summary>
-/// Each writer runs several transactions at once on its connection, so that they take turns and share commits. Every
-/// transaction adds one to two keys in different groups, by reading them or blindly. The history treats the pair as one
-/// counter, which <see cref="HotKeyHistory"/> checks.
+/// Each writer runs several concurrent transactions on its connection, so that they take turns and share commits. Every
+/// transaction increments two keys in different groups, with or without reading them first. The history treats the pair
+/// as one counter, which <see cref="HotKeyHistory"/> checks.
 /// </summary>
 internal sealed class HotKeyWorkload : IWorkload
 {
@@ -48,7 +48,9 @@ internal sealed class HotKeyWorkload : IWorkload
             }, options));
     }
 
-    /// <summary>A body that reads a whole entry cannot follow a write of the key in the same commit.</summary>
+    /// <summary>
+    /// A transaction that reads a whole entry cannot share a commit with an earlier write of that key.
+    /// </summary>
     private static async Task<long> IncrementAsync(IKvTransactionContext tx, string key, int kind)
     {
         if (kind > 3) return await tx.IncrementAsync(key).ConfigureAwait(false);

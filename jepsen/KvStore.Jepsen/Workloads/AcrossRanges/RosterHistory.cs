@@ -9,7 +9,7 @@ internal static class RosterHistory
 {
     public const string Change = "change", Snapshot = "snapshot";
 
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken)
     {
         var answered = HistoryFile.Read(file)

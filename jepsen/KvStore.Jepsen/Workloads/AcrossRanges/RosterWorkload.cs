@@ -30,7 +30,9 @@ internal abstract class RosterWorkload : IWorkload
         await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
     }
 
-    /// <summary>The change shows that no key lock was left behind.</summary>
+    /// <summary>
+    /// Reads and changes each roster a final time. A successful change proves that no key lock was left behind.
+    /// </summary>
     public async Task<bool> FinishAsync(Actor actor)
     {
         for (var roster = 0; roster < Rosters; roster++)

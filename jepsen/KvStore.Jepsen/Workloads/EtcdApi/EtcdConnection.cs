@@ -22,7 +22,9 @@ internal sealed class EtcdConnection(IReadOnlyList<string> endpoints, Random ran
     /// <summary>Returns the options of a unary call that starts now.</summary>
     public static CallOptions Limited() => new(deadline: DateTime.UtcNow + Timeout);
 
-    /// <summary>Notes the outcome of a call. The client changes nodes after a failure, and sometimes without.</summary>
+    /// <summary>
+    /// Records the outcome of a call. The client switches nodes after a failure, and occasionally at random.
+    /// </summary>
     public bool Record(bool isAnswered)
     {
         HasFailed = !isAnswered;

@@ -32,7 +32,9 @@ internal sealed class EtcdFeed(long start)
         });
     }
 
-    /// <summary>Resumes the client's watch for up to two seconds. Sometimes it starts a new watch from now.</summary>
+    /// <summary>
+    /// Resumes the client's watch for up to two seconds, or sometimes starts a new watch at the current revision.
+    /// </summary>
     public Task<bool> WatchAsync(Actor actor, EtcdConnection etcd)
     {
         if (!_cursors.TryGetValue(actor, out var cursor) || actor.Random.Next(8) == 0)

@@ -7,7 +7,7 @@ namespace KvStore.Jepsen.Workloads.EtcdApi;
 /// <summary>Checks the registers for linearizability, and the feed with <see cref="WatchHistory"/>.</summary>
 internal static class EtcdHistory
 {
-    /// <exception cref="UsageException">A line is broken.</exception>
+    /// <exception cref="UsageException">A line is malformed.</exception>
     /// <exception cref="HistoryFormatException">An operation on a register is malformed.</exception>
     public static Judgement Judge(string file, CancellationToken cancellationToken)
     {
