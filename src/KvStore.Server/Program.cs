@@ -6,8 +6,8 @@ using KvStore.Server.Hosting;
 using KvStore.Server.Memory;
 using Microsoft.Extensions.Logging;
 
-// Before the first socket: what arrives goes on in the thread that polled it, one hand-off less a message.
-// The runtime has no other switch for it.
+// Socket completions run inline on the polling thread, which saves one thread switch per message. The runtime offers
+// only this environment variable for that, and it must be set before the first socket is created.
 const string inlineCompletions = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
 if (Environment.GetEnvironmentVariable(inlineCompletions) is null)
     Environment.SetEnvironmentVariable(inlineCompletions, "1");
@@ -50,7 +50,7 @@ await using var server = new KvStoreServer(settings.Options, loggers)
     OwnProcess = ProcessMemory.OfProgram(settings.Options.MemoryMebibytesMax),
 };
 var logger = new PacedLoggerFactory(loggers).CreateLogger<KvStoreServer>();
-// The node is not ready for systemd before its ports serve.
+// Readiness is reported to systemd only after the node's ports are serving.
 var started = new TaskCompletionSource();
 _ = SystemdNotifier.ReportStartupAsync(() => server.NotReadyReason ?? (started.Task.IsCompleted ? null : "starting"),
     logger, starting.Token);

@@ -7,9 +7,7 @@ using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
 
-/// <summary>
-/// The one place where it is decided whether a caller may (docs/internals/decisions/users.md). Thread-safe.
-/// </summary>
+/// <summary>Makes all authorization decisions of a node (docs/internals/decisions/users.md). Thread-safe.</summary>
 /// <param name="mayBeEtcd">False only for a keyspace that is known not to be an etcd keyspace.</param>
 internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options, Func<string, bool> mayBeEtcd,
     FairShares? shares = null, AuditLog? audit = null)
@@ -27,20 +25,24 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
         NoCertificate = new(NodeErrorCode.Unauthenticated,
             "a client certificate is required because the cluster has no users");
 
-    /// <summary>False: nothing has to be asked.</summary>
+    /// <summary>False if calls need neither authorization nor auditing, so that they can bypass the gate.</summary>
     public bool IsOn => IsGuarding || audit is { IsAskedFor: true };
 
-    /// <summary>As old as they may be.</summary>
+    /// <summary>The last user table that this node has seen, which may be arbitrarily stale.</summary>
     public UserTable LastUsers => users.Last;
 
     /// <summary>
-    /// Users come only to a cluster whose nodes all require TLS, and an etcd keyspace is protected only if each node
-    /// requires TLS or allows etcd passwords without it. Such a node has to know, too, that there are no users.
+    /// Whether this node checks permissions. Users can be created only if all nodes require TLS, and an etcd keyspace
+    /// can be protected only if each node requires TLS or allows etcd passwords without it. A node with either setting
+    /// therefore checks even while it knows no users, because its user table may be stale.
     /// </summary>
     public bool IsGuarding => options.Tls == TlsMode.Required || options.EtcdPasswordsWithoutTls
         || users.Last is { IsEmpty: false } or { HasEtcdAuth: true };
 
-    /// <summary>Null: go on. It refuses only by the newest users, so that a right counts as soon as given.</summary>
+    /// <summary>
+    /// Returns the reason for denying the request, or null if it is allowed. The user table is refreshed before a
+    /// denial, so that a new permission takes effect immediately.
+    /// </summary>
     public async ValueTask<NodeError?> DecideAsync(Caller caller, AccessRequest demand,
         CancellationToken cancellationToken)
     {
@@ -68,8 +70,8 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
     }
 
     /// <summary>
-    /// Whether a caller may learn a keyspace's revision and size. That takes a permission on one of its keys, or an
-    /// admin permission, with which the metrics show the same.
+    /// Whether a caller may see a keyspace's revision and size. This requires a permission on one of its keys, or any
+    /// admin permission, since administrators can read the same figures in the metrics.
     /// </summary>
     public bool MayInspect(Caller caller, string keyspace)
     {
@@ -80,11 +82,14 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
             && (rights.Admin != AdminRights.None || rights.HasKeysIn(keyspace));
     }
 
-    /// <summary>Decides by the given users alone, for a caller whom the gate has admitted.</summary>
+    /// <summary>Checks a request against the given user table only. The caller must already be admitted.</summary>
     public static NodeError? RefusalBy(UserTable known, Caller caller, AccessRequest demand) => known.IsEmpty
         ? EtcdAuthorizer.OpenClusterRefusal(known, caller, demand) : Authorizer.Refusal(known, caller, demand);
 
-    /// <summary>Why it would be refused by what this node knows, or null. Leaves no trace.</summary>
+    /// <summary>
+    /// Returns the reason for denying the request based on this node's user table, or null if it is allowed. The check
+    /// is neither audited nor charged to a rate limit.
+    /// </summary>
     public NodeError? Check(Caller caller, AccessRequest demand)
     {
         if (!IsGuarding) return null;
@@ -92,7 +97,8 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
             ?? (caller.Kind == CallerKind.Node || demand.WhenCutOff == WhenCutOff.ByLastUsers ? users.Last : null);
         if (known is null)
         {
-            // Only the etcd keyspaces of a cluster that accepts plain text can have been closed in the meantime.
+            // If the cluster accepts plain text and has no users, only an etcd keyspace can have become protected since
+            // this node lost contact with the meta group.
             if (options.Tls != TlsMode.Required && users.Last.IsEmpty
                 && EtcdAuthorizer.FindKeyspace(caller, demand, mayBeEtcd, static (test, name) => test(name)) is null)
                 return null;
@@ -105,11 +111,14 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
             || demand.Scope == Scope.Anybody)
             return null;
         if (users.Recent() is null) return CutOff;
-        // While a cluster changes over to TLS, other nodes still let in callers without it.
+        // While a cluster migrates to TLS, other nodes still admit plain-text callers and forward their calls.
         return caller is { IsForwarded: true, Kind: CallerKind.Nobody } ? null : NoCertificate;
     }
 
-    /// <summary>Every decision ends here, once. Returns what the caller is told; null: go on.</summary>
+    /// <summary>
+    /// Applies the rate limit and writes the audit record. It must be called once for every decision. Returns the error
+    /// for the caller, or null if the request may proceed.
+    /// </summary>
     public NodeError? Conclude(Caller caller, AccessRequest demand, NodeError? refusal)
     {
         if (demand.IsRelayedUnseen && caller.IsForwarded) caller = caller with { IsForwarded = false };
@@ -118,10 +127,10 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
         return refusal;
     }
 
-    /// <summary>To be told the size of answers about keys; null: nobody's count.</summary>
+    /// <summary>The rate limiter to which the sizes of responses are charged, or null if no limit is set.</summary>
     public FairShares? Shares => shares is { IsOn: true } ? shares : null;
 
-    /// <summary>Waits for the newest users, or until it is clear that they cannot be had.</summary>
+    /// <summary>Waits until the user table is current, or until reading it from the meta group has failed.</summary>
     public async ValueTask RefreshAsync(CancellationToken cancellationToken)
     {
         try
@@ -130,11 +139,11 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
         }
         catch (NodeException)
         {
-            // Check goes by what is known, and refuses when that is too old.
+            // Check uses the last known user table, and refuses requests if that table is too old.
         }
     }
 
-    /// <summary>Whose leases and client sessions the caller's are; 0: no user's.</summary>
+    /// <summary>Returns the id of the user who owns the caller's leases and client sessions, or 0 if none.</summary>
     public uint UserIdOf(Caller caller) =>
         caller.Kind is CallerKind.Certificate or CallerKind.Token ? users.Last.FindUser(caller.Name)?.Id ?? 0 : 0;
 }

@@ -16,7 +16,8 @@ internal sealed class AccessRequest(string method, Scope scope)
     public WhenCutOff WhenCutOff { get; init; }
 
     /// <summary>
-    /// The call concerns only the caller's etcd keyspace, so its role root can replace the admin permission.
+    /// The call concerns only the caller's etcd keyspace, so that keyspace's root role is accepted in place of the
+    /// admin permission.
     /// </summary>
     public bool AllowsEtcdRoot { get; init; }
 
@@ -35,12 +36,15 @@ internal sealed class AccessRequest(string method, Scope scope)
     public uint? LeaseUser { get; init; }
 
     /// <summary>
-    /// The id of the user whose lease claims the locks in <see cref="Keys"/>. If it is set, that user's permissions
-    /// decide instead of those of the caller, who has been admitted before.
+    /// The id of the user whose lease claims the locks in <see cref="Keys"/>. If it is set, that user's permissions are
+    /// checked instead of the caller's, which were checked earlier.
     /// </summary>
     public uint? ClaimUser { get; init; }
 
-    /// <summary>A node that forwards this request does not look at it, so this node audits and counts it.</summary>
+    /// <summary>
+    /// A forwarding node relays this request without inspecting it, so the receiving node must audit it and charge it
+    /// to the rate limit.
+    /// </summary>
     public bool IsRelayedUnseen { get; init; }
 
     public int Operations { get; set; } = 1;

@@ -10,24 +10,27 @@ using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
 
-/// <summary>
-/// Takes the batches of one session through the gate. Their bytes are read by the same code that carries them out.
-/// </summary>
+/// <summary>Authorizes the batches of one session. It parses them with the same code that executes them.</summary>
 internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller caller)
 {
     private const uint OperationsTag = 5 << 3 | WireReader.LengthDelimited;
-    /// <summary>A batch of more operations, which the SDK does not make, is refused as a whole.</summary>
+    /// <summary>
+    /// The maximum number of operations for which a denied batch is checked operation by operation. A larger batch,
+    /// which the SDK never sends, is refused as a whole.
+    /// </summary>
     private const int SiftedMax = 1 << 17;
 
-    /// <summary>Of what was checked last.</summary>
+    /// <summary>The access request of the batch or operation that was checked last.</summary>
     private readonly AccessRequest _demand = new(RawMessages.Session.FullName, Scope.Keys);
-    /// <summary>The users were read anew after the request at hand had come.</summary>
+    /// <summary>Whether the user table has been refreshed since the current request arrived.</summary>
     private bool _refreshed;
 
-    /// <summary>The last batch is not decided: it is to come again after <see cref="RefreshAsync"/>.</summary>
+    /// <summary>
+    /// True if the last batch is still undecided and must be submitted again after <see cref="RefreshAsync"/>.
+    /// </summary>
     public bool AwaitsUsers { get; private set; }
 
-    /// <summary>What was taken out of the last batch.</summary>
+    /// <summary>The refused parts of the last batch, each with its error.</summary>
     public List<(BatchHeader Part, NodeError Error)> Refused { get; } = [];
 
     public void BeginRequest() => _refreshed = false;
@@ -38,7 +41,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
         return gate.RefreshAsync(cancellationToken);
     }
 
-    /// <summary>Leaves of the batch what is to be carried out; false: nothing.</summary>
+    /// <summary>Removes the refused operations from the batch. Returns false if nothing is to be executed.</summary>
     public bool Admit(ref ReadOnlyMemory<byte> batch, ref BatchHeader header)
     {
         Refused.Clear();
@@ -55,7 +58,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
         return Conclude(header, refusal);
     }
 
-    /// <summary>Why the batch as a whole would be refused, or null.</summary>
+    /// <summary>Returns the reason for refusing the batch as a whole, or null if it is allowed.</summary>
     private NodeError? Check(ReadOnlyMemory<byte> batch, in BatchHeader header)
     {
         _demand.Keys.Clear();
@@ -74,7 +77,9 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
         return gate.Check(caller, _demand);
     }
 
-    /// <summary>Makes the last <see cref="Check"/> count.</summary>
+    /// <summary>
+    /// Audits the result of the last <see cref="Check"/> and applies the rate limit. Returns false on a refusal.
+    /// </summary>
     private bool Conclude(in BatchHeader header, NodeError? refusal)
     {
         if (gate.Conclude(caller, _demand, refusal) is not { } error) return true;
@@ -83,8 +88,8 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
     }
 
     /// <summary>
-    /// The batch without the operations that are refused, for a client folds those of many callers into one. What is
-    /// left has still to be checked.
+    /// Returns the batch without its refused operations, because a client combines the operations of many callers into
+    /// one batch. The remaining batch must be checked again.
     /// </summary>
     private ReadOnlyMemory<byte> Sift(ReadOnlyMemory<byte> batch, in BatchHeader header)
     {
@@ -127,7 +132,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
                 case CommandKind.Load:
                     foreach (var put in command.Puts) keys.Put(PartOf(batch, CommandView.ReadPut(put).Key));
                     break;
-                case CommandKind.None: break; // such a batch is not valid
+                case CommandKind.None: break; // Validation rejects such a batch later.
                 default: _demand.Scope = Scope.Nobody; break;
             }
         }

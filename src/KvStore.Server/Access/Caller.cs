@@ -3,16 +3,16 @@ using KvStore.Server.Accounts;
 
 namespace KvStore.Server.Access;
 
-/// <summary>Who has made a call. Whether there is such a user is asked at each decision.</summary>
-/// <param name="Kind">How that was shown.</param>
-/// <param name="Name">Of the user; of a node its id; empty for nobody.</param>
-/// <param name="Address">From where the call came.</param>
+/// <summary>The identity of a caller. Each decision checks again that the user exists.</summary>
+/// <param name="Kind">How the caller authenticated.</param>
+/// <param name="Name">The user name or the node id, or an empty string for an anonymous caller.</param>
+/// <param name="Address">The address from which the call came.</param>
 internal sealed record Caller(CallerKind Kind, string Name, string Address)
 {
-    /// <summary>With a token: names the password by which it was got.</summary>
+    /// <summary>For a caller with a token, identifies the password with which the token was obtained.</summary>
     public ulong Stamp { get; init; }
 
-    /// <summary>Another node has let the call in, and passed it on.</summary>
+    /// <summary>Whether another node admitted the call and forwarded it.</summary>
     public bool IsForwarded { get; init; }
 
     /// <summary>The keyspace of a call of the etcd API, or null for a native call.</summary>
@@ -20,7 +20,7 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
 
     /// <summary>
     /// The name of an <see cref="CallerKind.EtcdUser"/> in its keyspace. <see cref="Name"/> is then KEYSPACE/USER,
-    /// which no user of the cluster can be called.
+    /// which is not a valid name for a user of the cluster.
     /// </summary>
     public string EtcdName { get; init; } = "";
 
@@ -29,19 +29,21 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
 
     private static readonly Caller Unasked = new(CallerKind.Nobody, "", "");
 
-    /// <summary>Nobody, for a call that began while the gate was off.</summary>
+    /// <summary>Returns the call's caller, who is anonymous if the call began while the gate was off.</summary>
     public static Caller Of(ServerCallContext context) => context.GetHttpContext().Features.Get<Caller>() ?? Unasked;
 }
 
-/// <summary>Nodes tell each other these numbers.</summary>
+/// <summary>How a caller authenticated. The numeric values are sent between nodes and must not change.</summary>
 internal enum CallerKind
 {
     Nobody = 0,
     Certificate = 1,
     Token = 2,
-    /// <summary>Holds a node's key, and so owns a machine: it has every right.</summary>
+    /// <summary>
+    /// The holder of a node's private key, who controls a machine and therefore has every permission.
+    /// </summary>
     Node = 3,
-    /// <summary>Has shown a token that has ended, or never was one.</summary>
+    /// <summary>A caller who presented an expired or invalid token.</summary>
     BadToken = 4,
     /// <summary>A user of one etcd keyspace, who has no permission outside it.</summary>
     EtcdUser = 5,

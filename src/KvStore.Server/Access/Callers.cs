@@ -10,17 +10,19 @@ using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Access;
 
-/// <summary>Finds out who has made a call: by its token if it has one, else by its certificate.</summary>
+/// <summary>Identifies a caller by its token or, if it has no token, by its certificate.</summary>
 internal sealed class Callers(AccessGate gate, Tokens tokens, EtcdTokens etcdTokens)
 {
-    /// <summary>For whom a node passes a call on. It counts from nodes alone.</summary>
+    /// <summary>
+    /// The header that names the original caller of a forwarded call. It is trusted only if a node sends it.
+    /// </summary>
     public const string Header = "kvstore-caller";
     private const string Bearer = "Bearer ";
 
-    /// <summary>Each connection has an object of its own for its certificate.</summary>
+    /// <summary>Caches the caller per connection, since each connection has its own certificate object.</summary>
     private readonly ConditionalWeakTable<X509Certificate2, Caller> _ofConnection = [];
 
-    /// <summary>As it stands in <see cref="Header"/>.</summary>
+    /// <summary>Formats a caller as the value of <see cref="Header"/>.</summary>
     public static string TextOf(Caller caller) => string.Create(CultureInfo.InvariantCulture,
         $"{(int)caller.Kind},{Uri.EscapeDataString(caller.Name)},{caller.Address},{caller.Stamp}");
 
@@ -30,7 +32,7 @@ internal sealed class Callers(AccessGate gate, Tokens tokens, EtcdTokens etcdTok
         var headers = http.Request.Headers;
         if (Router.IsForwarded(http))
         {
-            // What a node passes on never has the node's own rights.
+            // A forwarded call never gets the permissions of the forwarding node.
             if (shown.Kind == CallerKind.Node)
                 shown = (Parse(headers[Header].ToString()) ?? new Caller(CallerKind.Nobody, "", shown.Address)) with
                 {
@@ -41,7 +43,7 @@ internal sealed class Callers(AccessGate gate, Tokens tokens, EtcdTokens etcdTok
         }
         var authorization = headers.Authorization.ToString();
         if (!authorization.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) || !http.HasTls()) return shown;
-        // The key of tokens comes with the first user, of whom another node may have heard earlier.
+        // The token signing key is created with the first user, whom this node may not have seen yet.
         if (gate.LastUsers.IsEmpty) await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
         if (gate.LastUsers.IsEmpty) return shown;
         return tokens.Read(authorization.AsSpan(Bearer.Length), gate.LastUsers) is var (name, stamp)
@@ -62,7 +64,9 @@ internal sealed class Callers(AccessGate gate, Tokens tokens, EtcdTokens etcdTok
         return caller;
     }
 
-    /// <summary>Empty without one: no other part of the subject stands in for it.</summary>
+    /// <summary>
+    /// Returns the common name, or an empty string if there is none. No other part of the subject is used.
+    /// </summary>
     private static string CommonName(X509Certificate2 certificate) =>
         certificate.SubjectName.EnumerateRelativeDistinguishedNames()
             .FirstOrDefault(part => !part.HasMultipleElements && part.GetSingleElementType().Value == "2.5.4.3")

@@ -10,9 +10,10 @@ using KvStore.StateMachine.Users;
 namespace KvStore.Server.Access;
 
 /// <summary>
-/// Ties the claims of a lease to the permissions of the user who granted it. A lease cannot claim a lock that its user
-/// may not write, and it is not renewed while it has such a claim. The lock is not released at once, because its
-/// holder may rely on the last confirmed renewal. Thread-safe.
+/// Checks the lock claims of a lease against the permissions of the user who granted the lease. A lease cannot claim a
+/// lock that this user may not write. If the user loses the permission later, renewals are refused while the claim
+/// exists. The lock is not released immediately, because its holder may rely on the last confirmed renewal.
+/// Thread-safe.
 /// </summary>
 internal sealed class ClaimAccess(KvNode node, Router router, AccessGate gate, LeaseAccess leases)
 {

@@ -22,7 +22,9 @@ internal static class EtcdAuthorizer
             : Authorizer.Refusal(users.EtcdAuthOf(caller.Keyspace)!.RightsOf(user), demand);
     }
 
-    /// <summary>Decides in a cluster without users, where only the protected etcd keyspaces are closed.</summary>
+    /// <summary>
+    /// Authorizes a request in a cluster without users, where only protected etcd keyspaces are restricted.
+    /// </summary>
     public static NodeError? OpenClusterRefusal(UserTable users, Caller caller, AccessRequest demand)
     {
         if (!users.HasEtcdAuth || demand.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;

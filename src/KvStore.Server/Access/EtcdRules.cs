@@ -1,7 +1,7 @@
 namespace KvStore.Server.Access;
 
 /// <summary>
-/// Who may make the calls of the etcd API that have a guard of their own. The other calls are authorized by the native
+/// The authorization rules for etcd API calls that are guarded directly. The other calls are authorized by the native
 /// handlers that serve them.
 /// </summary>
 internal static class EtcdRules

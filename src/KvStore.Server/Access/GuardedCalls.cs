@@ -6,7 +6,7 @@ using KvStore.Server.Requests;
 
 namespace KvStore.Server.Access;
 
-/// <summary>Puts the gate before every method of a service, and ends calls that last when their right does.</summary>
+/// <summary>Authorizes every method of a service, and cancels long-running calls whose permission is revoked.</summary>
 internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDemands demands, RunningCalls running)
 {
     public ServerServiceDefinition Wrap(ServerServiceDefinition service)
@@ -16,8 +16,8 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
         return builder.Build();
     }
 
-    /// <param name="request">Null: they come as a stream.</param>
-    /// <exception cref="RpcException">It is refused.</exception>
+    /// <param name="request">The request, or null if the requests arrive as a stream.</param>
+    /// <exception cref="RpcException">The call is refused.</exception>
     private async ValueTask<AccessRequest> AdmitAsync(IMethod method, Rule rule, object? request,
         ServerCallContext context)
     {
@@ -40,7 +40,7 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
         }
         catch (NodeException e)
         {
-            // Strangers are not told even that.
+            // A denial takes precedence, so that an unauthorized caller learns nothing from this error.
             mistake = e.Error;
         }
         var refusal = await gate.DecideAsync(caller, demand, context.CancellationToken).ConfigureAwait(false);
@@ -85,12 +85,14 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
         catch (Exception e) when (call.EndedBy is { } refusal && e is OperationCanceledException or RpcException)
         {
             gate.Conclude(caller, demand, refusal);
-            // What it was let do until then may have been done.
+            // The call may already have taken effect while it was still permitted.
             throw Errors.ToRpc(refusal with { OutcomeUnknown = true });
         }
     }
 
-    /// <summary>A kind of method that is not guarded here cannot be bound.</summary>
+    /// <summary>
+    /// Wraps each method in authorization. Binding fails for a kind of method that is not overridden here.
+    /// </summary>
     private sealed class Binder(ServerServiceDefinition.Builder builder, AccessGate gate, GuardedCalls calls)
         : ServiceBinderBase
     {

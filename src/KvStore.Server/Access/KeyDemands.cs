@@ -8,8 +8,8 @@ using KvStore.StateMachine.Users;
 namespace KvStore.Server.Access;
 
 /// <summary>
-/// What operations in one keyspace read and write, whichever way they came. What an answer tells of stored values, or
-/// of how many there are, is read.
+/// Adds the keys that operations read and write in one keyspace to an access request, regardless of the API that they
+/// came through. An operation counts as a read if its response reveals stored values or the number of keys.
 /// </summary>
 internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
 {
@@ -33,7 +33,9 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
 
     public void Watch(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) => Add("watch", KeyRights.Read, start, end);
 
-    /// <summary>From where it will go on, which the caller may have made up.</summary>
+    /// <summary>
+    /// Checks the interval from the scan's resume position, because the caller may have forged that position.
+    /// </summary>
     public void Scan(ScanRequest scan)
     {
         var (start, end) = ScanPosition.Of(scan).RestOf(scan);
@@ -45,8 +47,8 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
     public void Compact() => Add("compact", KeyRights.ReadWrite, ByteString.Empty, ByteString.Empty);
 
     /// <summary>
-    /// Both branches, however deep. The users of an etcd keyspace have etcd's rules, by which a write needs permission
-    /// to read only for the previous entries.
+    /// Adds the keys of both branches, including nested transactions. Users of an etcd keyspace follow etcd's rules,
+    /// under which a write needs read permission only if it returns the previous entries.
     /// </summary>
     public void Transaction(TransactionRequest transaction, CallerKind caller = CallerKind.Nobody)
     {
@@ -68,7 +70,7 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
         }
     }
 
-    /// <summary>A snapshot reads all its intervals, or else all keys, in each of its keyspaces.</summary>
+    /// <summary>In each of its keyspaces, a snapshot reads its intervals, or all keys if it has no intervals.</summary>
     public static void Snapshot(AccessRequest demand, SnapshotRequest snapshot)
     {
         foreach (var keys in SnapshotService.KeyspacesOf(snapshot).Select(name => new KeyDemands(demand, name)))
@@ -79,21 +81,24 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
         }
     }
 
-    /// <summary>A reservation holds up writers, so it requires the permission to write.</summary>
+    /// <summary>A reservation blocks writers, so it requires write permission.</summary>
     public void Reserve(IEnumerable<KeyInterval> intervals)
     {
         foreach (var interval in intervals)
             Add("reserve", KeyRights.ReadWrite, interval.Key, interval.HasEnd ? interval.End : null);
     }
 
-    /// <summary>A turn holds up other transactions on its key, and reveals values of the pending keys.</summary>
+    /// <summary>A turn delays other transactions on its key, and reveals the values of the pending keys.</summary>
     public void TakeTurn(TakeTurnRequest turn)
     {
         Add("take-turn", KeyRights.ReadWrite, turn.Key.Memory);
         foreach (var key in turn.PendingKeys) Get(key.Memory);
     }
 
-    /// <summary>A lock stands for its key. A fence writes it: the next grant waits for the fenced group.</summary>
+    /// <summary>
+    /// Access to a lock is checked as access to the lock's key. A fenced write counts as a write of that key, because
+    /// the next grant of the lock must wait for the fenced group.
+    /// </summary>
     public static void Lock(AccessRequest demand, KeyRights rights, string name) =>
         demand.Keys.Add(new KeyDemand(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));
 

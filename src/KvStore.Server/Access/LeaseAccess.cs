@@ -11,29 +11,34 @@ using LeaseId = KvStore.StateMachine.Leases.LeaseId;
 namespace KvStore.Server.Access;
 
 /// <summary>
-/// Takes calls about leases through the gate. A lease is its granter's: ids can be guessed, and its end deletes keys
-/// and frees locks. As in etcd, a user of an etcd keyspace may also use a lease whose keys it may all write, and the
-/// same rule applies to a keyspace's lease without a granter. Thread-safe.
+/// Authorizes calls on leases. A lease belongs to the user who granted it, because lease ids can be guessed and
+/// revoking a lease deletes keys and releases locks. As in etcd, a user of an etcd keyspace may also use a lease if
+/// that user may write all of its keys. The same rule applies to a keyspace's lease that no user granted. Thread-safe.
 /// </summary>
 internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
 {
-    /// <summary>Some 10 MiB; beyond it all are asked for anew.</summary>
+    /// <summary>The maximum number of cached lease owners, about 10 MiB. The cache is cleared at this limit.</summary>
     private const int KnownMax = 200_000;
 
     private static readonly Routing AtLeader = new(ReplicaWanted.Leader, CallEffect.Reads, Forwarding.Again);
 
-    /// <summary>Only ordinary leases, whose ids never come twice, so no entry is ever out of date.</summary>
+    /// <summary>
+    /// The id of the granting user by lease id. Only ordinary leases are cached. Their ids are never reused, so an
+    /// entry never becomes stale.
+    /// </summary>
     private readonly ConcurrentDictionary<ulong, uint> _users = [];
     private int _known;
 
     public uint UserOf(ServerCallContext context) =>
         EtcdAuthorizer.UserOf(gate.LastUsers, Caller.Of(context))?.Id ?? gate.UserIdOf(Caller.Of(context));
 
-    /// <summary>False: the caller may renew and end all leases.</summary>
+    /// <summary>Returns false if the caller may renew and revoke every lease.</summary>
     public bool IsLimited(ServerCallContext context, LeaseKeyspace? keyspace) =>
         (keyspace is not null && gate.LastUsers.IsEmpty && gate.IsGuarding) || Lacks(context, Scope.Cluster);
 
-    /// <summary>The user to whose leases a list is cut; null: the caller sees all.</summary>
+    /// <summary>
+    /// Returns the user to whose leases a listing is restricted, or null if the caller sees all leases.
+    /// </summary>
     public uint? ListedUser(ServerCallContext context, LeaseKeyspace? keyspace) =>
         (Caller.Of(context) is { Kind: CallerKind.EtcdUser } caller && caller.Keyspace == keyspace?.Name)
         || !Lacks(context, Scope.Cluster) || !Lacks(context, Scope.Backups) ? null : UserOf(context);
@@ -59,7 +64,7 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         _users[lease] = user;
     }
 
-    /// <summary>Why the caller cannot, or null.</summary>
+    /// <summary>Returns the reason why the caller may not use the lease, or null if the use is allowed.</summary>
     public async Task<NodeError?> RefusalAsync(ServerCallContext context, ulong lease, LeaseUse use,
         LeaseKeyspace? keyspace = null)
     {
@@ -74,7 +79,7 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
             if (!Lacks(context, Scope.Cluster)) return null;
             if (await FindGranterAsync(context, new LeaseId(lease), keyspace).ConfigureAwait(false) is not { } user)
                 return LeaseService.NotFound(lease).Error;
-            // Who held it before the cluster had users goes on.
+            // A lease that was granted before the cluster had users can still be renewed by its holder.
             if (user == 0 && use == LeaseUse.Renew) return null;
             var demand =
                 new AccessRequest(method, Scope.Keys) { LeaseUser = user, Keyspace = keyspace?.Name, Operations = 0 };
@@ -119,11 +124,11 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     private bool Lacks(ServerCallContext context, Scope scope) =>
         gate.IsGuarding && Lacks(context, new AccessRequest(context.Method, scope));
 
-    /// <summary>Of a call that the gate has let in.</summary>
+    /// <summary>Whether the caller lacks a required permission. The gate must already have admitted the call.</summary>
     private bool Lacks(ServerCallContext context, AccessRequest demand) =>
         AccessGate.RefusalBy(gate.LastUsers, Caller.Of(context), demand) is not null;
 
-    /// <summary>Null: there is no such lease.</summary>
+    /// <summary>Returns the id of the user who granted the lease, or null if the lease does not exist.</summary>
     private async Task<uint?> FindUserAsync(ServerCallContext context, LeaseId lease, LeaseKeyspace? keyspace)
     {
         if (keyspace is null && _users.TryGetValue(lease.Value, out var known)) return known;

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Access;
 
-/// <summary>Takes scrapers through the gate: by certificate, token, or name and password (RFC 7617).</summary>
+/// <summary>Authorizes metrics scrapers by certificate, token or HTTP Basic authentication (RFC 7617).</summary>
 internal sealed class MetricsAccess(AccessGate gate, Callers callers, SignIns signIns)
 {
     private const string Basic = "Basic ";

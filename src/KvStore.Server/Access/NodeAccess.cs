@@ -9,7 +9,7 @@ using KvStore.Server.Shares;
 
 namespace KvStore.Server.Access;
 
-/// <summary>A node's gate, put together with all that leads to it.</summary>
+/// <summary>Creates and connects the authentication and authorization components of a node.</summary>
 internal sealed class NodeAccess : IDisposable
 {
     private readonly RangeResolver _ranges;
@@ -46,7 +46,7 @@ internal sealed class NodeAccess : IDisposable
     public EtcdTokens EtcdTokens { get; }
     public Passwords Passwords { get; }
 
-    /// <summary>Null: the gate is off.</summary>
+    /// <summary>Returns the authorizer for a watch stream, or null if the gate is off.</summary>
     public WatchAccess? ForWatches(ServerCallContext context) =>
         Gate.IsOn ? new WatchAccess(Gate, _running, _ranges, Caller.Of(context)) : null;
 

@@ -9,10 +9,10 @@ using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
 
-/// <summary>What the decoded request of a call touches.</summary>
+/// <summary>Fills an access request with the keys or the subject that a decoded gRPC request touches.</summary>
 internal sealed class RequestDemands(RangeResolver ranges)
 {
-    /// <exception cref="NodeException">It cannot be carried out, by anybody.</exception>
+    /// <exception cref="NodeException">The request cannot be executed, regardless of the caller.</exception>
     public void Fill(AccessRequest demand, Caller caller, object request)
     {
         if (demand.Scope == Scope.Keys) FillKeys(demand, caller, request);
@@ -20,7 +20,10 @@ internal sealed class RequestDemands(RangeResolver ranges)
         if (request is SetPasswordRequest password) demand.Scope = ScopeOf(password, caller);
     }
 
-    /// <summary>Not by certificate: a password would outlast it.</summary>
+    /// <summary>
+    /// Users may change their own password if they signed in with a password. A certificate is not enough, because the
+    /// new password would remain valid after the certificate expires.
+    /// </summary>
     public static Scope ScopeOf(SetPasswordRequest request, Caller caller) =>
         request.HasPassword && caller.Kind == CallerKind.Token && request.Name == caller.Name
             ? Scope.User : Scope.Users;
@@ -62,7 +65,7 @@ internal sealed class RequestDemands(RangeResolver ranges)
             case LeaderRequest r: KeyDemands.Lock(demand, KeyRights.Read, r.Name); break;
             // The service leaves out the locks that the caller may not read.
             case ListLocksRequest: break;
-            // Whose a lease is, its group knows: LeaseAccess.
+            // LeaseAccess checks the ownership of leases, because only a lease's group knows the owner.
             case OpenSessionRequest or LeaseGrantRequest or LeaseRevokeRequest or LeaseTimeToLiveRequest
                 or LeaseListRequest:
                 break;

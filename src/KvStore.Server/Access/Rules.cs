@@ -1,18 +1,21 @@
 namespace KvStore.Server.Access;
 
-/// <summary>Who may call what. The keys that a request touches come on top: <see cref="RequestDemands"/>.</summary>
+/// <summary>
+/// The permission that each gRPC method requires. <see cref="RequestDemands"/> adds the permissions on the keys that a
+/// request touches.
+/// </summary>
 internal static class Rules
 {
     private const string Package = "kvstore.v1.";
 
-    /// <summary><see cref="Scope.Nobody"/> for what is not named here.</summary>
+    /// <summary>Returns the method's rule, which is <see cref="Scope.Nobody"/> for an unlisted method.</summary>
     public static Rule Of(string service, string method) =>
         (service.StartsWith(Package, StringComparison.Ordinal) ? service[Package.Length..] : service, method) switch
         {
             ("Kv", "Get" or "Put" or "Delete" or "CompareAndSwap" or "Increment" or "Transaction" or "Scan"
                 or "Load" or "ReserveKeys" or "TakeTurn" or "OpenSession") => new(Scope.Keys),
             ("Kv", "Snapshot" or "HoldSnapshot" or "Compact" or "DescribeHistory") => new(Scope.Keys),
-            // Each batch and watch in them is decided by itself.
+            // Each batch and each watch in these streams is authorized separately.
             ("Kv", "Session") or ("Watch", "Watch") => new(Scope.User),
             ("Lease", "Grant" or "KeepAlive" or "Revoke" or "TimeToLive" or "List") => new(Scope.Keys),
             ("Lock", "Acquire") or ("Election", "Campaign") => new(Scope.Keys) { Waits = true },
@@ -42,7 +45,9 @@ internal static class Rules
 
 internal readonly record struct Rule(Scope Scope, WhenCutOff WhenCutOff = WhenCutOff.Unavailable)
 {
-    /// <summary>A unary call that lasts as long as its caller likes.</summary>
+    /// <summary>
+    /// Whether this unary call can block indefinitely, so that it must be checked again like a stream.
+    /// </summary>
     public bool Waits { get; init; }
 
     /// <inheritdoc cref="AccessRequest.AllowsEtcdRoot"/>

@@ -5,7 +5,7 @@ using KvStore.StateMachine.Users;
 namespace KvStore.Server.Access;
 
 /// <summary>
-/// Has calls that last checked again when the users have changed, or cannot be known any more. Thread-safe.
+/// Checks long-running calls again when the user table changes or becomes too stale to trust. Thread-safe.
 /// </summary>
 internal sealed class RunningCalls : IDisposable
 {
@@ -22,7 +22,10 @@ internal sealed class RunningCalls : IDisposable
         _timer = new Timer(_ => Look());
     }
 
-    /// <summary>Until the result is disposed; <paramref name="check"/> may still be running then.</summary>
+    /// <summary>
+    /// Registers a check until the result is disposed. <paramref name="check"/> may still be running after the
+    /// disposal.
+    /// </summary>
     public IDisposable Follow(Action check)
     {
         var entry = new Entry(this, check);

@@ -5,7 +5,10 @@ using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
 
-/// <summary>What administrative requests are about, field by field: a whole request may hold a password.</summary>
+/// <summary>
+/// Describes the target of an administrative request for the audit log. It uses selected fields, because the whole
+/// request may contain a password.
+/// </summary>
 internal static class Subjects
 {
     public static string Of(object request) => request switch

@@ -4,13 +4,13 @@ using KvStore.Server.Routes;
 
 namespace KvStore.Server.Access;
 
-/// <summary>Takes the watches of one stream through the gate, each for as long as it lasts.</summary>
+/// <summary>Authorizes each watch of one stream, both when it is created and while it runs.</summary>
 internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeResolver ranges, Caller caller)
 {
     private const string Method = "/kvstore.v1.Watch/Watch";
 
-    /// <param name="query">As the node will carry it out.</param>
-    /// <exception cref="NodeException">It is refused.</exception>
+    /// <param name="query">The query exactly as the node will execute it.</param>
+    /// <exception cref="NodeException">The watch is refused.</exception>
     public async ValueTask<AccessRequest> AdmitAsync(WatchQuery query, CancellationToken cancellationToken)
     {
         var range = ranges.Find(query.Route.Range.Value, query.Route.Epoch);
@@ -23,7 +23,7 @@ internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeRe
     /// <inheritdoc cref="RunningCalls.Follow"/>
     public IDisposable Follow(Action check) => running.Follow(check);
 
-    /// <summary>Why a watch that was let in has to end, or null.</summary>
+    /// <summary>Returns the reason for cancelling an admitted watch, or null if it may continue.</summary>
     public NodeError? Withdrawal(AccessRequest demand) =>
         gate.Check(caller, demand) is { } refusal ? gate.Conclude(caller, demand, refusal) : null;
 }

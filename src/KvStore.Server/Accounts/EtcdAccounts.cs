@@ -38,7 +38,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
             auth.Enabled = saved.Enabled;
         });
 
-    /// <summary>Edits a copy of the keyspace's record and proposes it, again if another change came first.</summary>
+    /// <summary>Edits a copy of the keyspace's record and proposes it. Retries if another change came first.</summary>
     /// <exception cref="NodeException">Nothing has changed, unless the outcome is reported as unknown.</exception>
     public async Task ChangeAsync(string keyspace, ServerCallContext context, Action<EtcdAuthRecord> edit)
     {
@@ -50,7 +50,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
         while (true)
         {
             var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
-            // The caller needs the permission in the very state that is changed.
+            // The permission is checked against the same user table that the change is based on.
             if (AccessGate.RefusalBy(users, caller, demand) is { } refusal) throw new NodeException(refusal);
             var before = RecordOf(users, keyspace);
             var after = new EtcdAuthRecord(before) { KeyspaceId = IdOf(keyspace) };
@@ -67,7 +67,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
             };
             if (await changes.TryProposeAsync(change, context).ConfigureAwait(false)) break;
         }
-        // This node enforces the change from the response on.
+        // This node must enforce the change by the time it responds.
         await gate.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
     }
 
@@ -85,7 +85,10 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
             : throw UserRules.Impossible($"the keyspace '{keyspace}' was not created with --etcd");
     }
 
-    /// <summary>Any other node would keep serving the keyspace for as long as it is cut off from this change.</summary>
+    /// <summary>
+    /// Requires that every node checks permissions. A node that does not would keep serving the keyspace unprotected
+    /// for as long as it has not received this change.
+    /// </summary>
     private Task RequireGuardingNodesAsync(ServerCallContext context)
     {
         const string Rule = "etcd authentication can be enabled only when every node has Tls = required or "

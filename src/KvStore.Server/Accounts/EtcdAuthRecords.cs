@@ -42,8 +42,8 @@ internal static class EtcdAuthRecords
     }
 
     /// <summary>
-    /// Gives new users their ids, gives new passwords their stamps, and sorts the record. A user who existed before
-    /// keeps the id, and with it the leases.
+    /// Assigns ids to new users and stamps to new passwords, and sorts the record. An existing user keeps its id, and
+    /// therefore its leases.
     /// </summary>
     public static void Complete(EtcdAuthRecord auth, EtcdAuthRecord before)
     {

@@ -15,8 +15,8 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
     public const string Prefix = "etcd.";
 
     /// <summary>
-    /// Holds KEYSPACE,TOKEN in a forwarded call. Without TLS, a node cannot prove that it is one, so it presents a new
-    /// token of the user instead. The client's own token could expire during a stream.
+    /// The header that carries KEYSPACE,TOKEN in a forwarded call. Without TLS, the forwarding node cannot prove that
+    /// it is a node, so it presents a new token for the user. The client's own token could expire during a stream.
     /// </summary>
     public const string Header = "kvstore-etcd-user";
 
@@ -38,7 +38,9 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
         return user with { Vouch = () => $"{Uri.EscapeDataString(keyspace)},{Make(user)}" };
     }
 
-    /// <summary>Returns the caller that the token proves. An invalid token counts only where one is needed.</summary>
+    /// <summary>
+    /// Returns the caller that the token identifies. An invalid token is ignored if no token is required.
+    /// </summary>
     /// <param name="shown">The caller according to the connection.</param>
     public async ValueTask<Caller> ReadAsync(string token, string keyspace, Caller shown, HttpContext http)
     {

@@ -9,22 +9,27 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Server.Accounts;
 
 /// <summary>
-/// Argon2id, and bcrypt for the users of etcd keyspaces, few at once and with a short queue, so that a crowd that signs
-/// in takes neither the processors nor the memory of a node. Thread-safe.
+/// Hashes passwords with Argon2id, or with bcrypt for the users of etcd keyspaces. Concurrency and queue length are
+/// limited, so that a burst of sign-ins cannot exhaust a node's CPU or memory. Thread-safe.
 /// </summary>
-/// <param name="turns">As many as may hash at once.</param>
+/// <param name="turns">Limits the number of concurrent hash computations.</param>
 internal sealed partial class Passwords(SemaphoreSlim turns)
 {
     public const int LengthMin = 8, LengthMax = 1024, WaitingMax = 16;
-    /// <summary>The highest cost takes about a second, during which the hash occupies a turn.</summary>
+    /// <summary>A hash with the highest cost occupies a hashing slot for about a second.</summary>
     public const int BcryptCostMin = 4, BcryptCostMax = 14;
     /// <summary>etcd clients do not retry a refused sign-in, and all of them sign in when a fleet restarts.</summary>
     public const int BcryptWaitingMax = 4096;
     private const int SaltBytes = 16, HashBytes = 32, MemoryKibibytes = 19 << 10, Passes = 2;
 
-    /// <summary>Stands in where there is none, so that the time taken tells nothing.</summary>
+    /// <summary>
+    /// A dummy record that is checked if a user has no password or does not exist, so that the response time reveals
+    /// nothing.
+    /// </summary>
     private static readonly PasswordRecord Unmatched = Unhashed();
-    /// <summary>Few bcrypt hashes wait for a turn at once, which leaves room for the cluster's own users.</summary>
+    /// <summary>
+    /// Limits the bcrypt hashes that wait for a hashing slot, which leaves room in the queue for the cluster's users.
+    /// </summary>
     private readonly SemaphoreSlim _bcryptQueue = new(WaitingMax / 2);
     private int _waiting, _bcryptWaiting;
 
@@ -32,13 +37,13 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
     {
     }
 
-    /// <summary>Whether a hash from elsewhere can be checked at a bearable cost.</summary>
+    /// <summary>Whether an imported hash is well formed and can be verified at an acceptable cost.</summary>
     public static bool IsUsable(PasswordRecord record) => record is
     {
         Salt.Length: SaltBytes, Hash.Length: HashBytes, MemoryKibibytes: >= 8 and <= 256 << 10, Passes: >= 1 and <= 10,
     };
 
-    /// <exception cref="NodeException">It is too short or too long, or too many wait.</exception>
+    /// <exception cref="NodeException">The password's length is invalid, or too many hashes are queued.</exception>
     public async Task<PasswordRecord> HashAsync(string password, CancellationToken cancellationToken)
     {
         if (password.Length is < LengthMin or > LengthMax)
@@ -49,7 +54,7 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
         return record;
     }
 
-    /// <exception cref="NodeException">Too many wait.</exception>
+    /// <exception cref="NodeException">Too many hashes are queued.</exception>
     public async Task<bool> MatchesAsync(string password, PasswordRecord? record, CancellationToken cancellationToken)
     {
         if (password.Length is 0 or > LengthMax) return false;
@@ -87,7 +92,7 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
         {
             await TakeTurnAsync(cancellationToken).ConfigureAwait(false);
             hasTurn = true;
-            // The calling thread may be one that serves connections.
+            // The hash runs on the thread pool, because the calling thread may serve connections.
             return await Task.Run(hash, cancellationToken).ConfigureAwait(false);
         }
         finally

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Accounts;
 
-/// <summary>Checks name and password, on the node that was called.</summary>
+/// <summary>Verifies a user name and password on the node that received the call.</summary>
 internal sealed class SignIns(AccessGate gate, KnownUsers users, Passwords passwords)
 {
     private const string Method = "/kvstore.v1.Users/SignIn";
@@ -17,8 +17,8 @@ internal sealed class SignIns(AccessGate gate, KnownUsers users, Passwords passw
             "the name or password does not match, but this node has lost contact with the meta group and its list of "
             + "users may be stale; try another node");
 
-    /// <summary>Who the caller is from here on.</summary>
-    /// <exception cref="NodeException">Nobody.</exception>
+    /// <summary>Returns the caller as the authenticated user.</summary>
+    /// <exception cref="NodeException">The sign-in is refused.</exception>
     public async Task<Caller> CheckAsync(HttpContext http, Caller caller, string name, string password)
     {
         if (!http.HasTls()) throw new NodeException(Plain);
@@ -26,14 +26,14 @@ internal sealed class SignIns(AccessGate gate, KnownUsers users, Passwords passw
         var matches = await MatchesAsync().ConfigureAwait(false);
         if (!matches)
         {
-            // It may have been set a moment ago, by another node.
+            // The password may have been set a moment ago through another node.
             await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
             (var tried, user) = (user, users.Last.FindUser(name));
             matches = !Equals(tried?.Password, user?.Password) && await MatchesAsync().ConfigureAwait(false);
         }
         if (matches)
             caller = new Caller(CallerKind.Token, name, caller.Address) { Stamp = Tokens.StampOf(user!.Password) };
-        // What is no user's name may be a password in the wrong place.
+        // An unknown user name is not logged, because it may be a password typed into the wrong field.
         var demand = new AccessRequest(Method, Scope.User) { Subject = user?.Name ?? "", Operations = 0 };
         var refusal = matches ? null : users.Recent() is null ? Unknown : Wrong;
         return gate.Conclude(caller, demand, refusal) is { } error ? throw new NodeException(error) : caller;

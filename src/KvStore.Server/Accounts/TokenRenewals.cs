@@ -11,7 +11,7 @@ internal sealed class TokenRenewals
     /// <summary>A token stays valid this long after each use.</summary>
     public const long IdleSeconds = 1800;
 
-    /// <summary>The new expiry times, only of tokens that were used near or after their own.</summary>
+    /// <summary>The extended expiry times of the tokens that were used near or after their original expiry.</summary>
     private readonly ConcurrentDictionary<UInt128, long> _expiries = [];
     private long _nextSweep;
 

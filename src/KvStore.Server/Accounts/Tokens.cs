@@ -8,8 +8,9 @@ using KvStore.StateMachine.Users;
 namespace KvStore.Server.Accounts;
 
 /// <summary>
-/// Tokens, which are stored nowhere: an HMAC under the cluster's key, then the end in Unix seconds, the stamp of the
-/// password, and the user's name. They say nothing of rights, so that no change of those ends one.
+/// Creates and verifies stateless sign-in tokens. A token consists of an HMAC under the cluster's key, the expiry in
+/// Unix seconds, the password's stamp and the user name. It contains no permissions, so it stays valid when permissions
+/// change.
 /// </summary>
 internal sealed class Tokens(TimeProvider time)
 {
@@ -17,7 +18,7 @@ internal sealed class Tokens(TimeProvider time)
     public static readonly TimeSpan Life = TimeSpan.FromHours(1);
     private const int EndAt = HMACSHA256.HashSizeInBytes, StampAt = EndAt + 8, NameAt = StampAt + 8;
 
-    /// <summary>Another one each time that a password is set.</summary>
+    /// <summary>Returns a value that changes each time the password is set.</summary>
     public static ulong StampOf(PasswordRecord password) => BinaryPrimitives.ReadUInt64LittleEndian(password.Salt.Span);
 
     public string Make(string name, ulong stamp, UserTable users) => Make(name, stamp, users.State.TokenKey.Span);
@@ -31,11 +32,11 @@ internal sealed class Tokens(TimeProvider time)
         return Base64Url.EncodeToString(token);
     }
 
-    /// <summary>Null: it has ended, or this cluster has not made it.</summary>
+    /// <summary>Returns null if the token has expired or was not issued by this cluster.</summary>
     public (string Name, ulong Stamp)? Read(ReadOnlySpan<char> text, UserTable users) =>
         Read(text, users.State.TokenKey.Span);
 
-    /// <summary>Returns null if the key is empty, did not make the token, or the token has expired.</summary>
+    /// <summary>Returns null if the key is empty, or if the token has expired or was not signed with the key.</summary>
     public (string Name, ulong Stamp)? Read(ReadOnlySpan<char> text, ReadOnlySpan<byte> key,
         TokenRenewals? renewals = null)
     {

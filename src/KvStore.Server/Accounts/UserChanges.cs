@@ -19,16 +19,16 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Server.Accounts;
 
 /// <summary>
-/// Makes a change of users, once: reads them, works it out, checks it, and proposes it for that revision; again when
-/// another change came between.
+/// Applies a change of users or roles exactly once. It reads the user table, computes and validates the change, and
+/// proposes it for that revision of the table. It retries if another change came first.
 /// </summary>
 internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time)
 {
     private const string IdHeader = "kvstore-change-id";
     private static readonly TimeSpan NodePatience = TimeSpan.FromSeconds(2);
 
-    /// <param name="scope">What the caller needs at the very revision that is changed.</param>
-    /// <exception cref="NodeException">Nothing has changed, or it says that it may have.</exception>
+    /// <param name="scope">The permission that the caller needs at the revision that is being changed.</param>
+    /// <exception cref="NodeException">Nothing has changed, unless the outcome is reported as unknown.</exception>
     public async Task MakeAsync(ServerCallContext context, Scope scope, Func<UserEdits, ChangeUsers> edit)
     {
         var id = IdOf(context);
@@ -36,7 +36,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
         {
             var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
             if (id != 0 && users.State.ChangeIds.Contains(id)) return;
-            // Else an administrator who was deposed a moment ago could take the right back for good.
+            // Without this check, an administrator whose permission was just revoked could grant it back.
             if (!users.IsEmpty
                 && Authorizer.Refusal(users, Caller.Of(context), new AccessRequest(context.Method, scope))
                     is { } refusal)
@@ -71,7 +71,10 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
         return done.Task;
     }
 
-    /// <summary>Where a node takes plain text anybody can be a node, and users would guard nothing.</summary>
+    /// <summary>
+    /// Requires TLS on all nodes. If a node accepts plain text, anybody can impersonate a node and bypass
+    /// authorization.
+    /// </summary>
     private async Task RequireClosedClusterAsync(ServerCallContext context)
     {
         var map = ranges.Map;
@@ -83,7 +86,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
         await RequireOfOthersAsync(static status => status.RequiresTls, Rule, context).ConfigureAwait(false);
     }
 
-    /// <summary>Asks every other node whether its treatment of plain text satisfies a rule.</summary>
+    /// <summary>Checks that every other node's reported handling of plain text satisfies a rule.</summary>
     /// <exception cref="NodeException">A node does not satisfy the rule, or does not respond.</exception>
     public Task RequireOfOthersAsync(Func<StatusResponse, bool> satisfies, string rule, ServerCallContext context)
     {

@@ -6,12 +6,13 @@ using static KvStore.Server.Accounts.UserRules;
 namespace KvStore.Server.Accounts;
 
 /// <summary>
-/// The change that a request means for the users of one revision. To give what is there changes nothing; to take what
-/// is not there is refused, or a slip would leave a right in place unnoticed.
+/// Translates requests into changes to one revision of the user table. Granting an existing permission changes nothing.
+/// Revoking a permission that was not granted is an error, because a typo would otherwise leave the intended permission
+/// in place unnoticed.
 /// </summary>
 internal sealed class UserEdits(UserTable table)
 {
-    /// <summary>For all but the first change.</summary>
+    /// <summary>The user table, which must not be empty for any change except the first.</summary>
     private UserTable Users =>
         table.IsEmpty ? throw Impossible("the cluster has no users; create the first one with kvctl user init") : table;
 
@@ -79,7 +80,7 @@ internal sealed class UserEdits(UserTable table)
             $"role {role.Name} does not have that permission; kvctl role list shows its permissions");
     }
 
-    /// <summary>Who imports stays as before, and can go on.</summary>
+    /// <summary>The importing user is left unchanged, so that the import cannot lock that user out.</summary>
     public ChangeUsers Import(UsersState saved, uint importer) => new()
     {
         Users = { saved.Users.Where(user => table.FindUser(user.Name)?.Id != importer) }, Roles = { saved.Roles },

@@ -5,11 +5,13 @@ using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Accounts;
 
-/// <summary>What holds of users and roles after every change.</summary>
+/// <summary>The rules that users and roles must satisfy after every change.</summary>
 internal static class UserRules
 {
     public const int NameLengthMax = 128;
-    /// <summary>All of them fit into one entry and one answer: some 10,000 users.</summary>
+    /// <summary>
+    /// All users and roles must fit into one log entry and one response. This allows about 10,000 users.
+    /// </summary>
     public const int TableBytesMax = 1 << 20;
 
     /// <exception cref="NodeException">The change must not be made.</exception>

@@ -11,7 +11,9 @@ using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Accounts;
 
-/// <summary>kvstore.v1.Users. No call is passed on: a password stays on the node that was called.</summary>
+/// <summary>
+/// Implements kvstore.v1.Users. Calls are never forwarded, so a password never leaves the node that received it.
+/// </summary>
 internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges changes, Passwords passwords,
     SignIns signIns, Tokens tokens, EtcdAccounts etcd) : Users.UsersBase
 {
@@ -114,7 +116,7 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
         Scope scope = Scope.Users) => AnswerAsync(async () =>
     {
         await changes.MakeAsync(context, scope, edit).ConfigureAwait(false);
-        // This node goes by the change from the answer on.
+        // This node must enforce the change by the time it responds.
         await gate.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
         return new UsersChanged();
     });

@@ -1,28 +1,32 @@
 namespace KvStore.Server.Audit;
 
 /// <summary>
-/// A file of lines that only its owner reads. When it is full it takes the place of its predecessor, NAME.1. A line is
-/// with the operating system when <see cref="Append"/> returns; it is not synced. Thread-safe.
+/// An append-only file of lines that only its owner can read. A full file is rotated to NAME.1, which replaces the
+/// previous NAME.1. When <see cref="Append"/> returns, the line has been passed to the operating system but not synced.
+/// Thread-safe.
 /// </summary>
 internal sealed class AuditFile(string path, long bytesMax) : IDisposable
 {
     private const byte LineEnd = (byte)'\n';
     private readonly Lock _lock = new();
-    /// <summary>Guarded by _lock. Null after a failure: the next line opens the file anew.</summary>
+    /// <summary>Guarded by _lock. It is null after a failure, so that the next append reopens the file.</summary>
     private FileStream? _stream;
-    /// <summary>Guarded by _lock. A full disk or a power cut tore the last line; it must not spoil the next.</summary>
+    /// <summary>
+    /// Guarded by _lock. True if a full disk or a power failure left the last line incomplete, so that the next append
+    /// must start a new line.
+    /// </summary>
     private bool _isTorn;
 
-    /// <summary>Opens the file and writes nothing, so that a full disk is no obstacle.</summary>
-    /// <exception cref="IOException">It cannot be opened.</exception>
-    /// <exception cref="UnauthorizedAccessException">The same.</exception>
+    /// <summary>Opens the file without writing to it, so that the call succeeds on a full disk.</summary>
+    /// <exception cref="IOException">The file cannot be opened.</exception>
+    /// <exception cref="UnauthorizedAccessException">Access to the file is denied.</exception>
     public void Prepare()
     {
         lock (_lock) Open();
     }
 
-    /// <exception cref="IOException">It is not written, or only in part.</exception>
-    /// <exception cref="UnauthorizedAccessException">The same.</exception>
+    /// <exception cref="IOException">The line was not written, or was written only in part.</exception>
+    /// <exception cref="UnauthorizedAccessException">Access to the file is denied.</exception>
     public void Append(ReadOnlySpan<byte> line)
     {
         lock (_lock)

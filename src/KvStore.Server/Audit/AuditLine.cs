@@ -7,15 +7,20 @@ using KvStore.Server.Access;
 
 namespace KvStore.Server.Audit;
 
-/// <summary>A decision of the gate as a line of JSON. It never sees a request, so it holds no value.</summary>
-/// <param name="Caller">Who.</param>
+/// <summary>
+/// One authorization decision as a line of JSON. It is built from the access request, so it cannot contain stored
+/// values.
+/// </summary>
+/// <param name="Caller">The identity of the caller.</param>
 /// <param name="Request">The access that the caller requested.</param>
-/// <param name="Keys">Those of the demand that are named.</param>
-/// <param name="Refusal">Null: it was allowed.</param>
+/// <param name="Keys">The keys of the request that the line lists.</param>
+/// <param name="Refusal">The reason for the denial, or null if the request was allowed.</param>
 internal readonly record struct AuditLine(Caller Caller, AccessRequest Request, List<KeyDemand> Keys,
     NodeError? Refusal)
 {
-    /// <summary>Of each field: no valid key is longer, and the gate sees requests before they are validated.</summary>
+    /// <summary>
+    /// Longer fields are truncated. No valid key is longer, but requests are audited before they are validated.
+    /// </summary>
     private const int FieldBytesMax = 4096;
 
     public ReadOnlySpan<byte> ToJson(DateTimeOffset time, ulong node)

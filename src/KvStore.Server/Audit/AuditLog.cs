@@ -8,12 +8,14 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Audit;
 
 /// <summary>
-/// Writes down the gate's decisions before they take effect (docs/operating/audit-and-shares.md). Each kind has a file
-/// of its own, so that nobody can push administration out of the log by calling often. Thread-safe.
+/// Records authorization decisions before they take effect (docs/operating/audit-and-shares.md). Each category has its
+/// own file, so that a flood of other calls cannot rotate administrative records out of the log. Thread-safe.
 /// </summary>
 internal sealed class AuditLog : IDisposable
 {
-    /// <summary>Of a refused call: anybody can make one, with any number.</summary>
+    /// <summary>
+    /// The maximum number of keys logged for a refused call, since anybody can send a call with any number of keys.
+    /// </summary>
     private const int RefusedKeysMax = 16;
 
     private readonly List<AuditFile> _files = [];
@@ -37,13 +39,15 @@ internal sealed class AuditLog : IDisposable
         }
     }
 
-    /// <summary>Calls have to pass the gate for its sake, even where nobody is refused.</summary>
+    /// <summary>
+    /// Whether auditing was configured explicitly. Calls then pass the gate even if it checks no permissions.
+    /// </summary>
     public bool IsAskedFor { get; }
 
     public long LinesLost => Volatile.Read(ref _lost);
 
-    /// <summary>Null for a node that has neither TLS nor a directory for it.</summary>
-    /// <exception cref="NodeStartException">Its files cannot be written.</exception>
+    /// <summary>Opens the audit log. Returns null if TLS is off and no audit directory is set.</summary>
+    /// <exception cref="NodeStartException">The audit files cannot be written.</exception>
     public static AuditLog? Open(KvStoreServerOptions options, NodeId node, ILogger logger)
     {
         if (options is { Tls: TlsMode.Off, AuditDirectory: "" }) return null;
@@ -64,16 +68,18 @@ internal sealed class AuditLog : IDisposable
         }
     }
 
-    /// <summary>Takes over what may change while the node runs.</summary>
+    /// <summary>Applies the settings that can change while the node runs.</summary>
     public void Change(KvStoreServerOptions options) => _audited = new AuditedKeys(options.AuditPrefixes);
 
-    /// <summary>Being told to come again, later or elsewhere, is no decision and leaves no line.</summary>
+    /// <summary>
+    /// Records a decision. An error that only asks the caller to retry later or on another node is not recorded.
+    /// </summary>
     public void Note(Caller caller, AccessRequest demand, NodeError? refusal)
     {
         if (refusal?.Code is NodeErrorCode.PermissionDenied or NodeErrorCode.Unauthenticated
             or NodeErrorCode.TokenExpired)
             Write(_refused, new AuditLine(caller, demand, [.. demand.Keys.Take(RefusedKeysMax)], refusal));
-        // What was passed on stands in the log of the node that was called.
+        // A forwarded call was already logged by the node that first received it.
         else if (refusal is null && !caller.IsForwarded) NoteAllowed(caller, demand);
     }
 
@@ -89,17 +95,20 @@ internal sealed class AuditLog : IDisposable
             Write(_data, new AuditLine(caller, demand, keys, null));
     }
 
-    /// <summary>Of what is always written.</summary>
+    /// <summary>Returns the file for a request that is always audited, or null for other requests.</summary>
     private AuditFile? FileOf(AccessRequest demand) => demand switch
     {
         { Scope: Scope.Cluster or Scope.Users } => _administration,
         { Scope: Scope.Backups } => _backups,
-        // What any user may do about a name: show its password, and change it.
+        // These are the calls on a user's own account: signing in and changing the password.
         { Scope: Scope.User, Subject.Length: > 0 } => _signIns,
         _ => null,
     };
 
-    /// <summary>The call goes on without its line: else a full disk would bar those who could make room.</summary>
+    /// <summary>
+    /// If the write fails, the call proceeds unaudited. Otherwise a full disk would lock out the administrators who
+    /// could free space.
+    /// </summary>
     private void Write(AuditFile file, in AuditLine line)
     {
         try

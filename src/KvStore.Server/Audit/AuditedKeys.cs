@@ -5,7 +5,7 @@ using KvStore.Server.Access;
 namespace KvStore.Server.Audit;
 
 /// <summary>The prefixes, in any keyspace, whose reads and writes are audited.</summary>
-/// <param name="setting">As <see cref="Configuration.KvStoreServerOptions.AuditPrefixes"/> has them.</param>
+/// <param name="setting">The value of <see cref="Configuration.KvStoreServerOptions.AuditPrefixes"/>.</param>
 internal sealed class AuditedKeys(string setting)
 {
     private readonly byte[][] _prefixes =
@@ -13,7 +13,7 @@ internal sealed class AuditedKeys(string setting)
 
     public bool IsEmpty => _prefixes.Length == 0;
 
-    /// <summary>Whether the key, or any key that the interval could hold, has one of them.</summary>
+    /// <summary>Whether the key, or any possible key in the interval, starts with an audited prefix.</summary>
     public bool Touches(KeyDemand demand)
     {
         var start = demand.Key.Span;
@@ -30,7 +30,7 @@ internal sealed class AuditedKeys(string setting)
 
     private static byte[] BytesOf(string prefix)
     {
-        // The decoder would make a blank of a plus.
+        // The URL decoder would turn an unescaped plus sign into a space.
         var escaped = Encoding.UTF8.GetBytes(prefix.TrimEnd('*').Replace("+", "%2B", StringComparison.Ordinal));
         return WebUtility.UrlDecodeToBytes(escaped, 0, escaped.Length);
     }

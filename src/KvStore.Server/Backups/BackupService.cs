@@ -139,8 +139,9 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     });
 
     /// <summary>
-    /// Backups take version 0 for a deletion, so a key whose version wrapped to 0 under an earlier release is reported
-    /// with version 1. A key whose lease ends with its keys is reported with the remaining TTL of that lease.
+    /// Backups interpret version 0 as a deletion, so a key whose version wrapped to 0 under an earlier release is
+    /// reported with version 1. If a key's lease is revoked automatically with its last key, the key is reported with
+    /// the remaining TTL of that lease.
     /// </summary>
     internal static V1.KeyValue ToProto(in Storage.Engine.KeyValue value, TtlClock clock)
     {

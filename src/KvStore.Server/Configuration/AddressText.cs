@@ -2,17 +2,17 @@ using System.Net;
 
 namespace KvStore.Server.Configuration;
 
-/// <summary>Addresses as settings have them: "host:port".</summary>
+/// <summary>Parses addresses in the "host:port" format that settings use.</summary>
 internal static class AddressText
 {
-    /// <summary>What stands before the port.</summary>
+    /// <summary>Returns the host part of the address.</summary>
     public static string HostOf(string address) => address[..address.LastIndexOf(':')];
 
-    /// <summary>The port with its colon.</summary>
+    /// <summary>Returns the port, including the leading colon.</summary>
     public static string PortOf(string address) => address[address.LastIndexOf(':')..];
 
     /// <summary>
-    /// False for an address that one can only listen on: 0.0.0.0, [::], or one whose port the system chooses.
+    /// Returns false for an address that is valid only for listening: 0.0.0.0, [::], or any address with port 0.
     /// </summary>
     public static bool CanBeDialled(string address) =>
         PortOf(address) != ":0"

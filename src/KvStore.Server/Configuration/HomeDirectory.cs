@@ -1,13 +1,15 @@
 namespace KvStore.Server.Configuration;
 
 /// <summary>
-/// Paths that begin with <c>~/</c>. A shell replaces that only where a word begins: not in
-/// <c>--DataDirectory=~/data</c>, in a file, or in what a supervisor or a container sets.
+/// Expands paths that begin with <c>~/</c>. A shell expands the tilde only at the start of a word, so it arrives
+/// unexpanded from <c>--DataDirectory=~/data</c>, a configuration file, a supervisor or a container.
 /// </summary>
 internal static class HomeDirectory
 {
-    /// <summary>The path with the user's home directory in it; as it was when it does not begin so.</summary>
-    /// <exception cref="ConfigurationException">The user has none.</exception>
+    /// <summary>
+    /// Replaces a leading <c>~</c> with the user's home directory. Other paths are returned unchanged.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The user has no home directory.</exception>
     public static string Expand(string setting, string path)
     {
         if (path != "~" && !path.StartsWith("~/", StringComparison.Ordinal)) return path;
@@ -19,8 +21,8 @@ internal static class HomeDirectory
     }
 
     /// <summary>
-    /// The options with the data directory in its place. A folder named <c>~</c> that holds a node's data already, as
-    /// earlier versions made it, stays the one that is meant.
+    /// Returns the options with the data directory expanded. If a directory literally named <c>~</c> already holds the
+    /// node's data, as earlier releases could create it, the node keeps using that directory.
     /// </summary>
     public static KvStoreServerOptions Expand(KvStoreServerOptions options, Func<string, bool> holdsData)
     {

@@ -426,7 +426,7 @@ public sealed record KvStoreServerOptions
     /// <summary>The endpoint that the node binds for health checks and metrics.</summary>
     public IPEndPoint HttpEndPoint => Parse(HttpAddress);
 
-    /// <summary>The setting that decides where the node listens for clients.</summary>
+    /// <summary>The name of the setting that determines where the node listens for clients.</summary>
     internal string ClientListenSetting =>
         ClientListenAddress.Length > 0 ? nameof(ClientListenAddress) : nameof(ClientAddress);
     internal string PeerListenSetting => PeerListenAddress.Length > 0 ? nameof(PeerListenAddress) : nameof(PeerAddress);

@@ -50,17 +50,17 @@ public static class KvStoreServerOptionsReader
     }
 
     /// <summary>
-    /// An initial member keeps its list beside <c>Join</c>. If its replica of the meta group is corrupt, only the list
-    /// proves that the data directory belongs to this cluster.
+    /// An initial member keeps its <c>Founders</c> list even if <c>Join</c> is set. If its replica of the meta group is
+    /// corrupt, only that list proves that the data directory belongs to this cluster.
     /// </summary>
     private static bool IsInitialMember(KvStoreServerOptions options) =>
         options.Founders.Any(founder => (founder.NodeId, founder.ClientAddress, founder.PeerAddress)
             == (options.NodeId, options.ClientAddress, options.PeerAddress));
 
     /// <summary>
-    /// A node's addresses may stand only among the founders, so that one file serves all nodes; an own one that nobody
-    /// can dial, as the container image has it, is then where the node listens. A node without founders that is told
-    /// only where to listen for clients is dialled there.
+    /// Fills in omitted addresses. A node takes its addresses from its entry in <c>Founders</c>, so that all nodes can
+    /// share one file. If its own address setting cannot be dialled, as in the container image, that setting becomes
+    /// the listen address. A node that has no entry and sets only a client listen address advertises that address.
     /// </summary>
     private static KvStoreServerOptions WithAddresses(KvStoreServerOptions options, SettingReader reader)
     {

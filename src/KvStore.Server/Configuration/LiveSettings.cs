@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Configuration;
 
 /// <summary>
-/// The settings of a node process. Some follow the configuration file while the node runs; what else changes there
-/// waits for the next start, and the log says so.
+/// The settings of a node process. Some settings are reloaded when the configuration file changes. A change to any
+/// other setting is logged and takes effect at the next start.
 /// </summary>
 internal sealed class LiveSettings
 {
@@ -20,22 +20,22 @@ internal sealed class LiveSettings
     private string? _lastRefusal;
     private volatile LogLevels? _logLevels;
 
-    /// <param name="file">The configuration file; null: there is none, and nothing changes.</param>
-    /// <param name="read">Reads all settings, from wherever they come.</param>
-    /// <exception cref="ConfigurationException">The first setting that is wrong.</exception>
+    /// <param name="file">The configuration file, or null if there is none and the settings never change.</param>
+    /// <param name="read">Reads the settings from all sources.</param>
+    /// <exception cref="ConfigurationException">A setting is invalid.</exception>
     public LiveSettings(string? file, Func<KvStoreServerOptions> read)
     {
         (_file, _read, Options) = (file, read, read());
         if (file is not null) _text = SettingSource.ReadFile(file);
     }
 
-    /// <summary>As they were read last.</summary>
+    /// <summary>The settings that were read most recently.</summary>
     public KvStoreServerOptions Options { get; private set; }
 
     public LogLevels LogLevels => _logLevels ??= LogLevels.Parse(Options.LogLevels, out _)!;
 
-    /// <summary>Looks whether the file has changed. One caller at a time.</summary>
-    /// <returns>Whether something changes now.</returns>
+    /// <summary>Reloads the settings if the file has changed. It must not be called concurrently.</summary>
+    /// <returns>Whether a setting has changed that takes effect without a restart.</returns>
     public bool Look(ILogger logger)
     {
         if (_file is null) return false;

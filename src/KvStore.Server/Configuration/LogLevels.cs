@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Configuration;
 
-/// <summary>From which level on messages are written, by category: <c>info,KvStore.Node=debug</c>. Immutable.</summary>
+/// <summary>The minimum log level per category, such as <c>info,KvStore.Node=debug</c>. Immutable.</summary>
 internal sealed class LogLevels
 {
     private static readonly (string Name, LogLevel Level)[] Names = [("debug", LogLevel.Debug),
@@ -10,13 +10,13 @@ internal sealed class LogLevels
         ("crit", LogLevel.Critical)];
     private readonly LogLevel _usual;
 
-    /// <summary>The longest first.</summary>
+    /// <summary>The overrides per category, with the longest category name first.</summary>
     private readonly (string Category, LogLevel Level)[] _exceptions;
 
     private LogLevels(LogLevel usual, IEnumerable<(string Category, LogLevel Level)> exceptions) =>
         (_usual, _exceptions) = (usual, [.. exceptions.OrderByDescending(each => each.Category.Length)]);
 
-    /// <summary>Null where the text is wrong, of which <paramref name="expected"/> says more.</summary>
+    /// <summary>Returns null if the text is invalid. <paramref name="expected"/> describes the valid format.</summary>
     public static LogLevels? Parse(string text, out string expected)
     {
         expected = "expected a level (debug, info, warn, fail or crit), optionally followed by comma-separated "
@@ -35,8 +35,8 @@ internal sealed class LogLevels
         return new LogLevels(usual ?? LogLevel.Information, exceptions);
     }
 
-    /// <param name="category">The type that logs; a category stands for all below it, too.</param>
-    /// <param name="level">Of the message.</param>
+    /// <param name="category">The logger's category. An override also applies to all subcategories.</param>
+    /// <param name="level">The level of the message.</param>
     public bool Allows(string? category, LogLevel level)
     {
         foreach (var (prefix, from) in _exceptions)

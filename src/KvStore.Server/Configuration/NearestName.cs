@@ -6,8 +6,8 @@ namespace KvStore.Server.Configuration;
 internal static class NearestName
 {
     /// <summary>
-    /// The known name that is nearest; null when none is near. Case, '-' and '_' do not count: KVSTORE_DATA_DIRECTORY
-    /// means DataDirectory.
+    /// Returns the most similar known name, or null if none is similar enough. Case, '-' and '_' are ignored, so that
+    /// KVSTORE_DATA_DIRECTORY suggests DataDirectory.
     /// </summary>
     public static string? Of(string written, IEnumerable<string> known)
     {

@@ -3,14 +3,14 @@ using System.Text.RegularExpressions;
 namespace KvStore.Server.Configuration;
 
 /// <summary>
-/// Environment variables that a platform sets by itself for a service or container named <c>kvstore</c> or
-/// <c>kvstore-…</c>, as Kubernetes and container links do. They are no settings, though they begin like ours.
+/// Recognizes the environment variables that Kubernetes and container links set automatically for a service or
+/// container named <c>kvstore</c> or <c>kvstore-…</c>. They have the same prefix as settings, but are not settings.
 /// </summary>
 internal static partial class PlatformVariables
 {
     /// <summary>
-    /// Whether the name and the value are such a variable's. <c>KVSTORE_PORT=7101</c> is none: somebody meant a
-    /// setting.
+    /// Whether the name and the value match such a variable. <c>KVSTORE_PORT=7101</c> does not match, because a user
+    /// must have intended it as a setting.
     /// </summary>
     public static bool Contains(string name, string value) =>
         Named().IsMatch(name) || (name.EndsWith("_PORT", StringComparison.Ordinal) && Url().IsMatch(value))

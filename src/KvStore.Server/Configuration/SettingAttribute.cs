@@ -13,7 +13,7 @@ internal sealed class SettingAttribute(string meaning) : Attribute
     public int Min { get; init; } = 1;
     public int Max { get; init; } = int.MaxValue;
 
-    /// <summary>Describes a default that is computed, or whose value alone says little.</summary>
+    /// <summary>Describes a default that is computed, or whose value needs an explanation.</summary>
     public string? DefaultText { get; init; }
 
     /// <summary>Describes the allowed values of a text setting.</summary>

@@ -5,7 +5,7 @@ using System.Reflection;
 namespace KvStore.Server.Configuration;
 
 /// <summary>
-/// One setting as the options type declares it; what reads, checks and describes settings goes by these alone.
+/// One setting as the options type declares it. Parsing, validation and help are all driven by these definitions.
 /// </summary>
 internal sealed class SettingDefinition
 {
@@ -19,11 +19,13 @@ internal sealed class SettingDefinition
         Unit = IsNumber ? SettingUnit.Of(property.Name) : null;
     }
 
-    /// <summary>Those of a node, in the order of their declaration.</summary>
+    /// <summary>The settings of a node, in declaration order.</summary>
     public static IReadOnlyList<SettingDefinition> OfNode { get; } =
         Of(typeof(KvStoreServerOptions), "", new KvStoreServerOptions());
 
-    /// <summary>Those of the founder that stands at a place of the list: a number, or N for any.</summary>
+    /// <summary>
+    /// Returns the settings of the initial member at a list index, which is a number or the placeholder N.
+    /// </summary>
     public static IReadOnlyList<SettingDefinition> OfFounder(string place) =>
         Of(typeof(FounderOptions), $"{nameof(KvStoreServerOptions.Founders)}:{place}:", new FounderOptions());
 
@@ -36,11 +38,11 @@ internal sealed class SettingDefinition
     public bool IsAddress => Type == typeof(string) && Key.EndsWith("Address", StringComparison.Ordinal);
     public bool IsNumber => Type == typeof(int);
 
-    /// <summary>The words of a setting that has a few.</summary>
+    /// <summary>The allowed values of an enum setting. The list is empty for other settings.</summary>
     public IReadOnlyList<string> Choices =>
         Type.IsEnum ? [.. Enum.GetNames(Type).Select(name => name.ToLowerInvariant())] : [];
 
-    /// <summary>Null for what is no number, or has no unit in its name.</summary>
+    /// <summary>The unit, or null if the setting is not a number or has no unit in its name.</summary>
     public SettingUnit? Unit { get; }
 
     /// <summary>The default as a user would write it.</summary>

@@ -3,12 +3,14 @@ using System.Net;
 
 namespace KvStore.Server.Configuration;
 
-/// <summary>Turns settings into typed values; every refusal names source, key, value and what was expected.</summary>
+/// <summary>
+/// Converts raw settings to typed values. Every error names the source, the key, the value and the expected format.
+/// </summary>
 internal sealed class SettingReader(SettingSource source)
 {
     private readonly HashSet<string> _known = new(StringComparer.OrdinalIgnoreCase) { "config" };
 
-    /// <summary>The value, or the default where none is given.</summary>
+    /// <summary>Returns the setting's value, or its default if it is not set.</summary>
     public object? Read(SettingDefinition definition)
     {
         _known.Add(definition.Key);
@@ -19,7 +21,7 @@ internal sealed class SettingReader(SettingSource source)
         if (definition.Type == typeof(bool)) return Switch(setting);
         if (definition.Type == typeof(double)) return Fraction(setting);
         if (definition.Type.IsEnum) return Choice(setting, definition);
-        // Only what is empty by default may be given empty.
+        // A setting may be empty only if its default is empty.
         return setting.Value.Length > 0 || definition.Default is ""
             ? setting.Value : throw Bad(setting, "expected a non-empty value");
     }
@@ -68,11 +70,13 @@ internal sealed class SettingReader(SettingSource source)
         return setting.Value;
     }
 
-    /// <summary>Digits and dots alone are an address with a mistake in it.</summary>
+    /// <summary>
+    /// A host that consists only of digits and dots is treated as a mistyped IP address, not as a name.
+    /// </summary>
     private static bool IsName(string host) =>
         Uri.CheckHostName(host) == UriHostNameType.Dns && host.AsSpan().ContainsAnyExcept("0123456789.");
 
-    /// <summary>How many items the list has; they are numbered from 0 without a gap.</summary>
+    /// <summary>Returns the number of items in a list. Items must be numbered consecutively from 0.</summary>
     public int ListLength(string key)
     {
         var length = 0;
@@ -82,7 +86,7 @@ internal sealed class SettingReader(SettingSource source)
 
     public bool Has(string key) => source.Find(key) is not null;
 
-    /// <exception cref="ConfigurationException">A setting that nothing asked for, most likely misspelt.</exception>
+    /// <exception cref="ConfigurationException">A setting is unknown, and is probably misspelt.</exception>
     public void RefuseUnknown()
     {
         foreach (var setting in source.All)

@@ -13,7 +13,7 @@ public sealed class SettingSource
     internal const string EnvironmentPrefix = "KVSTORE_";
     private const string CommandLine = "command line";
     private const string ConfigKey = "config";
-    // Read by other programs of the project, not settings of a node.
+    // These variables are read by the project's other programs and are not node settings.
     private static readonly string[] ForeignVariables =
     [
         "KVSTORE_SERVER", "KVSTORE_REWRITE", "KVSTORE_REQUIRE_INTEROP", "KVSTORE_JEPSEN_RESULTS", "KVSTORE_KILL_ROUNDS",
@@ -88,7 +88,7 @@ public sealed class SettingSource
                     $"environment variable {name}"));
         }
 
-        // The environment has no order of its own: two spellings of one setting decide by their names.
+        // Environment variables are unordered. Sorting by name decides between two spellings of one setting.
         SetAll(ours.OrderBy(setting => setting.Source, StringComparer.Ordinal), "environment");
     }
 
@@ -163,7 +163,7 @@ public sealed class SettingSource
         switch (element.ValueKind)
         {
             case JsonValueKind.Object:
-                // Of two members with one name the whole later one counts, not a mixture of what stands in them.
+                // If two members have the same name, the later one replaces the earlier. They are not merged.
                 foreach (var member in element.EnumerateObject().GroupBy(member => member.Name,
                     StringComparer.OrdinalIgnoreCase))
                 {

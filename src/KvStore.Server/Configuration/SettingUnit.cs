@@ -3,9 +3,9 @@ using System.Globalization;
 namespace KvStore.Server.Configuration;
 
 /// <summary>
-/// The unit that a setting has in its name, and how values are written with one: <c>100ms</c>, <c>2 s</c>,
-/// <c>1.5GiB</c>. A number alone is in the unit of the name. Sizes are powers of 1024 however they are written
-/// (<c>64M</c>, <c>64MB</c>, <c>64MiB</c>).
+/// The unit in a setting's name. It parses and formats values with a suffix, such as <c>100ms</c>, <c>2 s</c> or
+/// <c>1.5GiB</c>. A number without a suffix uses the unit in the name. All size suffixes are powers of 1024, so
+/// <c>64M</c>, <c>64MB</c> and <c>64MiB</c> are equal.
 /// </summary>
 internal sealed class SettingUnit
 {
@@ -33,16 +33,18 @@ internal sealed class SettingUnit
 
     public string Examples { get; }
 
-    /// <summary>What the name says: "milliseconds".</summary>
+    /// <summary>The unit's name in lower case, such as "milliseconds".</summary>
     public string Name => _inName.ToLowerInvariant();
 
     public bool IsTime => _suffixes == Times;
 
-    /// <summary>Null for a number without a unit.</summary>
+    /// <summary>Returns null if the setting's name contains no unit.</summary>
     public static SettingUnit? Of(string setting) =>
         All.FirstOrDefault(unit => setting.Contains(unit._inName, StringComparison.Ordinal));
 
-    /// <summary>The value in this unit; false when the text is none, or no whole number of the unit.</summary>
+    /// <summary>
+    /// Converts the text to this unit. Returns false if it is invalid or not a whole number of the unit.
+    /// </summary>
     public bool TryParse(string text, out long value)
     {
         value = 0;
@@ -53,7 +55,7 @@ internal sealed class SettingUnit
             CultureInfo.InvariantCulture, out var number))
             return false;
         if ((suffix.Length == 0 ? _factor : FactorOf(suffix)) is not { } factor) return false;
-        // No setting goes that far, and the product has to stay a number.
+        // No setting allows such a large value, and the multiplication below must not overflow.
         if (Math.Abs(number) > int.MaxValue) return false;
         var units = number * factor / _factor;
         if (units != decimal.Truncate(units) || Math.Abs(units) > long.MaxValue) return false;
@@ -61,7 +63,7 @@ internal sealed class SettingUnit
         return true;
     }
 
-    /// <summary>In the largest unit in which it is a whole number: "1GiB" for 1024 MiB.</summary>
+    /// <summary>Formats the value in the largest unit that gives a whole number, such as "1GiB" for 1024 MiB.</summary>
     public string Format(long value)
     {
         if (value == 0) return "0";

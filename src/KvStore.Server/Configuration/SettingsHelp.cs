@@ -14,7 +14,7 @@ internal static class SettingsHelp
             .Concat(SettingDefinition.OfNode.SkipWhile(
                 setting => setting.Key != nameof(KvStoreServerOptions.Insecure)));
 
-    /// <summary>What <c>--help</c> prints.</summary>
+    /// <summary>Returns the output of <c>--help</c>.</summary>
     public static string Text()
     {
         var text = new StringBuilder("""

@@ -6,15 +6,18 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Diagnostics;
 
 /// <summary>
-/// Keeps a node's recent events and log lines, without key names and secrets. It answers from memory, and a background
-/// task stores the records for the next process, so no caller waits for the disk. Thread-safe.
+/// Keeps a node's recent events and log lines, without key names and secrets. Reads are served from memory. A
+/// background task writes the records to disk so that they survive a restart, and no caller waits for it. Thread-safe.
 /// </summary>
 internal sealed class Journal(TimeProvider wallClock, ITimeSource time) : IDisposable
 {
     private const int MessageLengthMax = 8000;
     private const int UnwrittenMax = 2000;
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
-    /// <summary>A smaller difference between the two clocks may only be a delay between reading them.</summary>
+    /// <summary>
+    /// A smaller change in the offset between the wall clock and the monotonic clock may be just a delay between the
+    /// two readings.
+    /// </summary>
     private static readonly TimeSpan ClockStepMin = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
@@ -63,7 +66,7 @@ internal sealed class Journal(TimeProvider wallClock, ITimeSource time) : IDispo
         }
     }
 
-    /// <summary>The times of this process's events move with the wall clock when that is set.</summary>
+    /// <summary>If the wall clock has been stepped, the times of this process's events are adjusted to match.</summary>
     public IEnumerable<JournalRecord> ReadEvents()
     {
         var origin = ClockOrigin;
@@ -72,10 +75,10 @@ internal sealed class Journal(TimeProvider wallClock, ITimeSource time) : IDispo
                 ? record with { Time = record.Time + step } : record);
     }
 
-    /// <summary>The lines keep the times with which the node has printed them.</summary>
+    /// <summary>Log lines keep their original timestamps, even if the wall clock has been stepped.</summary>
     public IEnumerable<JournalRecord> ReadLog() => Read().Where(record => !record.IsEvent).OrderBy(line => line.Time);
 
-    /// <summary>Stores the remaining records. Later ones stay in memory.</summary>
+    /// <summary>Writes the pending records to disk. Records that are added later stay in memory.</summary>
     public void Dispose()
     {
         Task? writer;
@@ -128,7 +131,9 @@ internal sealed class Journal(TimeProvider wallClock, ITimeSource time) : IDispo
         }
     }
 
-    /// <summary>The first record after the retry interval starts the next attempt.</summary>
+    /// <summary>
+    /// Postpones a failed write. The first record that is added after the retry interval triggers the next attempt.
+    /// </summary>
     private void Postpone(List<JournalRecord> failed)
     {
         lock (_lock)

@@ -2,7 +2,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Diagnostics;
 
-/// <summary>The journal's file stores these names.</summary>
+/// <summary>The kind of a journal record. The member names are stored in the journal file.</summary>
 internal enum JournalKind
 {
     Election = ClusterEventKind.Election,

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Diagnostics;
 
 /// <summary>
-/// Copies every log line of the level info or above into the journal, whatever the application's log shows. Some
-/// messages are also recorded as events. The wrapped factory stays its owner's.
+/// Copies every log line at level info or above into the journal, regardless of the application's log level. Some
+/// messages are also recorded as events. This class does not dispose the wrapped factory.
 /// </summary>
 internal sealed class JournalLoggers(ILoggerFactory loggers, Journal journal) : ILoggerFactory
 {

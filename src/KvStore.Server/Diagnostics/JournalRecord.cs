@@ -8,7 +8,9 @@ internal sealed record JournalRecord(JournalKind Kind, string Message)
     /// <summary>The wall-clock time, which the journal sets.</summary>
     public DateTimeOffset Time { get; init; }
 
-    /// <summary>The node that an event of a sequence is about. Any other record is about the journal's node.</summary>
+    /// <summary>
+    /// For an event with a <see cref="Sequence"/>, the node that it concerns. All other records concern the local node.
+    /// </summary>
     public ulong? Node { get; init; }
 
     public ulong? Group { get; init; }

@@ -4,7 +4,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Diagnostics;
 
-/// <summary>A key as the recorders keep it, in bounded memory.</summary>
+/// <summary>A key as stored in diagnostic records. A long key is truncated to limit memory use.</summary>
 /// <param name="Head">The key, or the beginning of a long key.</param>
 /// <param name="Hash">The hash of a long key, and 0 for any other.</param>
 internal readonly record struct KeptKey(KeyspaceId Keyspace, ByteString Head, ulong Hash = 0)

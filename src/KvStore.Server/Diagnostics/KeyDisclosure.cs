@@ -9,12 +9,14 @@ using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
 namespace KvStore.Server.Diagnostics;
 
 /// <summary>
-/// Names the keys of a report only if its caller may read them now. A node that cannot verify its list of users names
-/// no keys. The keys of a dropped keyspace are always hidden.
+/// Reveals the keys in a report only if the caller currently has permission to read them. A node that cannot verify its
+/// user table reveals no keys. The keys of a dropped keyspace are always hidden.
 /// </summary>
 internal sealed class KeyDisclosure(AccessGate gate, Caller caller, string method, ClusterMap? map)
 {
-    /// <summary>Of a long key only the beginning is known, so it requires what a prefix requires.</summary>
+    /// <summary>
+    /// Only the beginning of a long key is known, so the caller needs read permission on that whole prefix.
+    /// </summary>
     public ReportedKey OfKey(KeptKey key) => Report(key, isPrefix: key.Hash != 0);
 
     public ReportedKey OfPrefix(KeptKey prefix) => Report(prefix, isPrefix: true);

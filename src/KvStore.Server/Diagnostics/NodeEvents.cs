@@ -4,12 +4,14 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Diagnostics;
 
-/// <summary>Records the events that have no log line, or whose lines are withheld when they are frequent.</summary>
+/// <summary>
+/// Records the events that have no log line, or whose log lines are suppressed when they are frequent.
+/// </summary>
 internal sealed class NodeEvents(Journal journal) : IClusterEvents
 {
     private const string StartText = "The node started", StopText = "The node stopped on request";
 
-    /// <param name="age">The time since the start began.</param>
+    /// <param name="age">The time since the node's startup began.</param>
     public void Started(TimeSpan age)
     {
         var previous = journal.ReadEvents().LastOrDefault(each => each.Kind == JournalKind.Node

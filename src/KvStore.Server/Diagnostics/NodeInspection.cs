@@ -6,7 +6,7 @@ using KvStore.Server.Metrics;
 
 namespace KvStore.Server.Diagnostics;
 
-/// <summary>Builds a node's answers about its own past and present, without secrets and key names.</summary>
+/// <summary>Builds a node's reports on its own history and current state, without secrets and key names.</summary>
 internal sealed class NodeInspection(NodeId self, Journal journal, ShownSettings settings, MetricReader metrics)
 {
     public EventsResponse ListEvents(EventsRequest request) =>

@@ -9,8 +9,8 @@ using KvStore.Server.Routes;
 namespace KvStore.Server.Etcd;
 
 /// <summary>
-/// Derives etcd's alarms from the state of the keyspace's replicas. These are not stored, so each one clears by itself
-/// when its cause is gone. <see cref="ManualAlarms"/> has those that clients raise.
+/// Derives etcd's alarms from the state of the keyspace's replicas. These alarms are not stored, so each one clears
+/// automatically when its cause is gone. <see cref="ManualAlarms"/> handles the alarms that clients raise.
 /// </summary>
 internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router router, EtcdRevisions revisions,
     DiskSpace disk)

@@ -18,7 +18,7 @@ internal sealed class EtcdCallers(AccessGate gate, Callers callers, EtcdTokens t
     {
         var http = context.GetHttpContext();
         var headers = http.Request.Headers;
-        // etcd clients send a bare token. The native handlers expect a bearer token, and only of the cluster's users.
+        // etcd clients send a bare token. The native handlers expect a bearer token of a cluster user.
         var token = headers[TokenHeader].ToString() is { Length: > 0 } given ? given : headers.Authorization.ToString();
         if (token.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase)) token = token[Bearer.Length..];
         var isOfKeyspace = token.StartsWith(EtcdTokens.Prefix, StringComparison.Ordinal);
@@ -29,7 +29,7 @@ internal sealed class EtcdCallers(AccessGate gate, Callers callers, EtcdTokens t
         {
             var keyspace = keyspaces.NameOf(context, caller);
             caller = caller with { Keyspace = keyspace };
-            // A token from the etcd that this keyspace replaces must fail in the way that makes clients sign in again.
+            // A token that the replaced etcd cluster issued must fail with the error that makes clients sign in again.
             if (tokens.Accepts(http)
                 && (isOfKeyspace || (token.Length > 0 && gate.LastUsers is { IsEmpty: true, HasEtcdAuth: true })))
                 caller = await tokens.ReadAsync(token, keyspace, caller, http).ConfigureAwait(false);

@@ -6,8 +6,8 @@ using KvStore.Server.Grpc;
 namespace KvStore.Server.Etcd;
 
 /// <summary>
-/// The outermost layer of every etcd service. It identifies the caller before the handler runs, because the keyspace
-/// and the relay depend on the caller, it translates the handler's errors, and it counts the call.
+/// The outermost layer of every etcd service. It identifies the caller before the handler runs, because the choice of
+/// keyspace and the relaying depend on the caller. It also translates errors and counts calls.
 /// </summary>
 internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCallers callers, CallMetrics metrics)
     : PassingBinder(builder)
@@ -80,7 +80,10 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCal
         }
     }
 
-    /// <summary>Returns etcd's error, or null if the failure stays as it is, and gives the call's status.</summary>
+    /// <summary>
+    /// Returns the equivalent etcd error, or null if the failure needs no translation. It also outputs the call's
+    /// status code.
+    /// </summary>
     private static RpcException? Translate(Exception failure, ServerCallContext context, out StatusCode code)
     {
         var translated = failure switch

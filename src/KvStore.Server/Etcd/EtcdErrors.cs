@@ -46,7 +46,7 @@ internal static class EtcdErrors
             (_, ErrorReason.KeyNotFound) => EtcdError.KeyNotFound,
             // A lease is the only thing that the etcd API creates exclusively.
             (_, ErrorReason.AlreadyExists) => EtcdError.LeaseExists,
-            // Clients retry this code, so one that is switched too early resumes after the cut-over.
+            // Clients retry this code, so a client that was switched over too early recovers after the cut-over.
             (_, ErrorReason.Migrating) => EtcdError.Migrating,
             // etcd has no such error, so the message keeps the cause and the remedy.
             (_, ErrorReason.MemoryFull) => null,

@@ -7,9 +7,9 @@ using KvStore.Server.Routes;
 namespace KvStore.Server.Etcd;
 
 /// <summary>
-/// Chooses the keyspace that serves a call of the etcd API: that of the port, else that of the user, else "etcd". The
-/// port comes first, because a Kubernetes API server uses one certificate for all its stores. The choice grants
-/// nothing: the caller's permissions are checked in the chosen keyspace.
+/// Chooses the keyspace that serves a call of the etcd API: the port's keyspace, otherwise the user's, otherwise
+/// "etcd". The port takes precedence, because a Kubernetes API server uses one certificate for all its stores. The
+/// choice grants no access, since the caller's permissions are still checked in the chosen keyspace.
 /// </summary>
 internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, AccessGate gate)
 {
@@ -38,7 +38,7 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
                 $"the keyspace '{name}' cannot be served through the etcd API, because it was not created with --etcd"));
     }
 
-    /// <exception cref="NodeException">The caller's permissions leave the choice open.</exception>
+    /// <exception cref="NodeException">The caller has permissions in several etcd keyspaces.</exception>
     public string NameOf(ServerCallContext context, Caller caller)
     {
         if (caller is { Kind: CallerKind.EtcdUser, Keyspace: { } own }) return own;
@@ -47,7 +47,9 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
             ? relayed : ports.KeyspaceOn(http.Connection.LocalPort) ?? NameOfUser(caller) ?? Default;
     }
 
-    /// <summary>Several keyspaces are an error, so that a new permission never redirects a running client.</summary>
+    /// <summary>
+    /// Permissions in several etcd keyspaces are an error, so that a new permission never redirects a running client.
+    /// </summary>
     private string? NameOfUser(Caller caller)
     {
         if (caller.Kind is not (CallerKind.Certificate or CallerKind.Token)

@@ -10,7 +10,9 @@ internal sealed class EtcdLeadership(KvNode node)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Completes when the target leads. As in etcd, only the current leader accepts the call.</summary>
+    /// <summary>
+    /// Completes when the target is the leader. As in etcd, only the current leader accepts the call.
+    /// </summary>
     public async Task MoveAsync(GroupId group, NodeId target, CancellationToken cancellationToken)
     {
         if (!node.Leads(group)) throw EtcdError.NotLeader.ToException();

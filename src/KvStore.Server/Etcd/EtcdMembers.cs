@@ -42,7 +42,7 @@ internal sealed class EtcdMembers(KvNode node, RangeResolver ranges, EtcdPortLis
         var address = ClientAddresses.Find(node, member, ClientAddresses.AuthorityOf(context));
         if (address.Length == 0 || ports.KeyspaceOn(context.GetHttpContext().Connection.LocalPort) is null)
             return address;
-        // The port has chosen the keyspace, so a member's client port would lead to another one.
+        // The keyspace was selected by the port, so a member's main client port would select a different keyspace.
         return (member.Id == node.Id ? ports : EtcdPortList.Parse(member.EtcdPorts))?.PortOf(keyspace.Name) is { } port
             ? FormattableString.Invariant($"{AddressText.HostOf(address)}:{port}") : "";
     }

@@ -61,7 +61,7 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
             ? gate.RequireUserAsync(caller, context.Method, WhenCutOff.Unavailable, context.CancellationToken)
             : ValueTask.CompletedTask;
 
-    /// <param name="there">Runs the call on a replica. The source cancels the call.</param>
+    /// <param name="there">Runs the call on a replica. Its cancellation token source cancels the call.</param>
     private async Task ServeStreamAsync(ServerCallContext context, Func<Task> here,
         Func<CallInvoker, CallOptions, CancellationTokenSource, Task> there)
     {

@@ -19,11 +19,11 @@ internal sealed class ManualAlarms(KvNode node, AccessGate gate, ITimeSource tim
 {
     private readonly NodeKeyspaces _keyspaces = new(node);
 
-    /// <summary>Returns the alarm that the request has raised or disarmed, or all alarms if it only asks.</summary>
+    /// <summary>Returns the alarm that the request has raised or disarmed, or all alarms for a Get request.</summary>
     public async Task<IEnumerable<AlarmMember>> ServeAsync(AlarmRequest request, EtcdKeyspace keyspace,
         ServerCallContext context)
     {
-        // A node that collects the alarms of the replicas has served this part itself.
+        // The forwarding node, which collects the alarms of all replicas, has handled the manual alarms.
         if (Router.IsForwarded(context)) return [];
         if (request.Action == AlarmAction.Get) return keyspace.RaisedAlarms.Select(AlarmOf);
         var raises = request.Action == AlarmAction.Activate;

@@ -39,7 +39,10 @@ internal sealed class MemberRemoval(KvNode node, LocalServices native)
         }
     }
 
-    /// <summary>A node never sees a map without itself. Its last one plans the removal of its meta replica.</summary>
+    /// <summary>
+    /// A node never receives a cluster map that excludes it. The last map that it receives only plans the removal of
+    /// its meta group replica.
+    /// </summary>
     private bool HasLeft(ClusterMap map, NodeId id) => map.Find(id) is null
         || (id == node.Id && MembersService.GroupsOn(map, id).Count == 0
             && map.Find(GroupId.Meta)!.Wanted is { Count: > 0 } wanted && wanted.All(replica => replica.Node != id));

@@ -36,7 +36,7 @@ internal sealed class ClusterIdCheck(ServerServiceDefinition.Builder builder, st
     {
         var wanted = context.GetHttpContext().Request.Headers[CallHeaders.ClusterId].ToString();
         if (wanted.Length == 0 || wanted.Equals(clusterId, StringComparison.OrdinalIgnoreCase)) return context;
-        // The client of a forwarding node has reached the right cluster, so it sees only an unavailable node.
+        // The original client reached the correct cluster, so it is told only that a node is unavailable.
         if (Router.IsForwarded(context))
             throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable,
                 "the request was forwarded to an address where another cluster answers; nothing was done"));

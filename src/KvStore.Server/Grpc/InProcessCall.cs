@@ -9,7 +9,9 @@ namespace KvStore.Server.Grpc;
 /// </summary>
 internal abstract class InProcessCall : ServerCallContext
 {
-    /// <summary>Where GetHttpContext looks in a context that the gRPC server has not created.</summary>
+    /// <summary>
+    /// The key under which GetHttpContext finds the HTTP context of a call that the gRPC server did not create.
+    /// </summary>
     private const string HttpContextKey = "__HttpContext";
 
     private readonly HttpContext _http;

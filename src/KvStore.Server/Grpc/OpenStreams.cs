@@ -3,8 +3,8 @@ using Grpc.Core;
 namespace KvStore.Server.Grpc;
 
 /// <summary>
-/// The outermost layer of every stream. It knows when the last stream has closed, because a web server that is stopped
-/// earlier waits for the clients of open streams to disconnect. Thread-safe.
+/// The outermost layer of every streaming call. It signals when the last stream has closed, because a web server that
+/// is stopped before then waits for the clients of open streams to disconnect. Thread-safe.
 /// </summary>
 internal sealed class OpenStreams
 {

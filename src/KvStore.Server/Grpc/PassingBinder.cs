@@ -3,8 +3,7 @@ using Grpc.Core;
 namespace KvStore.Server.Grpc;
 
 /// <summary>
-/// Takes the methods of a service over into another definition as they are; who derives from it changes some of them on
-/// the way.
+/// Copies the methods of a service unchanged into another service definition. Subclasses wrap some of the methods.
 /// </summary>
 internal abstract class PassingBinder(ServerServiceDefinition.Builder builder) : ServiceBinderBase
 {

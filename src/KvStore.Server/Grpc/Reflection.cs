@@ -8,8 +8,8 @@ using KvStore.Protocol.V1.Locking;
 namespace KvStore.Server.Grpc;
 
 /// <summary>
-/// Lets tools such as grpcurl list and describe what a node serves. The stock mapping finds services by their types,
-/// and those of a node are mapped as instances.
+/// gRPC server reflection, with which tools such as grpcurl list and describe a node's services. The standard mapping
+/// cannot be used, because it finds services by type and a node maps its services as instances.
 /// </summary>
 internal static class Reflection
 {
@@ -24,7 +24,7 @@ internal static class Reflection
         global::Grpc.Reflection.V1Alpha.ReflectionReflection.Descriptor,
     ];
 
-    /// <summary>Both versions of the reflection service: older tools know only v1alpha.</summary>
+    /// <summary>Returns both versions of the reflection service, because older tools support only v1alpha.</summary>
     public static IEnumerable<ServerServiceDefinition> Services()
     {
         var names = Served.SelectMany(file => file.Services).Select(service => service.FullName).ToList();

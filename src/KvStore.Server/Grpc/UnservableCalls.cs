@@ -6,9 +6,9 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Grpc;
 
 /// <summary>
-/// Refuses what no handler is to see: a request that is no protobuf, which the stock server takes for a fault of the
-/// handler (UNKNOWN), and a unary call whose time was up when it came, which it lets run, for ever if the time left is
-/// less than a tick.
+/// Rejects two kinds of calls before they reach a handler. The first is a request that is not valid protobuf, which the
+/// gRPC server would report as a handler failure (UNKNOWN). The second is a unary call whose deadline has already
+/// passed, which the gRPC server would run, and without any deadline if less than one tick remained.
 /// </summary>
 internal sealed class UnservableCalls(ServerServiceDefinition.Builder builder) : PassingBinder(builder)
 {

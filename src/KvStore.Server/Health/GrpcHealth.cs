@@ -5,13 +5,13 @@ using Microsoft.Extensions.Hosting;
 namespace KvStore.Server.Health;
 
 /// <summary>
-/// The node behind the standard health service, <c>grpc.health.v1</c>, as load balancers and Kubernetes probes ask it.
-/// The empty service name stands for the whole node.
+/// Reports the node's readiness through the standard service <c>grpc.health.v1</c>, which load balancers and Kubernetes
+/// probes use. The empty service name refers to the whole node.
 /// </summary>
 internal static class GrpcHealth
 {
     /// <summary>
-    /// How soon a watch of the health service hears of a change: the least that the publisher allows.
+    /// The interval at which watchers of the health service are updated. It is the publisher's minimum.
     /// </summary>
     private static readonly TimeSpan WatchPeriod = TimeSpan.FromSeconds(1);
 

@@ -9,7 +9,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Health;
 
-/// <summary>The HTTP/1.1 side: /healthz (the process works), /readyz (it serves), /metrics, the console.</summary>
+/// <summary>
+/// The endpoints of the HTTP port: /healthz (liveness), /readyz (readiness), /metrics and the web console.
+/// </summary>
 internal static class HttpEndpoints
 {
     public static RequestDelegate Create(KvNode node, NodeMetrics metrics, OtherPort advice, MetricsAccess access,

@@ -2,8 +2,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace KvStore.Server.Health;
 
-/// <summary>Healthy while the node serves.</summary>
-/// <param name="notReadyReason">Why it does not; null when it does.</param>
+/// <summary>A health check that is healthy while the node is ready to serve.</summary>
+/// <param name="notReadyReason">Returns the reason why the node is not ready, or null if it is ready.</param>
 internal sealed class NodeHealthCheck(Func<string?> notReadyReason) : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,

@@ -5,19 +5,19 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// Of the node's web host only what somebody should look at, whatever the level of the log that it goes to: never a
-/// line a request.
+/// Loggers for the node's web host that pass on only warnings and errors, regardless of the level of the target log.
+/// They never write a line per request.
 /// </summary>
 internal sealed class AttentionLoggers(ILoggerFactory loggers) : ILoggerFactory
 {
     private static readonly string[] Silent =
     [
-        // While it may log anything at all, the host makes an Activity and a scope for every request. What fails in a
-        // handler is logged by gRPC.
+        // If this category is enabled at any level, the host creates an Activity and a scope for every request. gRPC
+        // logs the failures of handlers.
         "Microsoft.AspNetCore.Hosting.Diagnostics",
-        // Once a second while the node is not ready, which the node itself logs when it changes.
+        // This category logs once per second while the node is not ready. The node itself logs changes of readiness.
         "Microsoft.Extensions.Diagnostics.HealthChecks",
-        // A start that fails is told by whoever started the node.
+        // The code that starts the node reports a failed start.
         "Microsoft.Extensions.Hosting.Internal.Host",
     ];
 
@@ -28,7 +28,7 @@ internal sealed class AttentionLoggers(ILoggerFactory loggers) : ILoggerFactory
     public void AddProvider(ILoggerProvider provider) =>
         throw new NotSupportedException("The log belongs to the application.");
 
-    /// <summary>The log is not closed: it belongs to the application.</summary>
+    /// <summary>The wrapped factory is not disposed, because it belongs to the application.</summary>
     public void Dispose()
     {
     }

@@ -6,8 +6,8 @@ using KvStore.Raft;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// CLOCK_BOOTTIME: counts on while the process or the machine is stopped. Elsewhere than on Linux: the monotonic clock
-/// of the runtime.
+/// Reads CLOCK_BOOTTIME, which keeps advancing while the process or the machine is suspended. On systems other than
+/// Linux, it uses the runtime's monotonic clock.
 /// </summary>
 internal sealed partial class BootTimeSource : ITimeSource
 {

@@ -7,15 +7,15 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// The ports of the web host, bound before anything else opens: one that cannot be had is told by the setting that
-/// names it, and nothing has begun.
+/// Binds the web host's ports before anything else is opened. If a port is unavailable, the start fails without side
+/// effects, and the error names the port's setting.
 /// </summary>
 internal sealed class BoundPorts : IDisposable
 {
     private readonly List<Socket> _free = [];
 
-    /// <returns>The port, which the system chose when the address has 0.</returns>
-    /// <exception cref="NodeStartException">It cannot be had.</exception>
+    /// <returns>The bound port, which the operating system chooses if the endpoint has port 0.</returns>
+    /// <exception cref="NodeStartException">The endpoint cannot be bound.</exception>
     public int Bind(string setting, IPEndPoint endPoint)
     {
         try
@@ -30,7 +30,7 @@ internal sealed class BoundPorts : IDisposable
         }
     }
 
-    /// <summary>Gives the socket of an address away, once.</summary>
+    /// <summary>Transfers ownership of an endpoint's socket to the caller. Each socket can be taken once.</summary>
     public Socket Take(EndPoint endPoint)
     {
         var socket =
@@ -42,7 +42,9 @@ internal sealed class BoundPorts : IDisposable
         return socket;
     }
 
-    /// <summary>One line: setting, address, reason, and what to do where that is not plain.</summary>
+    /// <summary>
+    /// Creates a one-line error with the setting, the address, the reason and, if it is not obvious, the remedy.
+    /// </summary>
     public static NodeStartException Refusal(string setting, IPEndPoint endPoint, SocketException e)
     {
         var remedy = (e.SocketErrorCode, setting) switch

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// Refuses connections to a port beyond a number, so that they never take the last open files from the log and the
-/// engine. Thread-safe.
+/// Limits the connections to a port, so that they cannot use up the file descriptors that the write-ahead log and the
+/// storage engine need. Thread-safe.
 /// </summary>
 internal sealed class ConnectionLimit(string port, int max, ITimeSource time, ILogger logger)
 {
@@ -19,7 +19,7 @@ internal sealed class ConnectionLimit(string port, int max, ITimeSource time, IL
     private long _refused;
     private MonotonicTime? _toldAt;
 
-    /// <summary>Connections that are open.</summary>
+    /// <summary>The number of open connections.</summary>
     public int Open => Volatile.Read(ref _open);
 
     public int Max => max;
@@ -28,7 +28,7 @@ internal sealed class ConnectionLimit(string port, int max, ITimeSource time, IL
     public HandshakeLimit Handshakes { get; } =
         new(port, Math.Max(1, Environment.ProcessorCount / 2), Math.Clamp(max / 2, 1, IdleHandshakesMax), logger);
 
-    /// <summary>Stands before whatever serves the connection.</summary>
+    /// <summary>Returns connection middleware that enforces the limit before the connection is served.</summary>
     public ConnectionDelegate Guard(ConnectionDelegate next) => async connection =>
     {
         if (!TryEnter())
@@ -47,10 +47,10 @@ internal sealed class ConnectionLimit(string port, int max, ITimeSource time, IL
         }
     };
 
-    /// <param name="makeRoom">
-    /// Ends a connection that matters less, if there is one: it leaves soon, and its place is taken now.
-    /// </param>
-    /// <returns>False: the connection is refused. True: it counts until <see cref="Leave"/>.</returns>
+    /// <param name="makeRoom">Closes a less important connection and returns true, if there is one. The new connection
+    /// is admitted without waiting for that connection to close.</param>
+    /// <returns>False if the connection is refused. Otherwise, it is counted until <see cref="Leave"/> is
+    /// called.</returns>
     public bool TryEnter(Func<bool>? makeRoom = null)
     {
         if (Interlocked.Increment(ref _open) <= max || makeRoom?.Invoke() == true) return true;
@@ -61,7 +61,7 @@ internal sealed class ConnectionLimit(string port, int max, ITimeSource time, IL
 
     public void Leave() => Interlocked.Decrement(ref _open);
 
-    /// <summary>The first refusal is told at once, those after it once a minute.</summary>
+    /// <summary>Logs the first refusal immediately, and later refusals at most once per minute.</summary>
     private void Refused()
     {
         lock (_lock)

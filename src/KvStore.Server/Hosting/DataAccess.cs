@@ -4,12 +4,12 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// Looks before anything opens whether the process may read and write what a data directory holds: a store would take a
-/// file of another user, as a restore by root leaves it, for damage.
+/// Checks before startup that the process can read and write every file in the data directory. A store would otherwise
+/// mistake another user's file, such as one restored by root, for corruption.
 /// </summary>
 internal static class DataAccess
 {
-    /// <exception cref="NodeStartException">The first file that cannot be opened.</exception>
+    /// <exception cref="NodeStartException">A file cannot be opened.</exception>
     public static void Check(IFileSystem files, string directory)
     {
         try

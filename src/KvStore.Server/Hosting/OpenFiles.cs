@@ -3,8 +3,7 @@ using System.Runtime.InteropServices;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// How many files and connections the process may have open at once (RLIMIT_NOFILE), and how many of them are kept for
-/// files.
+/// The process's limit on open file descriptors (RLIMIT_NOFILE), and its division between files and connections.
 /// </summary>
 internal static partial class OpenFiles
 {
@@ -12,8 +11,7 @@ internal static partial class OpenFiles
     private const long ReserveMax = 8192;
 
     /// <summary>
-    /// Raises the limit as far as the process may, and says what it is then. Where there is none, a number that is
-    /// never reached.
+    /// Raises the soft limit to the hard limit and returns the resulting limit, or int.MaxValue if there is none.
     /// </summary>
     public static long RaiseLimit()
     {
@@ -23,7 +21,7 @@ internal static partial class OpenFiles
         return (long)Math.Min(limit.Soft, int.MaxValue);
     }
 
-    /// <summary>How many are open; 0 where the system does not tell.</summary>
+    /// <summary>Returns the number of open file descriptors, or 0 if the system does not report it.</summary>
     public static long Count() =>
         Directory.Exists("/proc/self/fd") ? Directory.EnumerateFileSystemEntries("/proc/self/fd").Count() : 0;
 
@@ -31,19 +29,21 @@ internal static partial class OpenFiles
         ? (long)Math.Min(limit.Soft, int.MaxValue) : int.MaxValue;
 
     /// <summary>
-    /// How many connections all ports together accept. The log, the engine's segments (16 a GiB of records) and
-    /// connections to other nodes have the other half, which a log that cannot open its next file would otherwise miss;
-    /// a high limit leaves them a fixed number.
+    /// Returns the maximum number of connections on all ports together. Half of the limit, up to a fixed maximum, is
+    /// reserved for the write-ahead log, the engine's segments (16 per GiB of records) and outgoing peer connections.
+    /// Without this reserve, the log could fail to open its next file.
     /// </summary>
     public static int ConnectionsMax(long limit) => (int)Math.Max(3, limit - Math.Min(limit / 2, ReserveMax));
 
     /// <summary>
-    /// What the port for health and the one between nodes each have of that, so that a node full of clients still
-    /// answers there.
+    /// Returns the connections reserved for each of the HTTP port and the peer port, so that both still respond when
+    /// the client port is full.
     /// </summary>
     public static int SmallPortMax(int connectionsMax) => Math.Clamp(connectionsMax / 8, 1, 256);
 
-    /// <summary>What the two small ports leave to clients.</summary>
+    /// <summary>
+    /// Returns the connections that remain for clients after those of the HTTP port and the peer port.
+    /// </summary>
     public static int ClientPortMax(int connectionsMax) => connectionsMax - 2 * SmallPortMax(connectionsMax);
 
     [LibraryImport("libc", EntryPoint = "getrlimit", SetLastError = true)]

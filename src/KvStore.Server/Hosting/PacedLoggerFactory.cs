@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// Loggers that write what comes again and again once a minute. The factory that it is made from stays its owner's.
+/// Creates loggers that write a recurring message at most once per minute. It does not dispose the wrapped factory.
 /// </summary>
 internal sealed class PacedLoggerFactory(ILoggerFactory loggers) : ILoggerFactory
 {

@@ -6,13 +6,13 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// What makes a web host a part of its node, whose process may be an application with a web host, a log and telemetry
-/// of its own.
+/// Isolates a node's web host from the rest of the process, which may be an application with its own web host, logging
+/// and telemetry.
 /// </summary>
 internal static class PartOfNode
 {
-    // A name that nobody listens to: what the application hears of web requests is about its own, and those of the node
-    // are told by KvStore.Server.
+    // No listener subscribes to this name, so the application's web telemetry covers only its own requests. The node's
+    // requests are traced under KvStore.Server.
     private const string Unheard = "node-web-host";
 
     public static void AddPartOfNode(this IServiceCollection services, ILoggerFactory loggers)
@@ -25,8 +25,8 @@ internal static class PartOfNode
     }
 
     /// <summary>
-    /// Starts and stops when the node says so. The usual one would hear the process's signals too, and end the streams
-    /// of callers whose answers the node is about to finish.
+    /// A host lifetime that only the node controls. The default lifetime also reacts to process signals, and would
+    /// close streams whose responses the node is about to finish.
     /// </summary>
     private sealed class NodesLifetime : IHostLifetime
     {

@@ -4,13 +4,14 @@ using KvStore.Raft;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// A clock that is wrong in a known way, for fault tests: ahead by a constant, and running faster or slower, or by
-/// turns faster and slower, than the one it is made from. It never goes back.
+/// A deliberately skewed clock for fault tests. It is ahead of the inner clock by a constant, and runs faster, slower,
+/// or alternately faster and slower. It never goes backwards.
 /// </summary>
-/// <param name="inner">The clock that it is made from.</param>
-/// <param name="ahead">At least 0.</param>
-/// <param name="ratePartsPerMillion">How much faster; negative: slower. More than −1,000,000.</param>
-/// <param name="strobe">The rate changes its sign after so long; zero: never.</param>
+/// <param name="inner">The underlying clock.</param>
+/// <param name="ahead">The constant offset, which must not be negative.</param>
+/// <param name="ratePartsPerMillion">The drift, which is negative for a slow clock. It must be greater than
+/// −1,000,000.</param>
+/// <param name="strobe">The interval at which the drift changes its sign, or zero for a constant drift.</param>
 internal sealed class SkewedTimeSource(ITimeSource inner, TimeSpan ahead, int ratePartsPerMillion, TimeSpan strobe)
     : ITimeSource
 {
@@ -30,6 +31,6 @@ internal sealed class SkewedTimeSource(ITimeSource inner, TimeSpan ahead, int ra
         }
     }
 
-    // What was gained in the first half of a turn is lost in the second.
+    // The time gained in the first half of a cycle is lost in the second half.
     private long Gaining(long inTurn) => inTurn < _strobe ? inTurn : (2 * _strobe) - inTurn;
 }

@@ -3,20 +3,21 @@ using System.Runtime.InteropServices;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// Niceness of single threads, which Linux keeps for each. The runtime's own priorities do nothing there.
+/// Sets the nice value of individual threads on Linux, where .NET's thread priorities have no effect.
 /// </summary>
 internal static partial class ThreadPriorities
 {
     private const int ProcessOrThread = 0, Caller = 0;
 
     /// <summary>
-    /// A tenth of the processor time that a thread of usual priority gets, while both want it; all of it otherwise.
+    /// Under contention, a thread with this nice value gets a tenth of the CPU time of a normal thread. Otherwise it
+    /// runs at full speed.
     /// </summary>
     private const int Nicer = 10;
 
     /// <summary>
-    /// The calling thread gives way to others from here on. Anybody may become nicer, so that this cannot be refused;
-    /// where it could, the thread would only be as quick as others.
+    /// Lowers the priority of the calling thread permanently. This needs no privilege. The result is ignored, because a
+    /// failure would only leave the thread at normal priority.
     /// </summary>
     public static void GiveWay()
     {

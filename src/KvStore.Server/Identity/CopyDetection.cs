@@ -81,7 +81,7 @@ internal sealed class CopyDetection : IDisposable
                 + "(docs/operating/copies.md)"
             : null;
 
-    /// <summary>Acts on what another node of this cluster reports about this node.</summary>
+    /// <summary>Handles the evidence that another node of this cluster reports about this node.</summary>
     /// <exception cref="IOException">A finding could not be stored, so the connection must not be used.</exception>
     public void Examine(Hello hello)
     {
@@ -119,7 +119,9 @@ internal sealed class CopyDetection : IDisposable
 
     public void Dispose() => _peers.Dispose();
 
-    /// <summary>Describes what the sender has seen of this node and the directory lacks, or returns null.</summary>
+    /// <summary>
+    /// Describes the state of this node that the sender has seen but the data directory lacks, or returns null.
+    /// </summary>
     private string? FindRollback(Hello hello) =>
         hello.LastSeen is { } seen && seen.Incarnation.Span.SequenceEqual(_node.Identity.Incarnation.Span)
             ? _history.FindMissing(seen, WalBatch) : null;

@@ -48,7 +48,7 @@ internal sealed class RunHistory
         }
         catch (DiskFullException full)
         {
-            // A node with a full disk still serves reads. The other nodes keep what they saw of the previous run.
+            // A node with a full disk still serves reads. The other nodes keep their record of the previous run.
             IdentityLog.NotStored(logger, FileName, full.Message);
             return new RunHistory(runs, 0);
         }
@@ -72,7 +72,7 @@ internal sealed class RunHistory
             .Select(run => new RunStart { ProcessId = run.Process, WalBatch = run.StartBatch }));
     }
 
-    /// <summary>Describes what another node has seen and this directory lacks, or returns null.</summary>
+    /// <summary>Describes the state that another node has seen but this directory lacks, or returns null.</summary>
     /// <param name="seen">The newest state of this node that the other node has seen.</param>
     /// <param name="syncedBatch">The newest batch in the WAL now.</param>
     public string? FindMissing(RunProgress seen, ulong syncedBatch)

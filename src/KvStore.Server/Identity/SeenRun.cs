@@ -18,7 +18,9 @@ internal sealed class SeenRun(ByteString incarnation, ulong run, ulong process)
 
     public ulong LastReplica => Volatile.Read(ref _lastReplica);
 
-    /// <summary>Frames from different threads of the sender may arrive out of order, so the maximum counts.</summary>
+    /// <summary>
+    /// Keeps the maximum, because frames from different threads of the sender may arrive out of order.
+    /// </summary>
     public void Advance(ulong walBatch, ulong lastReplica)
     {
         if (lastReplica > _lastReplica) Volatile.Write(ref _lastReplica, lastReplica);

@@ -14,7 +14,7 @@ internal sealed class AwaitedWrite<TResponse>(WriteCompletions completions, Rang
 {
     private readonly TaskCompletionSource<TResponse> _response = new();
 
-    /// <summary>Faults with <see cref="NodeException"/>.</summary>
+    /// <summary>The response. If the write fails, the task faults with <see cref="NodeException"/>.</summary>
     public Task<TResponse> Response => _response.Task;
 
     /// <summary>Whether the request carries a route. See <see cref="CommandResponses.ForThisAttempt"/>.</summary>

@@ -89,9 +89,10 @@ internal static class CommandResponses
     };
 
     /// <summary>
-    /// The error for a client that routes its own requests and tracks its own attempts, as every SDK does. The attempt
-    /// that finds its session expired is never applied. Released SDKs open a new session only if the flag says so, and
-    /// they report an unknown outcome themselves when an earlier attempt may have been applied.
+    /// Adjusts an error for a client that routes its own requests and tracks its own attempts, as every SDK does. An
+    /// attempt that finds its session expired is never applied, so its outcome is reported as known. Released SDKs open
+    /// a new session only in that case. They report an unknown outcome themselves if an earlier attempt may have been
+    /// applied.
     /// </summary>
     public static NodeError ForThisAttempt(NodeError error) =>
         error.Code == NodeErrorCode.SessionExpired ? error with { OutcomeUnknown = false } : error;

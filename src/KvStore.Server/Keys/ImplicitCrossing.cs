@@ -9,8 +9,8 @@ using Transaction = KvStore.StateMachine.Protos.Commands.Transaction;
 namespace KvStore.Server.Keys;
 
 /// <summary>
-/// Sets <c>across_ranges</c> on the transactions that may leave their range without asking for it: those under a spread
-/// prefix, and those of a keyspace that is sharded anywhere. A transaction that stays in its range is left as it is.
+/// Sets <c>across_ranges</c> on the transactions that may span ranges without requesting it: those under a spread
+/// prefix, and those of a keyspace that can be split at any key. A transaction within one range is left unchanged.
 /// </summary>
 internal static class ImplicitCrossing
 {
@@ -21,7 +21,8 @@ internal static class ImplicitCrossing
     private delegate byte[] Rewrite(ReadOnlySpan<byte> field);
 
     /// <summary>Returns the serialized batch with the field set where it is needed.</summary>
-    /// <param name="batch">A batch that is not validated yet. Its faults stay for the validator to report.</param>
+    /// <param name="batch">A batch that is not validated yet. Any errors in it are left for the validator to
+    /// report.</param>
     /// <param name="range">The range of the batch's route. A range id never changes its bounds.</param>
     public static ReadOnlyMemory<byte> Mark(ReadOnlyMemory<byte> batch, RangeDescriptor range)
     {

@@ -86,7 +86,9 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     private static KeySelection SelectionOf(ScanRequest request) => new((SortTarget)request.SortBy,
         request.MinModRevision, request.MaxModRevision, request.MinCreateRevision, request.MaxCreateRevision);
 
-    /// <summary>This also precedes forwarding, because a node of an earlier release would ignore the fields.</summary>
+    /// <summary>
+    /// This check also runs before forwarding, because a node of an earlier release would ignore the fields.
+    /// </summary>
     private void CheckSelection(ScanRequest request)
     {
         if ((SortTarget)request.SortBy is < SortTarget.Key or > SortTarget.Value)

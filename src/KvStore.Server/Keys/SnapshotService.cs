@@ -15,7 +15,7 @@ namespace KvStore.Server.Keys;
 /// <param name="node">The local node.</param>
 /// <param name="ranges">Supplies the cluster map.</param>
 /// <param name="time">The node's clock.</param>
-/// <param name="holdsMax">A new hold is refused if a range has this many.</param>
+/// <param name="holdsMax">The maximum number of retention holds per range. Further holds are refused.</param>
 internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSource time, uint holdsMax)
 {
     public const uint ClientHoldsMax = 256;
@@ -53,7 +53,7 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
         }
         catch (NodeException e)
         {
-            // Key locks that a failed attempt may have left behind end by themselves and change no data.
+            // Any key locks that a failed attempt left behind are released automatically and change no data.
             throw Errors.ToRpc(e.Error with { OutcomeUnknown = false });
         }
     }

@@ -10,7 +10,10 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 
 namespace KvStore.Server.Keys;
 
-/// <summary>Implements Kv.TakeTurn. The turn lasts no longer than the call, which the key's leader serves.</summary>
+/// <summary>
+/// Implements Kv.TakeTurn. The leader of the key's group serves the call, and the turn ends at the latest when the call
+/// ends.
+/// </summary>
 internal sealed class TurnService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
     CallRecorder calls, ITimeSource time)
 {

@@ -53,7 +53,10 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
             Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>On long links many writes are always in flight, so a write waits only for a short time.</summary>
+    /// <summary>
+    /// The round-trip times to other nodes. On high-latency links many writes are always in flight, so a write waits
+    /// only briefly for others.
+    /// </summary>
     public RoundTrips RoundTrips { get; init; } = new();
 
     private bool AreDue =>

@@ -115,7 +115,9 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
         }
     }
 
-    /// <summary>Finds the keyspace that a drop means, which is never a later keyspace of the same name.</summary>
+    /// <summary>
+    /// Finds the keyspace that a drop request refers to. It never returns a later keyspace of the same name.
+    /// </summary>
     private static ulong FindDropped(ClusterMap map, DropKeyspaceRequest request)
     {
         if (request.RequestId != 0

@@ -6,7 +6,9 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Leases;
 
-/// <summary>The etcd keyspace to which the leases of a call belong. Its group owns them, whatever their ids.</summary>
+/// <summary>
+/// The etcd keyspace to which the leases of a call belong. Its group owns these leases regardless of their ids.
+/// </summary>
 internal sealed record LeaseKeyspace(KeyspaceId Id, string Name, GroupId Group)
 {
     /// <summary>Returns null for an empty name, which selects the ordinary leases.</summary>

@@ -183,8 +183,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     }
 
     /// <summary>
-    /// Backups of earlier releases ask for the leases of the keys that they save without naming a keyspace. They find
-    /// a keyspace's lease if its id was assigned, and so leads to the right group.
+    /// Backup clients of earlier releases look up the leases of saved keys without naming a keyspace. They find a
+    /// keyspace's lease if the server assigned its id, because such an id identifies the owning group.
     /// </summary>
     private bool IsMeant(LeaseView lease, LeaseTimeToLiveRequest request) =>
         LeaseKeyspace.Find(ranges, request.Keyspace) is { } keyspace
@@ -200,8 +200,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             (channel, options) => there(new Proto.Lease.LeaseClient(channel), options));
 
     /// <summary>
-    /// An entry deletes a limited number of keys. A revocation in a keyspace, and the grant of an id whose lease has
-    /// just ended, are therefore repeated until the keys are gone.
+    /// One log entry deletes only a limited number of keys. Revoking a keyspace's lease, or granting the id of a lease
+    /// that has just ended, is therefore repeated until all keys are deleted.
     /// </summary>
     private async Task<CommandResult> CallAsync(GroupId group, GroupCommand command, ServerCallContext context)
     {

@@ -61,7 +61,9 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
         }
     }
 
-    /// <summary>Claims a lock. Unlike a candidate's wait in an election, the wait counts as contention.</summary>
+    /// <summary>
+    /// Claims a lock. The waiting time is recorded as contention, unlike that of an election candidate.
+    /// </summary>
     public Task<AcquireLockResponse> AcquireAsync(AcquireLockRequest request, ServerCallContext context)
     {
         var (origin, key, begin) = (CallOrigins.Of(context), LockKeys.KeyOf(request.Name), time.Now);
@@ -70,7 +72,7 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
             waited: () => calls.AddLockWait(origin, KeyspaceId.System, key, time.Now - begin, time.Now));
     }
 
-    /// <param name="waited">Is called when a claim that had to queue has stopped waiting.</param>
+    /// <param name="waited">Called when a queued claim stops waiting.</param>
     public async Task<AcquireLockResponse> ClaimAsync(AcquireLockRequest request, ServerCallContext context,
         Action? waited = null)
     {

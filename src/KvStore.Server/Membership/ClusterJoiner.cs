@@ -26,7 +26,7 @@ namespace KvStore.Server.Membership;
 internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem files, NodeTls? tls, ILogger logger)
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
-    /// <summary>The time that the initial members of a new cluster get to greet each other.</summary>
+    /// <summary>The time that the initial members of a new cluster get to complete their handshakes.</summary>
     private static readonly TimeSpan BootstrapDelay = TimeSpan.FromSeconds(1);
     private const int ReplacementAttempts = 6;
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
@@ -80,7 +80,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
                     JoinLog.Joined(logger, given.NodeId, Convert.ToHexStringLower(given.ClusterId.Span));
                     return;
                 case { Outcome: AdmissionOutcome.AwaitingOperator } when options.ReplaceLostNode:
-                    // The next request receives the identity, also if the response to this call is lost.
+                    // The next request receives the identity, even if the response to this call is lost.
                     response = response with
                     {
                         Reason = await RequestReplacementAsync(url, cancellationToken).ConfigureAwait(false),

@@ -72,7 +72,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             if (await _replacements.FindAsync(id, lost.Incarnation, context.CancellationToken).ConfigureAwait(false)
                 is not { } newcomer)
             {
-                // No other process is waiting, so this repeats the request that admitted the present one.
+                // No other process is waiting, so this call is a retry of the one that admitted the current node.
                 return wasReplaced ? new ReplaceNodeResponse() : throw new NodeException(
                     new NodeError(NodeErrorCode.FailedPrecondition,
                         $"no replacement for node {id} is waiting to join; start one with an empty data directory, "
@@ -97,7 +97,10 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             throw new NodeException(error);
     }
 
-    /// <summary>Nodes of two major versions do not understand each other.</summary>
+    /// <summary>
+    /// Returns why the joining node's release is incompatible, or null. Nodes of different major versions cannot
+    /// communicate.
+    /// </summary>
     private string? ReleaseProblem(AddNodeRequest request)
     {
         if (node.Map is { } map && request.ClusterVersion > 0 && request.ClusterVersion < map.ClusterVersion)

@@ -56,7 +56,7 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
     }
 
     /// <summary>
-    /// Records the recovery in the meta group, which knows nothing of it if that group kept its quorum.
+    /// Records the recovery in the meta group, which is not otherwise aware of it if that group kept its quorum.
     /// </summary>
     private Task<NodeError?> MarkAsync(RecoveryMark recovery, ServerCallContext context)
     {

@@ -11,7 +11,7 @@ namespace KvStore.Server.Memory;
 /// </summary>
 internal sealed class CallsWhenFull(MemoryPressure memory, int callsMax)
 {
-    /// <summary>Most streams are idle.</summary>
+    /// <summary>More streams than unary calls are allowed, because most streams are idle.</summary>
     private const int StreamsPerCall = 8;
 
     private readonly Slots _calls = new(memory, callsMax), _streams = new(memory, callsMax * StreamsPerCall);

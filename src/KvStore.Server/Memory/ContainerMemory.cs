@@ -11,7 +11,9 @@ internal sealed class ContainerMemory(string root = "/")
         .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         .Select(words => words is ["MemTotal:", var kibibytes, ..] ? Parse(kibibytes) << 10 : null).Max();
 
-    /// <summary>The lowest limit of the process's cgroup and its ancestors, or null if that is no limit.</summary>
+    /// <summary>
+    /// The lowest limit of the process's cgroup and its ancestors, or null if none is below the machine's memory.
+    /// </summary>
     public long? LimitBytes =>
         LimitFiles().SelectMany(Lines).Select(Parse).Min() is { } limit && !(limit >= MachineBytes) ? limit : null;
 

@@ -13,7 +13,7 @@ internal sealed class LargeResponses(MemoryPressure memory, long bytesMax)
     /// <summary>Smaller responses are not counted.</summary>
     public const int BytesMin = 1 << 20;
 
-    /// <summary>The part of the budget that remains while the node is short of memory.</summary>
+    /// <summary>The budget is divided by this number while the node is short of memory.</summary>
     private const int PartWhenShort = 4;
 
     private long _bytes;

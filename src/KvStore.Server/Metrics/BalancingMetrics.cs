@@ -7,7 +7,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Metrics;
 
-/// <summary>The metrics of automatic balancing. Only the leader of the meta group has the planner's findings.</summary>
+/// <summary>The metrics of automatic balancing. Only the leader of the meta group has the planner's results.</summary>
 internal static class BalancingMetrics
 {
     public static void Describe(Meter meter, KvNode node)

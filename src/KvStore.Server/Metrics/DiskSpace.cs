@@ -1,6 +1,6 @@
 namespace KvStore.Server.Metrics;
 
-/// <summary>Room on the disk of the data directory, in bytes.</summary>
-/// <param name="Free">What is free now.</param>
-/// <param name="Reserve">With less free, writes are refused.</param>
+/// <summary>The space on the data directory's disk, in bytes.</summary>
+/// <param name="Free">Returns the current free space.</param>
+/// <param name="Reserve">The free space below which writes are refused.</param>
 internal sealed record DiskSpace(Func<long> Free, long Reserve);

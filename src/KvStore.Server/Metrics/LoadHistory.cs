@@ -55,7 +55,9 @@ internal sealed class LoadHistory : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    /// <summary>An exception in a timer would end the process. Zero makes the failed disk visible instead.</summary>
+    /// <summary>
+    /// Returns 0 if the disk has failed, which shows in the chart. An exception in a timer would terminate the process.
+    /// </summary>
     private double DiskFreeBytes()
     {
         try

@@ -2,11 +2,11 @@ using KvStore.Node.Measures;
 
 namespace KvStore.Server.Metrics;
 
-/// <summary>One metric at one moment, for whatever format it leaves in.</summary>
-/// <param name="Name">Ends with the unit, if there is one.</param>
-/// <param name="Description">What a person reads.</param>
-/// <param name="Kind">What its values are.</param>
-/// <param name="Series">Each with its labels.</param>
+/// <summary>A snapshot of one metric, independent of the export format.</summary>
+/// <param name="Name">The metric name, which ends with the unit if there is one.</param>
+/// <param name="Description">The help text.</param>
+/// <param name="Kind">The metric type.</param>
+/// <param name="Series">One series for each combination of labels.</param>
 internal sealed record MetricFamily(string Name, string Description, MetricKind Kind,
     IReadOnlyList<MetricSeries> Series)
 {
@@ -17,9 +17,9 @@ internal sealed record MetricFamily(string Name, string Description, MetricKind 
         new(name, description, MetricKind.Counter, [new([], value)]);
 }
 
-/// <param name="Labels">Names and values.</param>
-/// <param name="Value">0 in a histogram.</param>
-/// <param name="Durations">Of a histogram; else null.</param>
+/// <param name="Labels">The label names and values.</param>
+/// <param name="Value">The value of a gauge or counter, or 0 for a histogram.</param>
+/// <param name="Durations">The buckets of a histogram, or null for other metric types.</param>
 internal readonly record struct MetricSeries(KeyValuePair<string, object?>[] Labels, double Value,
     DurationCounts? Durations = null);
 

@@ -3,8 +3,8 @@ using System.Diagnostics.Metrics;
 namespace KvStore.Server.Metrics;
 
 /// <summary>
-/// Reads what the node's meter has at the moment, and the durations that the node counts itself. Its instruments are
-/// observed: a series that is not told again has ended. Thread-safe.
+/// Reads the current values of the node's meter and of its latency histograms. The meter's instruments are observable,
+/// so a series disappears when its callback no longer reports it. Thread-safe.
 /// </summary>
 internal sealed class MetricReader : IDisposable
 {
@@ -29,7 +29,7 @@ internal sealed class MetricReader : IDisposable
         _listener.Start();
     }
 
-    /// <summary>In the order of their names.</summary>
+    /// <summary>Returns all metrics, sorted by name.</summary>
     public IReadOnlyList<MetricFamily> Read()
     {
         lock (_lock)
@@ -48,7 +48,7 @@ internal sealed class MetricReader : IDisposable
 
     public void Dispose() => _listener.Dispose();
 
-    /// <summary>Within <see cref="Read"/>.</summary>
+    /// <summary>Called only during <see cref="Read"/>, which holds the lock.</summary>
     private void Add(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags) =>
         _observed[instrument.Name].Series.Add(new MetricSeries(tags.ToArray(), value));
 }

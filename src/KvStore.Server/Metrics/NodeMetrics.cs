@@ -24,15 +24,15 @@ internal sealed class NodeMetrics : IDisposable
     private readonly KvNode _node;
     private readonly Meter _meter = new("KvStore");
 
-    /// <param name="node">The node.</param>
-    /// <param name="measures">What its workers count.</param>
-    /// <param name="operations">What it was asked for.</param>
-    /// <param name="ports">Its ports, by what they are for.</param>
-    /// <param name="disk">That of its data directory.</param>
-    /// <param name="plain">Its connections without TLS.</param>
-    /// <param name="tls">Null: it has no certificate.</param>
-    /// <param name="shares">Its users'.</param>
-    /// <param name="audit">Null: it writes none.</param>
+    /// <param name="node">The local node.</param>
+    /// <param name="measures">The measurements of the node's workers.</param>
+    /// <param name="operations">The latencies and errors of client operations.</param>
+    /// <param name="ports">The connection limit of each port, by the port's purpose.</param>
+    /// <param name="disk">The space on the data directory's disk.</param>
+    /// <param name="plain">The counts of connections without TLS.</param>
+    /// <param name="tls">The node's TLS state, or null if it has no certificate.</param>
+    /// <param name="shares">The per-user rate limiter.</param>
+    /// <param name="audit">The audit log, or null if the node writes none.</param>
     public NodeMetrics(KvNode node, NodeMeasures measures, OperationCounts operations,
         IReadOnlyDictionary<string, ConnectionLimit> ports, DiskSpace disk, PlainConnections plain, NodeTls? tls,
         FairShares shares, AuditLog? audit)
@@ -213,7 +213,7 @@ internal sealed class NodeMetrics : IDisposable
                 r => r.Followers.Select(follower => Of(value(follower), GroupOf(r), ("node", follower.Node.Value)))),
             description);
 
-    // A stopped replica has nothing more to tell: its last values would look like those of one that is at rest.
+    // Stopped replicas are omitted, because their last values would look like those of an idle replica.
     private IEnumerable<ReplicaStatus> Running() => _node.Status().Replicas.Where(r => r.StoppedReason is null);
 
     private static (string, object) GroupOf(ReplicaStatus replica) => ("group", replica.Group.Value);

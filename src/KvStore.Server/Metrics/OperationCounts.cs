@@ -5,23 +5,23 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Metrics;
 
 /// <summary>
-/// What the node was asked for, how long that took, and how it failed: counters that are always on. Thread-safe.
+/// Counts the latencies and errors of a node's operations. The counters are always enabled. Thread-safe.
 /// </summary>
 internal sealed class OperationCounts
 {
     private readonly ConcurrentDictionary<string, DurationCounts> _durations = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<(string Operation, ErrorCode? Code), Errors> _errors = new();
 
-    /// <summary>Those that were ever asked for, by name.</summary>
+    /// <summary>The latency histogram of each operation that has been called at least once.</summary>
     public IEnumerable<(string Operation, DurationCounts Durations)> Durations =>
         _durations.Select(pair => (pair.Key, pair.Value)).Where(pair => pair.Value.Read().Any(count => count > 0));
 
-    /// <summary>A code that is null stands for callers who gave up.</summary>
+    /// <summary>The error counts. A null code means that the caller cancelled the call.</summary>
     public IEnumerable<(string Operation, ErrorCode? Code, long Count)> Failures =>
         _errors.Select(pair => (pair.Key.Operation, pair.Key.Code, Interlocked.Read(ref pair.Value.Count)));
 
     /// <summary>
-    /// Where the operation's calls are counted, those that fail included. Whoever counts often keeps it.
+    /// Returns the histogram for an operation's calls, including failed ones. Callers on a hot path should cache it.
     /// </summary>
     public DurationCounts Of(string operation) => _durations.GetOrAdd(operation, _ => new DurationCounts());
 

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Metrics;
 
-/// <summary>Prometheus' text format (version 0.0.4).</summary>
+/// <summary>Writes metrics in the Prometheus text format, version 0.0.4.</summary>
 internal static class PrometheusText
 {
     public static Task WriteAsync(HttpResponse response, IEnumerable<MetricFamily> families)

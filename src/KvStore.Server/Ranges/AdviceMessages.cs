@@ -8,7 +8,9 @@ using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Ranges;
 
-/// <summary>Converts advice on ranges to kvstore.v1 messages, with the command that follows it.</summary>
+/// <summary>
+/// Converts advice on ranges to kvstore.v1 messages, including the command that carries out the advice.
+/// </summary>
 internal static class AdviceMessages
 {
     /// <summary>A prefix with other bytes is given in hexadecimal, so that the command is safe to paste.</summary>

@@ -28,7 +28,7 @@ internal static class HandOffMessages
         };
     }
 
-    /// <summary>The ranges after a commit, in key order.</summary>
+    /// <summary>Returns the ranges that exist after the hand-off commits, in key order.</summary>
     public static StateMachine.Placement.RangeDescriptor[] ResultsOf(HandOff handOff) =>
         handOff.Kept is not { } kept ? [handOff.Moved]
         : HandOffRules.Precedes(kept, handOff.Moved) ? [kept, handOff.Moved] : [handOff.Moved, kept];

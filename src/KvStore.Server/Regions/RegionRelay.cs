@@ -60,7 +60,7 @@ internal sealed class RegionRelay(string region, TimeSpan roundTrip, TimeSpan ji
             catch (SocketException e)
             {
                 PeerLog.AcceptFailed(logger, e.Message);
-                // Without a free file descriptor the next attempt fails at once, too.
+                // Pause, because an immediate retry would also fail if the process is out of file descriptors.
                 await Task.Delay(AcceptPause, CancellationToken.None).ConfigureAwait(false);
             }
         }

@@ -18,8 +18,8 @@ internal static class Errors
         Message = MessageOf(error),
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfterMs = (uint)Math.Clamp(error.RetryAfter.TotalMilliseconds, 0, uint.MaxValue),
-        // The SDK 0.2.0 would replace a split range with this one part, and its descending scans would skip the other.
-        // Without the name, it fetches the whole map instead.
+        // Given the keyspace name, SDK 0.2.0 would replace a split range with this one part, and its descending scans
+        // would skip the other part. Without the name, it fetches the whole map instead.
         Range = error.Range is { } range ? ToProto(range, range.Epoch > 1 ? null : error.Keyspace) : null,
         RangeKeyspace = error.Keyspace ?? "",
         LeaderNode = error.LeaderNode.Value,

@@ -7,7 +7,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Server.Requests;
 
-/// <summary>Proposes a group command on behalf of a call, wherever the group is led.</summary>
+/// <summary>Proposes a group command on behalf of a call, regardless of which node is the group's leader.</summary>
 internal static class GroupProposals
 {
     /// <summary>The command is repeated only after an attempt that certainly had no effect.</summary>

@@ -71,7 +71,9 @@ internal sealed class RequestLimits(KvStoreServerOptions options, KvNode node)
             throw Invalid($"{field}: {value.Length} bytes; the limit is {limit}");
     }
 
-    /// <summary>A keyspace or a route that this node does not know gets its error later.</summary>
+    /// <summary>
+    /// Also returns true for a keyspace or route that this node does not know, since it is rejected later.
+    /// </summary>
     private bool MayBeEtcd(string keyspace, Route? route) => route is null
         ? node.Map?.FindKeyspace(RangeResolver.OrDefault(keyspace)) is not { IsEtcd: false }
         : node.Map?.Find(new RangeId(route.RangeId)) is not { IsEtcd: false };

@@ -6,8 +6,8 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Routes;
 
 /// <summary>
-/// Remembers for each group which attempt of <c>NodeToAsk</c> a request starts with. An unresponsive node uses up a
-/// request's whole deadline, so later requests start with the next node. Thread-safe.
+/// Remembers for each group which node a request tries first, as an attempt number for <c>NodeToAsk</c>. An
+/// unresponsive node uses up a request's whole deadline, so later requests start with the next node. Thread-safe.
 /// </summary>
 internal sealed class FirstGuesses
 {

@@ -29,7 +29,7 @@ internal sealed class NamedNodeCalls(ServerServiceDefinition.Builder builder, No
             ? target.CreateCallInvoker().AsyncUnaryCall(method, null, Router.Options(context), request).ResponseAsync
             : handler!(request, context));
 
-    /// <summary>Returns null if this node answers. A forwarded call does not carry the header.</summary>
+    /// <summary>Returns null if this node serves the call. A forwarded call does not carry the header.</summary>
     private GrpcChannel? TargetOf(ServerCallContext context)
     {
         if (context.RequestHeaders.GetValue(CallHeaders.Node) is not { } text) return null;

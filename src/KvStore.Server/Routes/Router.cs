@@ -150,8 +150,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
             : null;
 
     /// <summary>
-    /// The channel for a request that needs a replica of the group, to each of the replicas in turn. Null if this node
-    /// answers: it has a replica, the request was forwarded already, or no replica is known.
+    /// Returns a channel to a replica of the group, chosen round-robin. Returns null if this node must serve the
+    /// request: it has a replica, the request was already forwarded, or no replica is known.
     /// </summary>
     public GrpcChannel? ChannelToReplica(GroupId group, ServerCallContext context) =>
         node.Hears(group) || IsForwarded(context) || node.Map?.Find(group) is null ? null : ChannelTo(

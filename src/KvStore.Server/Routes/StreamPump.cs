@@ -10,7 +10,7 @@ internal static class StreamPump
     /// <param name="requests">The client's requests.</param>
     /// <param name="responses">The stream to the client.</param>
     /// <param name="ended">Stops the pump. The pump cancels it before it returns.</param>
-    /// <param name="delivered">Is called after each response. It may throw to close the stream.</param>
+    /// <param name="delivered">Called after each response. It may throw to close the stream.</param>
     public static async Task RunAsync<TRequest, TResponse>(AsyncDuplexStreamingCall<TRequest, TResponse> call,
         IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses, CancellationTokenSource ended,
         Action<TResponse>? delivered = null)

@@ -3,7 +3,7 @@ using KvStore.StateMachine.Entries;
 
 namespace KvStore.Server.Session;
 
-/// <summary>What a serialized kvstore.v1 Batch says outside its operations, and which operations it holds.</summary>
+/// <summary>The route and timeout of a serialized kvstore.v1 Batch, and the ids and kinds of its operations.</summary>
 internal struct BatchHeader
 {
     private const uint RouteTag = 1 << 3 | WireReader.LengthDelimited,
@@ -12,13 +12,13 @@ internal struct BatchHeader
         IdTag = 1 << 3 | WireReader.Varint;
 
     public ulong Range, Epoch, TimeoutMilliseconds;
-    /// <summary>Ids and kinds of the operations, in order; <see cref="Count"/> of them.</summary>
+    /// <summary>The ids and kinds of the <see cref="Count"/> operations, in batch order.</summary>
     public ulong[] Ids;
     public OperationKind[] Kinds;
     public int Count;
     public bool HasWrites, HasReads, MayDelete, HasTransactions;
 
-    /// <exception cref="InvalidDataException">Malformed protobuf.</exception>
+    /// <exception cref="InvalidDataException">The batch is not well-formed protobuf.</exception>
     public static BatchHeader Read(ReadOnlySpan<byte> batch)
     {
         var count = 0;
@@ -27,8 +27,8 @@ internal struct BatchHeader
         var reader = new WireReader(batch);
         while (reader.TryReadTag(out var tag))
         {
-            // A field of another wire type is an unknown one, as the generated code has it, and as those have it who
-            // read the batch after this.
+            // A field with an unexpected wire type is skipped as unknown. The generated code and the later readers of
+            // the batch do the same.
             switch (tag)
             {
                 case RouteTag: header.ReadRoute(reader.ReadBytes()); break;

@@ -27,8 +27,8 @@ internal static class BatchSplit
     }
 
     /// <summary>
-    /// Gives every operation a batch of its own, in order. A nearly full disk refuses a whole batch that stores a
-    /// value, and would otherwise refuse the deletions that a client has sent together with its puts.
+    /// Puts every operation into its own batch, in order. A node with a nearly full disk refuses a whole batch if it
+    /// stores any value, and would otherwise refuse the deletions that a client sent together with puts.
     /// </summary>
     public static List<ReadOnlyMemory<byte>> Singly(ReadOnlySpan<byte> batch) => Split(batch, static _ => true);
 

@@ -3,7 +3,7 @@ using KvStore.StateMachine.Entries;
 namespace KvStore.Server.Session;
 
 /// <summary>
-/// The gets of a serialized kvstore.v1 Batch, without objects, from a border between two of its fields on.
+/// Enumerates the gets of a serialized kvstore.v1 Batch without allocating. The start offset must be a field boundary.
 /// </summary>
 internal ref struct GetSequence(ReadOnlySpan<byte> batch, int from = 0)
 {
@@ -13,7 +13,7 @@ internal ref struct GetSequence(ReadOnlySpan<byte> batch, int from = 0)
     private const uint KeyTag = 2 << 3 | WireReader.LengthDelimited;
     private WireReader _reader = new(batch[from..]);
 
-    /// <summary>Behind the current one: where another sequence goes on.</summary>
+    /// <summary>The offset after the current get, from which another enumeration can resume.</summary>
     public readonly int Position => from + _reader.Position;
 
     public Get Current { get; private set; }
@@ -40,7 +40,9 @@ internal ref struct GetSequence(ReadOnlySpan<byte> batch, int from = 0)
     {
         public ulong Id;
         public ReadOnlySpan<byte> Key;
-        /// <summary>Nothing is asked but the newest value of the key, linearizable.</summary>
+        /// <summary>
+        /// Whether the request has only a key, and so asks for a linearizable read of the newest value.
+        /// </summary>
         public bool Plain;
 
         public static Get Read(ReadOnlySpan<byte> operation)

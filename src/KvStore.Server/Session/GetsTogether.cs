@@ -7,7 +7,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Server.Session;
 
-/// <summary>Gets of one batch that are read together, since each may wait for the disk.</summary>
+/// <summary>Reads several gets of one batch together, because each of them may have to wait for the disk.</summary>
 internal sealed class GetsTogether(int count, TtlClock clock, ContendedKeys contended,
     UnavailableKeys? unavailable = null)
 {
@@ -15,12 +15,15 @@ internal sealed class GetsTogether(int count, TtlClock clock, ContendedKeys cont
 
     private readonly ulong[] _ids = new ulong[count];
     private readonly ReadOnlyMemory<byte>[] _keys = new ReadOnlyMemory<byte>[count];
-    /// <summary>Where the batch goes on behind each of them.</summary>
+    /// <summary>For each get, the offset in the batch at which it ends.</summary>
     private readonly int[] _ends = new int[count];
     private readonly KeyValue?[] _values = new KeyValue?[count];
 
-    /// <summary>Answers the next gets of a batch, as many as are read together and fit into the buffer about.</summary>
-    /// <returns>How many, and where the next one begins; 0 at the end.</returns>
+    /// <summary>
+    /// Answers the next gets of a batch, as many as can be read together and roughly fit into the buffer.
+    /// </summary>
+    /// <returns>The number of answered gets, which is 0 at the end of the batch, and the offset of the next
+    /// get.</returns>
     public ValueTask<(int Gets, int Next)> AnswerAsync(ReadOnlyMemory<byte> batch, int from, OwnedRange owned,
         ResultBuffer buffer)
     {
@@ -57,7 +60,8 @@ internal sealed class GetsTogether(int count, TtlClock clock, ContendedKeys cont
     }
 
     /// <summary>
-    /// How many gets are to be read, up to one that is refused: what is answered is always a beginning of the rest.
+    /// Collects the next gets and returns their number. It stops before the first refused get, so that gets are always
+    /// answered in batch order.
     /// </summary>
     private int Take(ReadOnlyMemory<byte> batch, int from, OwnedRange owned, out NodeError? refusal)
     {

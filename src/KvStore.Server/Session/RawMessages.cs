@@ -4,11 +4,11 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Session;
 
-/// <summary>A <see cref="SessionRequest"/> as it came: its bytes go into the Raft log as they are.</summary>
+/// <summary>A serialized <see cref="SessionRequest"/>, whose batches are copied into the Raft log unchanged.</summary>
 internal sealed record RawRequest(byte[] Bytes);
 
 /// <summary>
-/// A <see cref="SessionResponse"/> in pieces that are already serialized; writing it gives them back.
+/// A <see cref="SessionResponse"/> as a list of serialized buffers. Writing the response returns them to the pool.
 /// </summary>
 internal sealed class RawResponse
 {

@@ -6,8 +6,8 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Server.Session;
 
 /// <summary>
-/// The piece of the answer to a batch of gets that is read next. It keeps its place in the batch, and may be read again
-/// before it is taken.
+/// Reads the results of a batch of gets one chunk at a time, and tracks its position in the batch. A chunk can be read
+/// again until <see cref="Take"/> is called.
 /// </summary>
 internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output, TtlClock clock,
     ContendedKeys contended)
@@ -20,13 +20,15 @@ internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output
     private int _next;
     private UnavailableKeys? _unavailable;
 
-    /// <summary>How many gets are not answered yet.</summary>
+    /// <summary>The number of gets that have not been answered yet.</summary>
     public int Left { get; set; }
 
-    /// <summary>The part of the batch that the last reading has answered, until it is taken.</summary>
+    /// <summary>
+    /// The part of the batch that the last read answered. It is valid until <see cref="Take"/> is called.
+    /// </summary>
     public ReadOnlyMemory<byte> Answered => batch[_from.._next];
 
-    /// <summary>The keys that remain to be read. They are collected only if somebody enumerates them.</summary>
+    /// <summary>The keys that remain to be read. They are collected only when the result is enumerated.</summary>
     public IEnumerable<KeySpan> Keys()
     {
         foreach (var key in RemainingKeys()) yield return key;
@@ -35,7 +37,9 @@ internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output
     /// <summary>Refuses the gets of these keys, so that the other gets of the batch need not wait any longer.</summary>
     public void GiveUp(IReadOnlyList<KeySpan> locked) => (_unavailable ??= new UnavailableKeys()).Add(locked);
 
-    /// <summary>False: the client has too much still to take.</summary>
+    /// <summary>
+    /// Reads the next chunk. Returns false if too many responses are still waiting for the client to read them.
+    /// </summary>
     public async ValueTask<bool> ReadAsync(OwnedRange owned)
     {
         Discard();
@@ -61,7 +65,7 @@ internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output
         }
     }
 
-    /// <summary>What was read last, and how many gets it answers: the next piece begins behind them.</summary>
+    /// <summary>Returns the last chunk and the number of gets that it answers, and advances past those gets.</summary>
     public (ResultBuffer Buffer, int Gets) Take()
     {
         var buffer = _buffer ?? throw new InvalidOperationException("nothing was read");

@@ -11,9 +11,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Server.Session;
 
 /// <summary>
-/// Serialized <see cref="OperationResult"/>s as field 1 of a <see cref="SessionResponse"/>, written without objects on
-/// the hot paths (put, get). Serialized responses can be joined by putting their bytes behind each other. Rented:
-/// return it by <see cref="Release"/>.
+/// Serialized <see cref="OperationResult"/>s, encoded as field 1 of a <see cref="SessionResponse"/>. Put and get
+/// results are written without allocating. Buffers can be concatenated into one response. The memory is pooled and must
+/// be returned with <see cref="Release"/>.
 /// </summary>
 internal sealed class ResultBuffer
 {
@@ -76,7 +76,7 @@ internal sealed class ResultBuffer
         _length += to.Length;
     }
 
-    /// <summary>Any result, by way of its object.</summary>
+    /// <summary>Writes a result of any kind by serializing its message object.</summary>
     public void Write(OperationResult result)
     {
         var size = result.CalculateSize();
@@ -91,14 +91,16 @@ internal sealed class ResultBuffer
     public void Error(ulong id, NodeError error) =>
         Write(new OperationResult { Id = id, Error = Errors.ToProto(error) });
 
-    /// <summary>The result of a write of the given kind.</summary>
+    /// <summary>Writes the result of a write operation of the given kind.</summary>
     public void Command(ulong id, OperationKind kind, in CommandResult result)
     {
         if (result.Status == CommandStatus.Ok && kind == OperationKind.Put) Put(id, result.Revision);
         else Write(CommandResponses.ToOperationResult(id, kind, result));
     }
 
-    /// <summary>The head of a result that has so many bytes beside its id, and room for them.</summary>
+    /// <summary>
+    /// Writes the tag, length and id of a result, and reserves <paramref name="size"/> bytes for its other fields.
+    /// </summary>
     private WireWriter Begin(ulong id, int size)
     {
         size += WireSize.Field(id);

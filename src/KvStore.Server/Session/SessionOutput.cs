@@ -8,60 +8,67 @@ using KvStore.StateMachine.Commands;
 namespace KvStore.Server.Session;
 
 /// <summary>
-/// The answers of one session on their way to the client. Any thread posts; one pump at a time writes, and what gathers
-/// while it writes goes out as one message.
+/// The queue of a session's outgoing responses. Any thread may add to it. Only one writer runs at a time, and the
+/// responses that accumulate during a write are sent as one message.
 /// </summary>
-/// <param name="writer">The session's stream.</param>
-/// <param name="answered">Told the bytes of answers; not of refusals, which would use up a share for ever.</param>
+/// <param name="writer">The session's response stream.</param>
+/// <param name="answered">Receives the size of each response for the rate limit. Refusals are not reported, because
+/// they could keep a user's quota exhausted forever.</param>
 internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Action<int>? answered = null)
     : IResponseBuffer
 {
-    /// <summary>The initial size of a piece with the results of writes, which is enough for about 256 puts.</summary>
+    /// <summary>The initial size of a buffer for write results, which is enough for about 256 puts.</summary>
     private const int WriteResultsBytes = 4 << 10;
     private const int PiecesPerMessageMax = 256;
     private const int MessageBytesMax = 1 << 20;
     /// <summary>
-    /// Answers that wait for the client's reading; beyond it nothing more is read for this session, from its stream or
-    /// for it.
+    /// The limit on responses that wait for the client to read them. Above it, the session reads no further requests or
+    /// keys.
     /// </summary>
     private const int QueuedBytesMax = 4 << 20, QueuedBytesMaxWhenShort = 256 << 10;
-    /// <summary>About this size answers are cut into pieces: a piece is no larger, but for its last result.</summary>
+    /// <summary>
+    /// Responses are split into buffers of about this size. Only a buffer's last result may exceed it.
+    /// </summary>
     public const int PieceBytesMax = 64 << 10;
-    /// <summary>Held answers are written at this size, so that the client reads while more are produced.</summary>
+    /// <summary>
+    /// Held responses are sent once they reach this size, so that the client can read while more are produced.
+    /// </summary>
     private const int HeldBytesMax = 16 << 10;
     private readonly Lock _lock = new();
     // Guarded by _lock.
     private readonly Queue<ResultBuffer> _queue = [];
-    /// <summary>The piece in <see cref="_queue"/> to which the results of writes are added, if there is one.</summary>
+    /// <summary>
+    /// The buffer in <see cref="_queue"/> to which write results are appended, or null if there is none.
+    /// </summary>
     private ResultBuffer? _writeResults;
     private bool _pumping;
     private bool _isHolding;
     private int _open;
     private bool _failed;
     /// <summary>
-    /// Of answers in <see cref="_queue"/>, and <see cref="PieceBytesMax"/> for each that is being made.
+    /// The size of the responses in <see cref="_queue"/>, plus <see cref="PieceBytesMax"/> for each reservation.
     /// </summary>
     private int _queuedBytes;
     private TaskCompletionSource? _drained;
     private TaskCompletionSource? _room;
-    // Touched by the pump only.
+    // Only the running PumpAsync call accesses this field.
     private readonly RawResponse _response = new();
 
     /// <summary>Whether the client has opened the session for a bulk load.</summary>
     public bool IsBulk { get; init; }
 
-    /// <summary>A node that is short of memory lets fewer answers wait.</summary>
+    /// <summary>The node's memory pressure. When memory is short, the queue limit is lower.</summary>
     public MemoryPressure? Memory { get; init; }
 
     /// <summary>The session's user and client.</summary>
     public CallOrigin Origin { get; init; }
 
-    /// <summary>Whether answers may be made: the client takes those that are there.</summary>
+    /// <summary>Whether the queue is below its limit, so that more responses may be produced.</summary>
     public bool HasRoom => Volatile.Read(ref _queuedBytes)
         < (Memory?.Level >= MemoryLevel.NearlyFull ? QueuedBytesMaxWhenShort : QueuedBytesMax);
 
-    /// <summary>Completes when there was room; others may have taken it since.</summary>
-    /// <exception cref="OperationCanceledException">The caller gave up.</exception>
+    /// <summary>Completes when the queue has had room. Other producers may have filled it again since.</summary>
+    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     public Task RoomAsync(CancellationToken cancellationToken)
     {
         lock (_lock)
@@ -73,8 +80,8 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     }
 
     /// <summary>
-    /// Keeps room for a piece that is about to be made, which may take long if it is read from the disk. False: there
-    /// is none now.
+    /// Reserves room for a buffer that is about to be filled, which may take long if it needs disk reads. Returns false
+    /// if the queue is full.
     /// </summary>
     public bool TryReserve()
     {
@@ -86,7 +93,9 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         }
     }
 
-    /// <summary>Gives back what <see cref="TryReserve"/> kept: the piece comes now, or not at all.</summary>
+    /// <summary>
+    /// Releases the room that <see cref="TryReserve"/> reserved, whether or not a buffer will be posted.
+    /// </summary>
     public void EndReservation()
     {
         lock (_lock)
@@ -96,15 +105,15 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         }
     }
 
-    /// <summary>An answer will come: <see cref="DrainedAsync"/> waits for it.</summary>
+    /// <summary>Registers a pending response, for which <see cref="DrainedAsync"/> will wait.</summary>
     public void Opened()
     {
         lock (_lock) _open++;
     }
 
     /// <summary>
-    /// Adds the answer of one <see cref="Opened"/> to the results of other batches of writes. Call <see cref="Flush"/>
-    /// afterwards, because this starts no write.
+    /// Completes one pending response (see <see cref="Opened"/>) by appending it to the results of other write batches.
+    /// It sends nothing, so call <see cref="Flush"/> afterwards.
     /// </summary>
     public void Buffer(ReadOnlySpan<ulong> ids, ReadOnlySpan<OperationKind> kinds, ReadOnlySpan<CommandResult> results)
     {
@@ -115,7 +124,8 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
             if (_failed) return;
             for (var i = 0; i < results.Length; i++)
             {
-                // What a transaction has read may be as large as a client's limit of a message, so it goes alone.
+                // A transaction's result may be as large as the client's message limit, so a large result starts a new
+                // buffer.
                 if (_writeResults is null || _writeResults.Length + (results[i].Response?.Length ?? 0) >= PieceBytesMax)
                     _queue.Enqueue(_writeResults = new ResultBuffer(WriteResultsBytes));
                 var before = _writeResults.Length;
@@ -139,7 +149,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     }
 
     /// <summary>
-    /// A part of the answer of one <see cref="Opened"/>, whose last part comes by <see cref="PostAndWrite"/>.
+    /// Posts a part of a pending response. The last part must be posted with <see cref="PostAndWrite"/>.
     /// </summary>
     public void PostPart(ResultBuffer piece)
     {
@@ -147,11 +157,11 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         Answer(piece, PumpOn.ThreadPool);
     }
 
-    /// <summary>The answer of one <see cref="Opened"/>, from a thread that may write to the socket itself.</summary>
+    /// <summary>Completes one pending response. The calling thread may write it to the socket itself.</summary>
     public void PostAndWrite(ResultBuffer piece) => Answer(piece, PumpOn.ThisThread);
 
     /// <summary>
-    /// Until the scope ends, <see cref="PostAndWrite"/> does not start a write for small answers. The gets of one
+    /// Until the scope ends, <see cref="PostAndWrite"/> does not start a write for small responses. The gets of one
     /// request then usually share a message, which wakes the client only once.
     /// </summary>
     public HoldScope Hold()
@@ -160,7 +170,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         return new HoldScope(this);
     }
 
-    /// <summary>Writes the held answers. Call it before slow work, which must not delay them.</summary>
+    /// <summary>Writes the held responses. Call it before slow work, which must not delay them.</summary>
     public void EndHold()
     {
         lock (_lock)
@@ -173,7 +183,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         _ = PumpAsync();
     }
 
-    /// <summary>The answer of one <see cref="Opened"/>: the same error for all these operations.</summary>
+    /// <summary>Completes one pending response with the same error for all the given operations.</summary>
     public void Refuse(ReadOnlySpan<ulong> ids, NodeError error)
     {
         var buffer = new ResultBuffer(256);
@@ -192,7 +202,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         Enqueue(buffer, PumpOn.ThreadPool);
     }
 
-    /// <summary>Completes when every opened answer was written, or the stream broke.</summary>
+    /// <summary>Completes when every pending response has been written, or the stream has failed.</summary>
     public Task DrainedAsync()
     {
         lock (_lock)
@@ -249,7 +259,8 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         catch (Exception e) when (e is RpcException or OperationCanceledException or IOException
             or InvalidOperationException or ObjectDisposedException)
         {
-            // The client has gone: it learns the outcome of what it sent by retrying under its write ids.
+            // The client has disconnected. It learns the outcome of its writes by retrying them with the same write
+            // ids.
             lock (_lock)
             {
                 (_failed, _pumping, _writeResults) = (true, false, null);
@@ -287,7 +298,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         }
     }
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>Wakes the producers that wait for room. The caller must hold the lock.</summary>
     private void GiveRoom()
     {
         _room?.TrySetResult();

@@ -18,9 +18,9 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 namespace KvStore.Server.Session;
 
 /// <summary>
-/// Answers batches without writes: many gets share one right to read. Results go out in pieces, and nothing is read
-/// while the client has too many of them still to take, so that neither the number of gets nor the size of values
-/// decides how much a node holds in memory.
+/// Serves read-only batches, in which many gets share one leadership check. Results are sent in chunks, and reading
+/// pauses while too many chunks wait for the client. A node's memory use therefore depends neither on the number of
+/// gets nor on the size of the values.
 /// </summary>
 internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService service, Caller caller,
     ITimeSource time)
@@ -29,7 +29,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     private readonly ScanService _scans = new(node, ranges);
 
     /// <summary>
-    /// Posts an answer to each operation of the batch; what is in the way of the rest is their answer.
+    /// Posts a result for each operation of the batch. After a failure, all remaining operations receive that error.
     /// </summary>
     public async Task AnswerAsync(ReadOnlyMemory<byte> batch, BatchHeader header, BatchTelemetry telemetry,
         SessionOutput output, CancellationToken cancellationToken)
@@ -109,7 +109,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     private TimeSpan LockPatience(int gets) =>
         gets > 1 ? node.RoundTrips.Stretch(KeyLockTimes.BatchPatience) : node.LeaderPatience;
 
-    // Only gets of the newest value, linearizable, without fields that the fast path does not read.
+    // Whether the batch can use the fast path: it contains only linearizable gets of the newest value, with no other
+    // request fields.
     public static bool Plain(ReadOnlySpan<byte> batch, in BatchHeader header)
     {
         for (var i = 0; i < header.Count; i++)

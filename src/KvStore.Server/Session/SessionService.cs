@@ -17,8 +17,8 @@ using KvStore.StateMachine.Entries;
 namespace KvStore.Server.Session;
 
 /// <summary>
-/// kvstore.v1.Kv/Session: batches in, results out in any order. The bytes of a batch of writes go into the log as they
-/// came.
+/// Implements kvstore.v1.Kv/Session, which receives batches and returns their results in any order. The bytes of a
+/// write batch go into the log unchanged.
 /// </summary>
 internal sealed class SessionService(KvNode node, RangeResolver ranges, KvService service, RequestLimits limits,
     KeyspaceNames keyspaces, SessionCounts counts, AccessGate gate, ITimeSource time)
@@ -62,7 +62,9 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         await output.DrainedAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Charges a request of a bulk load to the background budget, and delays the stream's next one.</summary>
+    /// <summary>
+    /// Charges a bulk-load request to the background budget, and delays the next request on the stream accordingly.
+    /// </summary>
     private Task AwaitBudgetAsync(byte[] request, CancellationToken cancellationToken)
     {
         var now = time.Now;
@@ -70,9 +72,11 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         return wait > TimeSpan.Zero ? Task.Delay(wait, cancellationToken) : Task.CompletedTask;
     }
 
-    /// <summary>Handles batches while there is room for their answers, and the gate can decide.</summary>
-    /// <param name="traces">Null while nobody asks for spans and durations.</param>
-    /// <returns>Where the next batch begins, or the end.</returns>
+    /// <summary>
+    /// Handles batches until the response queue is full or authorization must wait for a refresh of the users.
+    /// </summary>
+    /// <param name="traces">The callers' trace contexts, or null if telemetry has no listener.</param>
+    /// <returns>The offset of the next batch, or the length of the request if all batches were handled.</returns>
     private int Handle(byte[] request, int from, SessionTraces? traces, SessionReads reads, BatchAccess access,
         SessionOutput output, CancellationToken cancellationToken)
     {
@@ -123,7 +127,9 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         && (_space.RefusesGrowth(range.Group) || (header.HasTransactions && _space.LimitsDeletions(range)))
             ? BatchSplit.Singly(batch) : BatchSplit.Of(batch, header);
 
-    /// <summary>Leaves of the batch what is to be carried out; false: nothing.</summary>
+    /// <summary>
+    /// Answers the refused operations and removes them from the batch. Returns false if nothing is to be executed.
+    /// </summary>
     private bool Admit(ref ReadOnlyMemory<byte> batch, ref BatchHeader header, SessionTraces? traces,
         BatchAccess access, SessionOutput output)
     {

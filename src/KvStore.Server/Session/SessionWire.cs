@@ -4,8 +4,8 @@ namespace KvStore.Server.Session;
 
 internal static class SessionWire
 {
-    /// <exception cref="InvalidDataException">The client sent something that is no protobuf; its stream
-    /// ends.</exception>
+    /// <exception cref="InvalidDataException">The request is not well-formed protobuf, which closes the
+    /// stream.</exception>
     public static void Require([DoesNotReturnIf(false)] bool wellFormed)
     {
         if (!wellFormed) throw new InvalidDataException("the request is not well-formed protobuf");

@@ -7,7 +7,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Session;
 
-/// <summary>A batch of writes of one session, on its way through the log.</summary>
+/// <summary>A write batch of one session that has been proposed and is waiting for its outcome.</summary>
 internal sealed class SessionWrite(SessionOutput output, ulong[] ids, OperationKind[] kinds, BatchTelemetry telemetry,
     RangeDescriptor? range) : WriteBatch
 {

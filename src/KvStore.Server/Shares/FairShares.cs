@@ -8,18 +8,18 @@ using KvStore.Server.Configuration;
 namespace KvStore.Server.Shares;
 
 /// <summary>
-/// Keeps each user to a share of the node that was called (docs/operating/audit-and-shares.md). Thread-safe.
+/// Enforces per-user rate limits on the node that receives a call (docs/operating/audit-and-shares.md). Thread-safe.
 /// </summary>
 internal sealed class FairShares(ITimeSource time)
 {
     private readonly ConcurrentDictionary<string, long> _refusals = new(StringComparer.Ordinal);
-    /// <summary>Null: nobody is limited.</summary>
+    /// <summary>The current limits, or null if no user is limited.</summary>
     private volatile Plan? _plan;
 
     public bool IsOn => _plan is not null;
 
-    /// <summary>Takes over the settings, and forgets what was taken. One caller at a time.</summary>
-    /// <exception cref="ConfigurationException">They are malformed.</exception>
+    /// <summary>Applies the settings and resets all recorded usage. It must not be called concurrently.</summary>
+    /// <exception cref="ConfigurationException">The settings are malformed.</exception>
     public void Change(KvStoreServerOptions options)
     {
         var usual = new Share(options.ShareOperationsPerSecond, options.ShareBytesPerSecond);
@@ -28,7 +28,9 @@ internal sealed class FairShares(ITimeSource time)
         _plan = usual.IsUnlimited && own.Count == 0 ? null : new Plan(usual, own, time);
     }
 
-    /// <summary>Counts what the caller has the right to do. Null: go on.</summary>
+    /// <summary>
+    /// Charges an authorized request to the caller's rate limit. Returns an error if it is throttled, otherwise null.
+    /// </summary>
     public NodeError? Admit(Caller caller, AccessRequest demand)
     {
         if (demand is not { Scope: Scope.Keys, Operations: > 0 } || AccountOf(caller) is not { } account) return null;
@@ -49,7 +51,9 @@ internal sealed class FairShares(ITimeSource time)
     public IEnumerable<Measurement<long>> MeasureRefusals() => _refusals.Select(
         user => new Measurement<long>(user.Value, new KeyValuePair<string, object?>("user", user.Key)));
 
-    /// <summary>A busy user must neither lose a lease nor keep others waiting for a lock.</summary>
+    /// <summary>
+    /// These calls are never throttled, so that a busy user neither loses a lease nor keeps others waiting for a lock.
+    /// </summary>
     private static bool KeepsOrGivesBack(string method) => method is "/kvstore.v1.Lease/KeepAlive"
         or "/kvstore.v1.Lease/Revoke" or "/kvstore.v1.Lock/Release" or "/kvstore.v1.Lock/Withdraw"
         or "/kvstore.v1.Election/Resign";
@@ -58,13 +62,17 @@ internal sealed class FairShares(ITimeSource time)
         caller is { Kind: CallerKind.Certificate or CallerKind.Token or CallerKind.EtcdUser, IsForwarded: false }
             ? _plan?.AccountOf(AccountName(caller)) : null;
 
-    /// <summary>The users of an etcd keyspace share one account, because its root can create any number.</summary>
+    /// <summary>
+    /// All users of an etcd keyspace share one rate limit, because its root can create any number of users.
+    /// </summary>
     private static string AccountName(Caller caller) =>
         caller.Kind == CallerKind.EtcdUser ? $"{caller.Keyspace}/*" : caller.Name;
 
     private sealed class Plan(Share usual, Dictionary<string, Share> own, ITimeSource time)
     {
-        /// <summary>Only of names that the gate has let in, so no stranger makes it grow. Null: unlimited.</summary>
+        /// <summary>
+        /// Holds only authorized users, so unauthenticated callers cannot make it grow. A null value means no limit.
+        /// </summary>
         private readonly ConcurrentDictionary<string, ShareAccount?> _accounts = new(StringComparer.Ordinal);
 
         public ShareAccount? AccountOf(string user) =>

@@ -3,7 +3,7 @@ using KvStore.Server.Configuration;
 
 namespace KvStore.Server.Shares;
 
-/// <summary>What a user may ask of a node in a second; 0: any amount.</summary>
+/// <summary>A user's rate limit on one node, in operations and bytes per second. 0 means no limit.</summary>
 internal readonly record struct Share(int Operations, long Bytes)
 {
     public const string Expected =
@@ -12,7 +12,9 @@ internal readonly record struct Share(int Operations, long Bytes)
 
     public bool IsUnlimited => this == default;
 
-    /// <summary>Reads <see cref="KvStoreServerOptions.SharesOfUsers"/>; null: it is malformed.</summary>
+    /// <summary>
+    /// Parses <see cref="KvStoreServerOptions.SharesOfUsers"/>. Returns null if the text is malformed.
+    /// </summary>
     public static Dictionary<string, Share>? ParseList(string text)
     {
         var shares = new Dictionary<string, Share>(StringComparer.Ordinal);

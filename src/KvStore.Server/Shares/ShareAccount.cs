@@ -4,24 +4,29 @@ using KvStore.Node.Time;
 namespace KvStore.Server.Shares;
 
 /// <summary>
-/// What one user has taken of a share. A call is let in while anything is left and may overdraw it, so that none is
-/// too large for ever, and answers can be counted when their size is known. Thread-safe.
+/// The token bucket of one user. A call is admitted while any quota remains, and may exceed that quota. No call is
+/// therefore too large to be admitted, and responses can be charged once their size is known. Thread-safe.
 /// </summary>
 internal sealed class ShareAccount(string user, Share share, ITimeSource time)
 {
     private const long Second = 1_000_000_000, Millisecond = 1_000_000;
-    /// <summary>The share of so long can be saved up.</summary>
+    /// <summary>The burst size: unused quota accumulates for at most this time.</summary>
     private const long SavedMax = Second;
-    /// <summary>Over so long at most the refused are spread.</summary>
+    /// <summary>The maximum period over which the retries of throttled calls are spread.</summary>
     private const long LineMax = Second;
 
     private readonly Lock _lock = new();
-    /// <summary>Guarded by _lock: the times by which the share has paid for all that was taken.</summary>
+    /// <summary>Guarded by _lock. The times at which the quota will have covered all usage so far.</summary>
     private long _operationsPaid = long.MinValue, _bytesPaid = long.MinValue;
-    /// <summary>Guarded by _lock: when the next who is refused is to come back, so that not all come at once.</summary>
+    /// <summary>
+    /// Guarded by _lock. The retry time for the next throttled call. It advances with each refusal, so that the retries
+    /// do not all arrive at once.
+    /// </summary>
     private long _lineEnd = long.MinValue;
 
-    /// <summary>Null: it is taken. A refusal costs nothing.</summary>
+    /// <summary>
+    /// Charges the call and returns null, or returns an error if it is throttled. A throttled call is not charged.
+    /// </summary>
     public NodeError? TryTake(int operations, int bytes)
     {
         lock (_lock)
@@ -44,7 +49,7 @@ internal sealed class ShareAccount(string user, Share share, ITimeSource time)
         }
     }
 
-    /// <summary>For what is not refused.</summary>
+    /// <summary>Charges usage unconditionally, for responses and for calls that are never throttled.</summary>
     public void Take(int operations, int bytes)
     {
         lock (_lock) Take(operations, bytes, time.Now.Nanoseconds);

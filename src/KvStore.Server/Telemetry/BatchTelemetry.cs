@@ -10,8 +10,8 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 namespace KvStore.Server.Telemetry;
 
 /// <summary>
-/// What monitoring hears of the operations of one batch of a session: they are counted, a run of the same kind at once,
-/// and while somebody listens each has a span and a duration of its own.
+/// Records metrics and traces for the operations of one session batch. Consecutive operations of the same kind are
+/// counted together. If a listener is attached, each operation also gets its own span and duration.
 /// </summary>
 internal readonly struct BatchTelemetry
 {
@@ -24,11 +24,11 @@ internal readonly struct BatchTelemetry
         OperationTelemetry[]? operations) =>
         (_counts, _kinds, _begin, _operations) = (counts, kinds, begin, operations);
 
-    /// <param name="counts">The node's.</param>
-    /// <param name="header">The batch's.</param>
-    /// <param name="begin">When the node had read it.</param>
-    /// <param name="traces">Null while nobody listens.</param>
-    /// <param name="keyspaces">The node's.</param>
+    /// <param name="counts">The node's operation counters.</param>
+    /// <param name="header">The header of the batch.</param>
+    /// <param name="begin">The time at which the node read the batch.</param>
+    /// <param name="traces">The callers' trace contexts, or null if telemetry has no listener.</param>
+    /// <param name="keyspaces">Resolves the name of the batch's keyspace.</param>
     public static BatchTelemetry Begin(SessionCounts counts, in BatchHeader header, MonotonicTime begin,
         SessionTraces? traces, KeyspaceNames keyspaces)
     {
@@ -40,7 +40,7 @@ internal readonly struct BatchTelemetry
         {
             operations[i] = OperationTelemetry.Begin(
                 SessionCounts.NameOf(header.Kinds[i]), keyspace, traces.CallerOf(header.Ids[i]));
-            // They stand side by side, and none is the parent of what this thread does next.
+            // The spans are siblings, and none of them may become the parent of this thread's later work.
             Activity.Current = current;
         }
 
@@ -49,18 +49,20 @@ internal readonly struct BatchTelemetry
 
     public CallRecorder Calls => _counts.Calls;
 
-    /// <summary>Describes the operations from one on, for <see cref="Calls"/>.</summary>
+    /// <summary>
+    /// Describes <paramref name="count"/> operations, starting at <paramref name="index"/>, for <see cref="Calls"/>.
+    /// </summary>
     public ServedCall CallOf(int index, int count, CallOrigin origin, RangeDescriptor? range) =>
         new(SessionCounts.NameOf(_kinds[index]), origin, range, _begin) { BatchSize = count };
 
-    /// <summary>One operation has its result. <see cref="Answered"/> counts it.</summary>
+    /// <summary>Records the outcome of one operation. <see cref="Answered"/> records its latency.</summary>
     public void End(int index, NodeErrorCode? error)
     {
         if (error is { } code) _counts.Failed(_kinds[index], (ErrorCode)code);
         _operations?[index].End((ErrorCode?)error);
     }
 
-    /// <summary>Operations from one on have the same result, and are counted.</summary>
+    /// <summary>Records the same outcome, and the latency, for consecutive operations.</summary>
     /// <returns>The current time.</returns>
     public MonotonicTime End(int index, int count, NodeErrorCode? error)
     {
@@ -69,9 +71,9 @@ internal readonly struct BatchTelemetry
         return Answered(index, count);
     }
 
-    /// <summary>Counts operations that have their results, from one on.</summary>
-    /// <param name="index">The first of them.</param>
-    /// <param name="count">So many.</param>
+    /// <summary>Records the latency of consecutive completed operations.</summary>
+    /// <param name="index">The index of the first operation.</param>
+    /// <param name="count">The number of operations.</param>
     /// <returns>The current time.</returns>
     public MonotonicTime Answered(int index, int count)
     {

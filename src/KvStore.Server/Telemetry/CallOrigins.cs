@@ -7,10 +7,13 @@ using KvStore.Server.Tls;
 
 namespace KvStore.Server.Telemetry;
 
-/// <summary>Finds the user and the client of a call, also if another node has forwarded it.</summary>
+/// <summary>Finds the user and the client of a call, even if another node has forwarded it.</summary>
 internal static class CallOrigins
 {
-    /// <summary>Carries the client's address where nodes cannot identify each other. It decides nothing.</summary>
+    /// <summary>
+    /// Carries the client's address between nodes that cannot authenticate each other. It is used only for diagnostics,
+    /// never for authorization.
+    /// </summary>
     public const string Header = "kvstore-client";
 
     private const int AddressLengthMax = 64;

@@ -73,7 +73,7 @@ internal sealed class CallRecorder(SlowCalls slow, ITimeSource time)
             stages.LockWait, now);
     }
 
-    /// <summary>Such a call is repeated at another node, which counts it.</summary>
+    /// <summary>A misrouted call is retried on another node, which counts it.</summary>
     private static bool IsMisrouted(NodeErrorCode? error) =>
         error is NodeErrorCode.NotLeader or NodeErrorCode.EpochNotMatch;
 

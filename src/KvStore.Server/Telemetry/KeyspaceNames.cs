@@ -4,12 +4,12 @@ using KvStore.StateMachine;
 
 namespace KvStore.Server.Telemetry;
 
-/// <summary>Which keyspace a request is about.</summary>
+/// <summary>Finds the name of a request's keyspace for telemetry.</summary>
 internal sealed class KeyspaceNames(KvNode node)
 {
     private const string Default = "default";
 
-    /// <summary>Empty for a request that is about none.</summary>
+    /// <summary>Returns an empty string if the request has no keyspace.</summary>
     public string Of(object request) => request switch
     {
         GetRequest get => Of(get.Keyspace, get.Route),
@@ -25,12 +25,12 @@ internal sealed class KeyspaceNames(KvNode node)
         _ => "",
     };
 
-    /// <summary>Empty for a range that this node does not know.</summary>
+    /// <summary>Returns an empty string if this node does not know the range.</summary>
     public string OfRange(ulong range) =>
         node.Map is { } map && map.Find(new RangeId(range)) is { } found
             ? map.Keyspaces.FirstOrDefault(keyspace => keyspace.Id == found.Keyspace)?.Name ?? "" : "";
 
-    // A route decides, whatever the name beside it says.
+    // A route takes precedence over the keyspace name in the request.
     private string Of(string keyspace, Route? route) =>
         route is not null ? OfRange(route.RangeId) : keyspace.Length > 0 ? keyspace : Default;
 }

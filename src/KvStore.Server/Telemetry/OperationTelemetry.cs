@@ -6,21 +6,21 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Telemetry;
 
 /// <summary>
-/// One operation that the node serves, as OpenTelemetry's names for databases have it: a span, and a duration in
-/// <c>db.server.operation.duration</c>, which is the node's side of the client's <c>db.client.operation.duration</c>.
-/// Keys and values are in neither. Nothing is made unless somebody listens: ask <see cref="IsOn"/> first.
+/// Records one served operation according to OpenTelemetry's database conventions: a span, and a duration in
+/// <c>db.server.operation.duration</c>, the server-side counterpart of <c>db.client.operation.duration</c>. Neither
+/// contains keys or values. Check <see cref="IsOn"/> first, so that nothing is created without a listener.
 /// </summary>
 internal readonly struct OperationTelemetry
 {
-    /// <summary>Of the activity source and of the meter.</summary>
+    /// <summary>The name of the activity source and of the meter.</summary>
     public const string Name = "KvStore.Server";
 
     private const string System = "kvstore";
 
-    /// <summary>What the client has, too, for <c>error.type</c> of a call that its caller gave up.</summary>
+    /// <summary>The <c>error.type</c> of a call that its caller cancelled. The client uses the same value.</summary>
     private const string Cancelled = "cancelled";
 
-    // What OpenTelemetry advises for durations of databases.
+    // These are the bucket boundaries that OpenTelemetry recommends for database operations.
     private static readonly InstrumentAdvice<double> Buckets = new()
     {
         HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10],
@@ -41,12 +41,14 @@ internal readonly struct OperationTelemetry
 
     public static bool IsOn => Source.HasListeners() || Duration.Enabled;
 
-    /// <summary>The name of a method or an operation: <c>compare_and_swap</c> for CompareAndSwap.</summary>
+    /// <summary>
+    /// Converts a method or operation name to snake case, such as <c>compare_and_swap</c> for CompareAndSwap.
+    /// </summary>
     public static string NameOf(string method) => JsonNamingPolicy.SnakeCaseLower.ConvertName(method);
 
-    /// <summary>Begins now. The span becomes the current one of the calling context.</summary>
-    /// <param name="keyspace">Empty where the operation is on none.</param>
-    /// <param name="parent">The caller's span; default: none.</param>
+    /// <summary>Starts measuring an operation. Its span becomes the current activity of the calling context.</summary>
+    /// <param name="keyspace">The keyspace, or an empty string if the operation has none.</param>
+    /// <param name="parent">The caller's span, or the default value if there is none.</param>
     public static OperationTelemetry Begin(string operation, string keyspace, ActivityContext parent)
     {
         var span = Source.HasListeners()
@@ -61,7 +63,7 @@ internal readonly struct OperationTelemetry
         return new OperationTelemetry(operation, keyspace, span);
     }
 
-    /// <param name="error">Null: it was done.</param>
+    /// <param name="error">The error code, or null if the operation succeeded.</param>
     public void End(ErrorCode? error)
     {
         var status = error is { } code ? JsonNamingPolicy.SnakeCaseUpper.ConvertName(code.ToString()) : null;
@@ -73,7 +75,7 @@ internal readonly struct OperationTelemetry
         _span.Dispose();
     }
 
-    /// <summary>Its caller gave it up, which is no failure.</summary>
+    /// <summary>Ends an operation that its caller cancelled. The span is not marked as failed.</summary>
     public void EndCancelled()
     {
         Measure(Cancelled);

@@ -4,8 +4,8 @@ using KvStore.Node.Measures;
 namespace KvStore.Server.Telemetry;
 
 /// <summary>
-/// A call that writes no keys, from its start until it is disposed, which records it. The instances are reused, so none
-/// may be used after that.
+/// Tracks a call that writes no keys. Disposing it records the call. Instances are pooled, so they must not be used
+/// after disposal.
 /// </summary>
 internal sealed class RecordedCall : CallTrace, IDisposable
 {

@@ -14,7 +14,7 @@ internal readonly record struct ServedCall(string Operation, CallOrigin Origin, 
 {
     public int BatchSize { get; init; } = 1;
 
-    /// <summary>Whether other groups than that of <see cref="Range"/> may take part.</summary>
+    /// <summary>Whether the call may involve groups other than that of <see cref="Range"/>.</summary>
     public bool MaySpanGroups { get; init; }
 
     public KeyspaceId Keyspace => Range?.Keyspace ?? KeyspaceId.None;

@@ -5,7 +5,7 @@ using KvStore.Server.Metrics;
 
 namespace KvStore.Server.Telemetry;
 
-/// <summary>How the kinds of a session's operations are called, and where they are counted.</summary>
+/// <summary>Maps each kind of session operation to its metric name and its counters.</summary>
 internal sealed class SessionCounts(OperationCounts counts, CallRecorder calls)
 {
     private const int Kinds = (int)OperationKind.Load + 1;

@@ -6,13 +6,13 @@ using KvStore.StateMachine.Entries;
 
 namespace KvStore.Server.Telemetry;
 
-/// <summary>The callers' spans that a session's request names, by operation.</summary>
+/// <summary>The callers' trace contexts in a session request, by operation id.</summary>
 internal sealed class SessionTraces
 {
     private const uint TracesTag = SessionRequest.TracesFieldNumber << 3 | WireReader.LengthDelimited;
     private readonly Dictionary<ulong, ActivityContext> _callers = [];
 
-    /// <exception cref="InvalidDataException">Malformed protobuf.</exception>
+    /// <exception cref="InvalidDataException">The request is not well-formed protobuf.</exception>
     public static SessionTraces Read(ReadOnlySpan<byte> request)
     {
         var traces = new SessionTraces();
@@ -27,7 +27,7 @@ internal sealed class SessionTraces
         return traces;
     }
 
-    /// <summary>Default: none was named.</summary>
+    /// <summary>Returns the operation's parent span, or the default value if the request has none for it.</summary>
     public ActivityContext CallerOf(ulong operation) => _callers.GetValueOrDefault(operation);
 
     private void Add(ReadOnlySpan<byte> entry)

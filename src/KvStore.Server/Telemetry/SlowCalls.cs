@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Telemetry;
 
 /// <summary>
-/// Divides the time of slow calls by stage, and passes them to the history and to the log. It logs at most one line per
-/// second, because thousands of calls are slow when one is. The log never names a key. Thread-safe.
+/// Breaks down the duration of slow calls by stage, and passes the calls to the history and to the log. It logs at most
+/// one line per second, because slow calls tend to come in thousands. The log never names a key. Thread-safe.
 /// </summary>
 internal sealed class SlowCalls(ILogger logger)
 {
@@ -37,7 +37,7 @@ internal sealed class SlowCalls(ILogger logger)
     public bool IsSlow(TimeSpan duration) =>
         duration.Ticks > Math.Min(Volatile.Read(ref _logLimit), Volatile.Read(ref _historyLimit));
 
-    /// <param name="rest">The stage that gets the time that was not measured.</param>
+    /// <param name="rest">The stage to which any unmeasured time is attributed.</param>
     public void Add(in ServedCall call, ReadOnlySpan<byte> key, in CallStages measured, CallStage rest,
         NodeErrorCode? error, MonotonicTime now)
     {

@@ -9,8 +9,8 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Telemetry;
 
 /// <summary>
-/// Counts the unary calls of a service, and gives them spans and durations while somebody listens. Its streams pass as
-/// they are: what a session carries is told by <see cref="BatchTelemetry"/>.
+/// Counts the unary calls of a service, and records spans and durations for them if a listener is attached. Streams are
+/// not wrapped. <see cref="BatchTelemetry"/> records the operations of a session.
 /// </summary>
 internal sealed class TracedCalls(ServerServiceDefinition.Builder builder, KeyspaceNames keyspaces,
     OperationCounts counts) : PassingBinder(builder)
@@ -33,7 +33,7 @@ internal sealed class TracedCalls(ServerServiceDefinition.Builder builder, Keysp
                 ServeAsync(operation, durations, handler!, request, context));
     }
 
-    /// <summary><c>put</c>, <c>lock.acquire</c>.</summary>
+    /// <summary>Returns a method's operation name, such as <c>put</c> or <c>lock.acquire</c>.</summary>
     private static string OperationOf(IMethod method)
     {
         var service = method.ServiceName[(method.ServiceName.LastIndexOf('.') + 1)..];
@@ -70,7 +70,7 @@ internal sealed class TracedCalls(ServerServiceDefinition.Builder builder, Keysp
             telemetry?.End(null);
             return response;
         }
-        // A deadline does not abort the request, only its caller does.
+        // Only the caller's cancellation aborts the HTTP request. An expired deadline does not.
         catch (Exception) when (context.GetHttpContext().RequestAborted.IsCancellationRequested)
         {
             counts.Failed(operation, null);

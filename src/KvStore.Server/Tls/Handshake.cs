@@ -3,9 +3,9 @@ using System.IO.Pipelines;
 namespace KvStore.Server.Tls;
 
 /// <summary>
-/// The transport below a connection's TLS. A handshake computes between two reads, so a read that returns data takes a
-/// turn of the <see cref="HandshakeLimit"/>, and a read that must wait returns it. After <see cref="End"/>, reads pass
-/// straight through.
+/// Wraps the transport below a connection's TLS to limit concurrent handshakes. A handshake uses the CPU between two
+/// reads, so a read that returns data acquires a slot of the <see cref="HandshakeLimit"/>, and a read that must wait
+/// releases the slot. After <see cref="End"/>, reads pass straight through.
 /// </summary>
 internal sealed class Handshake(HandshakeLimit limit, IDuplexPipe transport, Action abort) : PipeReader, IDuplexPipe
 {
@@ -17,7 +17,7 @@ internal sealed class Handshake(HandshakeLimit limit, IDuplexPipe transport, Act
 
     public PipeWriter Output => transport.Output;
 
-    /// <summary>Reads without taking a turn, because the connection may turn out to be plain text.</summary>
+    /// <summary>Reads without acquiring a slot, because the connection may turn out to be plain text.</summary>
     public ValueTask<ReadResult> ReadFirstAsync(CancellationToken cancellationToken) =>
         limit.AwaitClientAsync(_input.ReadAsync(cancellationToken), abort);
 

@@ -4,10 +4,10 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Tls;
 
 /// <summary>
-/// Limits the TLS handshakes of a port in two ways. Only a few compute at a time, so that a wave of new connections
-/// leaves CPU time for requests. The others queue, and none is refused, because its client would start again. A
-/// handshake that waits for its client is not among those few, so idle connections delay nobody. If too many wait for
-/// their clients, the one that has waited longest is closed, so they cannot fill the port either. Thread-safe.
+/// Limits the TLS handshakes of a port in two ways. First, only a few handshakes use the CPU at a time, so that a wave
+/// of new connections leaves CPU time for requests. The others are queued rather than refused, because a refused client
+/// would reconnect. A handshake that waits for its client holds no slot, so idle connections delay nobody. Second, if
+/// too many handshakes wait for their clients, the oldest is closed, so that they cannot fill the port. Thread-safe.
 /// </summary>
 /// <param name="port">The name of the port's setting, for the log.</param>
 /// <param name="computingMax">The number of handshakes that may compute at a time.</param>
@@ -21,7 +21,7 @@ internal sealed class HandshakeLimit(string port, int computingMax, int idleMax,
     private readonly LinkedList<Action> _idle = [];
 
     /// <param name="transport">The connection's unencrypted side.</param>
-    /// <param name="abort">Closes the connection. It is called on any thread.</param>
+    /// <param name="abort">Closes the connection. It may be called on any thread.</param>
     public Handshake Begin(IDuplexPipe transport, Action abort) => new(this, transport, abort);
 
     public Task TakeTurnAsync(CancellationToken cancellationToken) => _turns.WaitAsync(cancellationToken);

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Tls;
 
-/// <summary>A node's certificate, and whom it lets in by theirs.</summary>
+/// <summary>Holds a node's certificate and validates the certificates of clients and peers.</summary>
 internal sealed class NodeTls : IDisposable
 {
     private readonly CredentialSource _source;
@@ -50,7 +50,7 @@ internal sealed class NodeTls : IDisposable
 
     public DateTimeOffset Ends => _source.Current.Ends!.Value;
 
-    /// <summary>Null when the node speaks plain text only.</summary>
+    /// <summary>Loads the node's certificate. Returns null if TLS is off.</summary>
     /// <exception cref="NodeStartException">The certificate cannot be used.</exception>
     public static NodeTls? Open(KvStoreServerOptions options, ILoggerFactory loggers, TimeProvider? clock = null)
     {
@@ -65,7 +65,7 @@ internal sealed class NodeTls : IDisposable
         }
     }
 
-    /// <exception cref="NodeStartException">The certificate is another node's.</exception>
+    /// <exception cref="NodeStartException">The certificate belongs to another node.</exception>
     public void MustBeOf(NodeId node)
     {
         if (RefuseNode(_source.Current.Certificate!, node) is not null)
@@ -74,16 +74,16 @@ internal sealed class NodeTls : IDisposable
                 + $"with kvctl cert create node {node}");
     }
 
-    /// <summary>For one connection that comes in.</summary>
-    /// <param name="remote">Who it is, for the log.</param>
-    /// <param name="callers">Whether it has to show a certificate.</param>
+    /// <summary>Returns the TLS options for one incoming connection.</summary>
+    /// <param name="remote">The caller's address, for the log.</param>
+    /// <param name="callers">Whether the caller must present a certificate.</param>
     public SslServerAuthenticationOptions ServerOptions(EndPoint? remote, CallerCertificate callers)
     {
         var credentials = _source.Current;
         var options = new SslServerAuthenticationOptions
         {
             ServerCertificateContext = credentials.Context,
-            // A resumed connection would not show anew who is on it.
+            // A resumed session would not present the caller's certificate again.
             AllowTlsResume = false,
         };
         if (callers == CallerCertificate.NotAsked) return options;
@@ -102,16 +102,19 @@ internal sealed class NodeTls : IDisposable
         return options;
     }
 
-    /// <summary>For connections to another node, whose certificate has to name it, whatever its address.</summary>
+    /// <summary>
+    /// Returns the TLS settings for connecting to a node. Its certificate must name its node id, and its address is not
+    /// checked.
+    /// </summary>
     public ClientTls ClientTo(NodeId node, Action<string>? refused = null) =>
         new(_source, certificate => RefuseNode(certificate, node), refused);
 
-    /// <summary>For connections to a node whose id is not known.</summary>
+    /// <summary>Returns the TLS settings for connecting to a node of this cluster whose id is not known.</summary>
     public ClientTls ClientToAny() => new(_source, certificate =>
         CertificateIdentity.Of(certificate) is { Role: CertificateIdentity.NodeRole } named ? RefuseCluster(named)
             : "its certificate is not a node certificate");
 
-    /// <summary>Why a certificate that leads to the authority is not that node's; null: it is.</summary>
+    /// <summary>Returns why a certificate from a trusted CA does not belong to the node, or null if it does.</summary>
     public string? RefuseNode(X509Certificate2 certificate, NodeId node)
     {
         var named = CertificateIdentity.Of(certificate);
@@ -124,7 +127,10 @@ internal sealed class NodeTls : IDisposable
 
     public void Dispose() => _source.Dispose();
 
-    /// <summary>An authority may sign for several clusters, and for clients without such a name.</summary>
+    /// <summary>
+    /// Refuses a certificate of another cluster, since one CA may sign for several clusters. A client certificate
+    /// without a KvStore identity is accepted.
+    /// </summary>
     private string? RefuseCluster(CertificateIdentity? named) =>
         named is null || named.Cluster == _source.Current.Identity!.Cluster
             ? null : $"its certificate is for {named}, which belongs to another cluster";
@@ -133,7 +139,9 @@ internal sealed class NodeTls : IDisposable
 internal enum CallerCertificate
 {
     Needed,
-    /// <summary>Who shows none has a password, or is refused at the gate.</summary>
+    /// <summary>
+    /// A caller without a certificate must sign in with a password, or is refused during authorization.
+    /// </summary>
     Optional,
     NotAsked,
 }

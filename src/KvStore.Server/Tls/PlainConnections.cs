@@ -4,7 +4,7 @@ using System.Diagnostics.Metrics;
 namespace KvStore.Server.Tls;
 
 /// <summary>
-/// Counts the connections without TLS, by port: while there are any, TLS cannot be required. Thread-safe.
+/// Counts plain-text connections by port. TLS should not be made mandatory while they still occur. Thread-safe.
 /// </summary>
 internal sealed class PlainConnections
 {

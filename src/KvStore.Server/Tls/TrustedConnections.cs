@@ -5,8 +5,8 @@ using KvStore.Protocol.Tls;
 namespace KvStore.Server.Tls;
 
 /// <summary>
-/// Ends the connections whose other side was let in by an authority that is trusted no more: a handshake is made once,
-/// and a connection lasts for months. Thread-safe.
+/// Closes the connections whose remote certificate was issued by a CA that is no longer trusted. The certificate is
+/// validated only in the handshake, and a connection can last for months. Thread-safe.
 /// </summary>
 internal sealed class TrustedConnections
 {
@@ -20,7 +20,8 @@ internal sealed class TrustedConnections
         source.Changed += EndWithdrawn;
     }
 
-    /// <param name="end">Ends the connection; called on any thread, and perhaps when it has just ended.</param>
+    /// <param name="end">Closes the connection. It may be called on any thread, even just after the connection has
+    /// closed.</param>
     public Connection Open(Action end) => new(this, end);
 
     private void EndWithdrawn()
@@ -29,10 +30,10 @@ internal sealed class TrustedConnections
             if (!_source.Current.Trusts(chain)) connection.End();
     }
 
-    /// <summary>One of them, from before its handshake until it is disposed.</summary>
+    /// <summary>A tracked connection, from before its handshake until it is disposed.</summary>
     internal sealed class Connection(TrustedConnections all, Action end) : IDisposable
     {
-        /// <summary>The same check, which also notes the authority of a certificate that passes.</summary>
+        /// <summary>Wraps a validation callback so that it also records the chain of an accepted certificate.</summary>
         public RemoteCertificateValidationCallback? Noting(RemoteCertificateValidationCallback? accepts) =>
             accepts is null ? null : (sender, certificate, chain, errors) =>
                 accepts(sender, certificate, chain, errors)
@@ -42,7 +43,10 @@ internal sealed class TrustedConnections
 
         public void Dispose() => all._open.TryRemove(this, out _);
 
-        /// <summary>In this order a withdrawal during the handshake is seen here, or sees the connection.</summary>
+        /// <summary>
+        /// Registers the chain before checking it. If a CA is removed concurrently, either this check fails or
+        /// <see cref="EndWithdrawn"/> finds the connection.
+        /// </summary>
         private bool Note(ChainLink[] chain)
         {
             all._open[this] = chain;

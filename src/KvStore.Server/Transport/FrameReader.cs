@@ -2,21 +2,26 @@ using System.Net.Sockets;
 
 namespace KvStore.Server.Transport;
 
-/// <summary>Reads whole frames from a blocking socket; one thread.</summary>
-/// <param name="socket">Where they come from.</param>
-/// <param name="tls">What they have to pass on their way; null: nothing.</param>
+/// <summary>Reads complete frames from a blocking socket. Not thread-safe.</summary>
+/// <param name="socket">The socket from which the frames are read.</param>
+/// <param name="tls">The TLS stream over the socket, or null for plain text.</param>
 internal sealed class FrameReader(Socket socket, Stream? tls = null)
 {
-    /// <summary>How TLS begins: a record of its handshake, which no greeting is long enough to look like.</summary>
+    /// <summary>
+    /// The first bytes of a TLS handshake record. A Hello frame is never long enough for its length field to match
+    /// them.
+    /// </summary>
     private static ReadOnlySpan<byte> TlsBeginning => [22, 3];
     private byte[] _buffer = new byte[256 << 10];
     private int _start, _end;
 
-    /// <summary>What has come of the next frame.</summary>
+    /// <summary>The bytes that have been received but not yet returned as a frame.</summary>
     public ReadOnlySpan<byte> Unread => _buffer.AsSpan(_start, _end - _start);
 
-    /// <summary>The next frame's body, valid until the next call; false at the end of the stream.</summary>
-    /// <exception cref="InvalidDataException">Not a frame.</exception>
+    /// <summary>
+    /// Reads the next frame's body, which is valid until the next call. Returns false at the end of the stream.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The frame's length or checksum is invalid.</exception>
     public bool TryRead(out ReadOnlySpan<byte> body)
     {
         while (true)
@@ -37,7 +42,7 @@ internal sealed class FrameReader(Socket socket, Stream? tls = null)
         }
     }
 
-    /// <summary>Whether the other side begins with TLS, in place of a frame.</summary>
+    /// <summary>Whether the connection begins with a TLS handshake instead of a frame.</summary>
     public bool BeginsWithTls()
     {
         while (Unread.Length < TlsBeginning.Length)
@@ -45,7 +50,7 @@ internal sealed class FrameReader(Socket socket, Stream? tls = null)
         return Unread.StartsWith(TlsBeginning);
     }
 
-    /// <summary>Reads what has come; false at the end of the stream.</summary>
+    /// <summary>Reads more bytes into the buffer. Returns false at the end of the stream.</summary>
     private bool TryFill(int frameBytes)
     {
         MakeRoom(frameBytes);

@@ -6,17 +6,17 @@ using KvStore.Storage;
 namespace KvStore.Server.Transport;
 
 /// <summary>
-/// A frame on the wire: length of the body (u32), CRC32C of the body (u32), body (protobuf), little-endian
-/// (docs/internals/formats/peer.md).
+/// The wire format of a peer frame: the body's length (u32), the body's CRC32C (u32) and the protobuf body. Integers
+/// are little-endian (docs/internals/formats/peer.md).
 /// </summary>
 internal static class PeerFraming
 {
     public const int HeaderBytes = 8;
-    /// <summary>Bound on a body; a longer one ends the connection.</summary>
+    /// <summary>The maximum size of a body. Receiving a larger one closes the connection.</summary>
     public const int BodyBytesMax = 64 << 20;
     public const uint FormatVersion = 1;
 
-    /// <summary>The frame in a rented buffer; the caller returns it.</summary>
+    /// <summary>Encodes a frame into a pooled buffer, which the caller must return to the pool.</summary>
     public static ArraySegment<byte> Encode(IMessage message)
     {
         var size = message.CalculateSize();
@@ -29,8 +29,8 @@ internal static class PeerFraming
         return new ArraySegment<byte>(buffer, 0, HeaderBytes + size);
     }
 
-    /// <summary>The body's length, or -1 when fewer than a header's bytes are there.</summary>
-    /// <exception cref="InvalidDataException">Not a frame.</exception>
+    /// <summary>Returns the body's length, or -1 if the header is incomplete.</summary>
+    /// <exception cref="InvalidDataException">The length exceeds the limit.</exception>
     public static int BodyLength(ReadOnlySpan<byte> received)
     {
         if (received.Length < HeaderBytes) return -1;

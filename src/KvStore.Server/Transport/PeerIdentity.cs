@@ -2,6 +2,9 @@ using KvStore.Raft;
 
 namespace KvStore.Server.Transport;
 
-/// <summary>Who this node is to its peers, and where they dial it; empty: they know that better.</summary>
+/// <summary>
+/// The identity and the address that this node announces to its peers. If the address is empty, peers use the addresses
+/// that they already know.
+/// </summary>
 internal sealed record PeerIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, ReadOnlyMemory<byte> Incarnation,
     string Address = "");

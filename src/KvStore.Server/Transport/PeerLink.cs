@@ -13,12 +13,13 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Transport;
 
 /// <summary>
-/// This node's sending side to one other node: dials, greets, and sends. A frame is written by the caller's own thread
-/// when the socket takes it, else by the link's thread: on a quiet link a message costs no wake-up here.
+/// The outgoing connection to one other node. It connects, performs the handshake and sends frames. The calling thread
+/// writes a frame itself if the socket has room, so a send on a quiet link wakes no thread. Otherwise the link's thread
+/// writes the frame.
 /// </summary>
 internal sealed class PeerLink
 {
-    /// <summary>More than the four data groups of a new cluster may have in flight to one node.</summary>
+    /// <summary>This exceeds what the four data groups of a new cluster may have in flight to one node.</summary>
     private const int QueuedBytesMax = 128 << 20;
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
     private readonly NodeId _node;
@@ -27,21 +28,21 @@ internal sealed class PeerLink
     private readonly FutexEvent _gate = new();
     private readonly Thread _thread;
     private readonly object _lock = new();
-    // Guarded by _lock. Frames that the socket has not taken yet; the first may be sent in part (_sentOfFirst).
+    // Guarded by _lock. The frames that wait for room in the socket. The first may be partly sent (_sentOfFirst).
     private readonly Queue<ArraySegment<byte>> _queue = [];
     private int _sentOfFirst;
     private long _queuedBytes;
-    // Guarded by _lock. Null while there is no greeted connection: frames are dropped then, Raft sends again.
+    // Guarded by _lock. Null until a handshake has completed. Frames are dropped meanwhile, and Raft resends them.
     private Socket? _socket;
-    // Guarded by _lock, with the connection; null: it has no TLS.
+    // Guarded by _lock. The TLS state of _socket, or null for plain text.
     private PeerTls? _tls;
-    // Guarded by _lock. The newest dial's, which a stop ends: a greeting may take long.
+    // Guarded by _lock. The socket of the latest connection attempt, which Stop closes to interrupt a slow handshake.
     private Socket? _dialled;
     private volatile Addresses _addresses;
     private volatile TlsSupport _otherTls;
-    // Of the link's thread. TLS failed where it is optional: the next connection does without.
+    // Used only by the link's thread. Set if optional TLS failed, so that the next connection uses plain text.
     private bool _avoidsTls;
-    // Of the link's thread. The process that answered the newest handshake.
+    // Used only by the link's thread. The id of the process that answered the latest handshake.
     private ulong _process;
     private volatile bool _stopping;
 
@@ -57,21 +58,21 @@ internal sealed class PeerLink
 
     public PeerTraffic Traffic { get; } = new();
 
-    /// <summary>Where the node may be, the likeliest first.</summary>
+    /// <summary>Sets the node's possible addresses, with the most likely one first.</summary>
     public void SetAddresses(IReadOnlyList<string> addresses)
     {
         if (!_addresses.List.SequenceEqual(addresses)) _addresses = new Addresses(addresses);
     }
 
-    /// <summary>Whether the other node said so when it was last greeted.</summary>
+    /// <summary>Whether the other node announced TLS support in the latest handshake.</summary>
     public bool TakesTls => _otherTls != TlsSupport.None;
 
-    /// <summary>The other node is there: a link that waits before it dials again need not.</summary>
+    /// <summary>Skips the pause before the next connection attempt, because the other node is known to be up.</summary>
     public void Hurry() => _gate.Set();
 
     /// <summary>
-    /// The other node's own connection ended, so this one may have too, or will in a moment: a link with nothing to
-    /// send would not notice. Waits for that moment.
+    /// Called when the incoming connection from the other node has closed. The outgoing connection is then likely to
+    /// close too, which an idle link would not notice. The method waits briefly for that, and wakes the link's thread.
     /// </summary>
     public void Suspect()
     {
@@ -83,7 +84,7 @@ internal sealed class PeerLink
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // The link's thread has noticed.
+            // The link's thread has already noticed the failure.
         }
 
         _gate.Set();
@@ -156,7 +157,7 @@ internal sealed class PeerLink
         }
     }
 
-    // Writes what callers could not, until the connection breaks.
+    // Sends the frames that callers had to queue, until the connection breaks.
     private void Pump(Socket socket, bool hasTls)
     {
         try
@@ -182,7 +183,8 @@ internal sealed class PeerLink
                 if (empty)
                 {
                     _gate.Wait(_transport.IdleCheck);
-                    // The other side says nothing after its greeting, but for TLS, which tells why it ends.
+                    // After its Hello, the peer sends nothing except a TLS alert, so a readable socket means that the
+                    // connection has closed.
                     if (socket.Poll(0, SelectMode.SelectRead) && (hasTls || socket.Available == 0)) return;
                 }
                 else
@@ -197,7 +199,7 @@ internal sealed class PeerLink
         }
     }
 
-    // True when nothing is left. A broken connection leaves the frames to Disconnect, which drops them.
+    // Returns true if the queue is now empty. After a connection failure, the frames stay until Disconnect drops them.
     private bool SendQueued(Socket socket)
     {
         while (_queue.TryPeek(out var first))
@@ -223,8 +225,8 @@ internal sealed class PeerLink
     }
 
     /// <summary>
-    /// Where TLS is optional, a first connection asks whether the other node takes it, too: one of an earlier release
-    /// would wait for the rest of what it takes for a frame.
+    /// If TLS is optional, a plain-text connection first asks whether the other node supports TLS. A node of an earlier
+    /// release would mistake a TLS handshake for the start of a frame, and wait for the rest.
     /// </summary>
     private (Socket? Socket, PeerTls? Tls) Dial()
     {
@@ -250,7 +252,7 @@ internal sealed class PeerLink
         try
         {
             var endPoints = addresses.Find(_transport.Resolve);
-            // The timeout ends before TCP would retransmit, so a new dial finds a repaired network sooner.
+            // The timeout expires before TCP would retransmit, so a new attempt notices a repaired network sooner.
             socket = StaggeredDialer.Connect(endPoints, _transport.ConnectTimeout, (each, target) =>
             {
                 // The buffer sizes stay unset, so that the kernel fits them to the link.
@@ -292,7 +294,7 @@ internal sealed class PeerLink
         _otherTls = answer.Tls;
         if (tls is null && answer.Tls == TlsSupport.Needed)
         {
-            // Nothing else is said without TLS, and nothing else matters.
+            // The peer sends no other fields without TLS. The caller only needs to know that TLS is required.
             if (_transport.Tls is not null) return;
             throw new IOException("the peer requires TLS, but this node has Tls = off");
         }
@@ -316,7 +318,9 @@ internal sealed class PeerLink
         }
     }
 
-    /// <summary>Tried in turn, by the link's thread alone.</summary>
+    /// <summary>
+    /// The node's addresses, which are tried in round-robin order. Only the link's thread advances the position.
+    /// </summary>
     private sealed class Addresses(IReadOnlyList<string> list)
     {
         private int _failures;
@@ -325,8 +329,10 @@ internal sealed class PeerLink
         public string Current => list[_failures % list.Count];
         public void Failed() => _failures++;
 
-        /// <summary>All addresses of the name, starting with another one after each failure.</summary>
-        /// <exception cref="SocketException">Nobody knows the name.</exception>
+        /// <summary>
+        /// Resolves the current address to all its endpoints, starting with a different one after each failure.
+        /// </summary>
+        /// <exception cref="SocketException">The host name cannot be resolved.</exception>
         public IPEndPoint[] Find(Func<string, IPAddress[]> resolve)
         {
             if (IPEndPoint.TryParse(Current, out var known)) return [known];

@@ -31,7 +31,7 @@ internal sealed class PeerProcesses
     {
         var node = new NodeId(hello.NodeId);
         var probe = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
-        // Probes are counted instead of timed, so that a pause of this process does not use up the patience.
+        // Probes are counted instead of timed, so that a pause of this process does not use up the timeout.
         for (var probesLeft = (int)(patience / ProbeInterval); ; probesLeft--)
         {
             Process? first;

@@ -8,10 +8,14 @@ using KvStore.Server.Tls;
 
 namespace KvStore.Server.Transport;
 
-/// <summary>TLS on a connection between nodes; both have shown a certificate of the cluster.</summary>
+/// <summary>
+/// Mutual TLS on a connection between two nodes, each of which presents a certificate of the cluster.
+/// </summary>
 internal sealed class PeerTls : IDisposable
 {
-    /// <summary>A record adds less than that to at most 16 KiB (RFC 8446, 5.2).</summary>
+    /// <summary>
+    /// A TLS record holds at most 16 KiB, and adds less than <see cref="RecordOverhead"/> bytes (RFC 8446, 5.2).
+    /// </summary>
     private const int RecordBytes = 16 << 10, RecordOverhead = 64;
     private readonly RecordStream _records;
     private readonly SslStream _stream;
@@ -24,10 +28,10 @@ internal sealed class PeerTls : IDisposable
         _stream = new SslStream(_records);
     }
 
-    /// <summary>For what the other side sends.</summary>
+    /// <summary>The stream from which the peer's decrypted data is read.</summary>
     public Stream Stream => _stream;
 
-    /// <exception cref="IOException">There is no TLS with that node.</exception>
+    /// <exception cref="IOException">The TLS handshake with the node failed.</exception>
     public static PeerTls Call(Socket socket, NodeTls tls, NodeId node)
     {
         var connection = new PeerTls(socket, default, tls);
@@ -48,10 +52,10 @@ internal sealed class PeerTls : IDisposable
         }
     }
 
-    /// <param name="socket">The accepted one.</param>
-    /// <param name="ahead">What it has sent already.</param>
-    /// <param name="tls">This node's.</param>
-    /// <exception cref="IOException">There is no TLS with the caller.</exception>
+    /// <param name="socket">The accepted socket.</param>
+    /// <param name="ahead">The bytes that have already been read from the socket.</param>
+    /// <param name="tls">This node's TLS configuration.</param>
+    /// <exception cref="IOException">The TLS handshake with the caller failed.</exception>
     public static PeerTls Answer(Socket socket, ReadOnlySpan<byte> ahead, NodeTls tls)
     {
         var connection = new PeerTls(socket, ahead.ToArray(), tls);
@@ -71,13 +75,13 @@ internal sealed class PeerTls : IDisposable
         }
     }
 
-    /// <summary>Why the other side is not that node; null: it is.</summary>
+    /// <summary>Returns why the peer's certificate does not belong to the node, or null if it does.</summary>
     public string? Refusal(NodeTls tls, NodeId node) =>
         tls.RefuseNode((X509Certificate2)_stream.RemoteCertificate!, node);
 
     /// <summary>
-    /// The records of a frame, in a rented buffer instead of the frame's. All have to be sent, in the order in which
-    /// they were made.
+    /// Encrypts a frame into a new pooled buffer, and returns the frame's buffer to the pool. All encrypted frames must
+    /// be sent, in the order in which they were encrypted.
     /// </summary>
     public ArraySegment<byte> Seal(ArraySegment<byte> frame)
     {
@@ -93,7 +97,10 @@ internal sealed class PeerTls : IDisposable
         _stream.Dispose();
     }
 
-    /// <summary>The socket stays its owner's, who may be sending on it and sees a connection that broke.</summary>
+    /// <summary>
+    /// Shuts the socket down without disposing it, because its owner may be sending on it. The owner then sees a broken
+    /// connection.
+    /// </summary>
     private static void End(Socket socket)
     {
         try
@@ -102,7 +109,7 @@ internal sealed class PeerTls : IDisposable
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // It has ended by itself.
+            // The connection has already closed.
         }
     }
 }

@@ -4,11 +4,11 @@ using System.Net.Sockets;
 namespace KvStore.Server.Transport;
 
 /// <summary>
-/// The socket below TLS. What TLS writes goes out at once while two nodes greet each other, and is kept from then on: a
-/// link sends it when the socket takes it. One thread at a time.
+/// The stream between TLS and the socket. During the handshake, writes go straight to the socket. Afterwards they are
+/// buffered, and the link sends them when the socket has room. Not thread-safe.
 /// </summary>
-/// <param name="socket">Blocking until it is kept.</param>
-/// <param name="ahead">What was read of it already.</param>
+/// <param name="socket">The socket, which must be in blocking mode for as long as writes are not buffered.</param>
+/// <param name="ahead">The bytes that have already been read from the socket.</param>
 internal sealed class RecordStream(Socket socket, ReadOnlyMemory<byte> ahead = default) : Stream
 {
     private ReadOnlyMemory<byte> _ahead = ahead;
@@ -25,14 +25,14 @@ internal sealed class RecordStream(Socket socket, ReadOnlyMemory<byte> ahead = d
         set => throw new NotSupportedException();
     }
 
-    /// <summary>From here to <see cref="Take"/> what is written is kept.</summary>
+    /// <summary>Buffers all writes until <see cref="Take"/> is called.</summary>
     public void Keep(int bytesExpected)
     {
         _kept = ArrayPool<byte>.Shared.Rent(bytesExpected);
         _keptBytes = 0;
     }
 
-    /// <summary>What was kept, in a rented buffer; the caller returns it.</summary>
+    /// <summary>Returns the buffered bytes in a pooled buffer, which the caller must return to the pool.</summary>
     public ArraySegment<byte> Take()
     {
         var taken = new ArraySegment<byte>(_kept!, 0, _keptBytes);

@@ -15,9 +15,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Transport;
 
 /// <summary>
-/// Frames between nodes over TCP: each node dials every other and sends on that connection; what it receives comes on
-/// the connections that it accepted. The first frame both ways is a <see cref="Hello"/>; a node of another cluster, or
-/// one whose data directory was wiped, is refused.
+/// Carries frames between nodes over TCP. Each node connects to every other node and sends on that connection. It
+/// receives on the connections that it has accepted. The first frame in each direction is a <see cref="Hello"/>. A node
+/// of another cluster, or a node whose data directory was wiped, is refused.
 /// </summary>
 internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logger) : ITransport, IDisposable
 {
@@ -25,14 +25,14 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     // Guarded by _lock.
     private readonly Dictionary<NodeId, PeerLink> _links = [];
     private readonly HashSet<Socket> _accepted = [];
-    /// <summary>Those of them whose other side is not known to be a node, the oldest first.</summary>
+    /// <summary>The accepted connections that have not yet been identified as nodes, oldest first.</summary>
     private readonly LinkedList<Socket> _strangers = [];
-    // Replaced whole under _lock; read without it on every send.
+    // This copy of _links is replaced as a whole under _lock, so that every send can read it without the lock.
     private volatile IReadOnlyDictionary<NodeId, PeerLink> _published = new Dictionary<NodeId, PeerLink>();
     private IReadOnlyDictionary<NodeId, IReadOnlyList<string>> _peers = new Dictionary<NodeId, IReadOnlyList<string>>();
     /// <summary>
-    /// Nodes that dialled this one, and where they say that they are, for as long as their connection stands: they may
-    /// be newer than the list.
+    /// The nodes that have an open connection to this node, with the addresses that they announced. These entries may
+    /// be newer than <see cref="_peers"/>.
     /// </summary>
     private readonly Dictionary<NodeId, (Socket Connection, string Address)> _callers = [];
     private volatile IFrameReceiver? _receiver;
@@ -42,52 +42,61 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     private Action<Hello>? _tell;
     private volatile bool _stopping;
 
-    /// <summary>How long a link waits after a failed dial, unless the other node dials meanwhile.</summary>
+    /// <summary>
+    /// The pause after a failed connection attempt. It ends early if the other node connects to this node.
+    /// </summary>
     internal TimeSpan RedialPause { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// How often a link that has nothing to send looks whether its connection still stands, beside when the other
-    /// node's own connection ends.
+    /// The interval at which an idle link checks that its connection is still open. The link also checks when the
+    /// incoming connection from the other node closes.
     /// </summary>
     internal TimeSpan IdleCheck { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>A dial that is not answered within it is given up and made anew.</summary>
+    /// <summary>The time after which an unanswered connection attempt is abandoned and retried.</summary>
     internal TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// How long each side waits for the other's first frame. A machine that has gone is noticed sooner, by its silence;
-    /// a busy one gets the time to start a thread.
+    /// The timeout for the other side's first frame. It is long enough for a busy machine to start a thread.
+    /// <see cref="SilenceMax"/> detects a dead machine sooner.
     /// </summary>
     internal TimeSpan GreetingTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>A connection whose other side acknowledges nothing for so long has ended.</summary>
+    /// <summary>A connection is closed if the other side acknowledges nothing for this long.</summary>
     internal TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>How long a process on an outdated directory waits, so that a running original connects first.</summary>
     internal TimeSpan OriginalPatience { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>Looks up a name, anew for each dial: its addresses may change.</summary>
+    /// <summary>
+    /// Resolves a host name. It is called for each connection attempt, because the addresses may change.
+    /// </summary>
     internal Func<string, IPAddress[]> Resolve { get; init; } = Dns.GetHostAddresses;
 
     /// <summary>The address of this node's simulated region, from which it connects; null in a real cluster.</summary>
     internal IPAddress? Source { get; init; }
 
-    /// <summary>What callers are told who speak HTTP; null: nothing.</summary>
+    /// <summary>The response to a client that sends HTTP to this port, or null to send none.</summary>
     internal OtherPort? Advice { get; init; }
 
-    /// <summary>How many connections it accepts at once; null: any number.</summary>
+    /// <summary>The limit on concurrently accepted connections, or null for no limit.</summary>
     internal ConnectionLimit? Limit { get; init; }
 
-    /// <summary>That of the cluster. Nodes which know only older ones could not read what its log holds.</summary>
+    /// <summary>
+    /// Returns the cluster version. Nodes that support only older versions are refused, because they could not read the
+    /// log.
+    /// </summary>
     internal Func<uint> ClusterVersion { get; init; } = static () => ClusterVersions.First;
 
-    /// <summary>Null: all connections are plain text.</summary>
+    /// <summary>The TLS configuration, or null if all connections use plain text.</summary>
     internal NodeTls? Tls { get; init; }
 
-    /// <summary>Told of connections without TLS from nodes that could have it.</summary>
+    /// <summary>Counts the plain-text connections from other nodes while TLS is optional.</summary>
     internal PlainConnections? Plain { get; init; }
 
-    /// <summary>Set before the start. Without it, all processes of a node look the same.</summary>
+    /// <summary>
+    /// Must be set before the start. Without it, different processes of one node cannot be told apart.
+    /// </summary>
     internal CopyDetection? Copies { get; set; }
 
     /// <summary>The process that is admitted for each other node.</summary>
@@ -96,13 +105,13 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     internal IEnumerable<(NodeId Node, PeerTraffic Traffic)> Traffic =>
         _published.Select(link => (link.Key, link.Value.Traffic));
 
-    /// <summary>Where it listens, once started.</summary>
+    /// <summary>The listening endpoint, or null before the port is bound.</summary>
     public IPEndPoint? LocalEndPoint => _listener?.LocalEndPoint as IPEndPoint;
 
     /// <summary>Whether the bound port accepts both IPv6 and IPv4.</summary>
     internal bool IsDualStack => _listener is { AddressFamily: AddressFamily.InterNetworkV6, DualMode: true };
 
-    /// <summary>Binds the port. Fails now rather than after the node has opened.</summary>
+    /// <summary>Binds the port early, so that a conflict is reported before the node opens its data.</summary>
     /// <exception cref="SocketException">The port is in use.</exception>
     public void Bind()
     {
@@ -122,8 +131,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     }
 
     /// <summary>
-    /// Starts to dial and to accept. <paramref name="refuseIncarnation"/> says why a node with that incarnation is
-    /// refused, or null; <paramref name="tell"/> adds to each greeting what changes while the node runs.
+    /// Starts connecting and accepting. <paramref name="refuseIncarnation"/> returns the reason for refusing a peer's
+    /// incarnation, or null. <paramref name="tell"/> adds the fields that change at run time to each Hello.
     /// </summary>
     public void Start(PeerIdentity self, Func<NodeId, Hello, string?> refuseIncarnation, Action<Hello>? tell = null)
     {
@@ -187,10 +196,13 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         Tls = Tls switch { null => TlsSupport.None, { Required: true } => TlsSupport.Needed, _ => TlsSupport.Taken },
     };
 
-    /// <summary>Whether a node takes connections with TLS, on its other ports too.</summary>
+    /// <summary>Whether a node accepts TLS connections. The answer applies to all of its ports.</summary>
     internal bool TakesTls(NodeId node) => Tls is not null && (Tls.Required || LinkTo(node)?.TakesTls == true);
 
-    /// <summary>Why a greeting is not accepted; null when it is. <paramref name="expected"/> none: any node.</summary>
+    /// <summary>
+    /// Returns the reason for refusing a Hello, or null if it is accepted. If <paramref name="expected"/> is
+    /// NodeId.None, the Hello may come from any node.
+    /// </summary>
     internal string? Refusal(Hello hello, NodeId expected)
     {
         if (!hello.ClusterId.Span.SequenceEqual(_self!.ClusterId.Span))
@@ -254,7 +266,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             {
                 if (_stopping) return;
                 PeerLog.AcceptFailed(logger, e.Message);
-                // Without a free file descriptor the next attempt fails at once, too.
+                // Pause, because an immediate retry would also fail if the process is out of file descriptors.
                 Thread.Sleep(RedialPause);
                 continue;
             }
@@ -282,7 +294,10 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         }
     }
 
-    /// <summary>Connections that say nothing must not keep nodes out, which greet at once.</summary>
+    /// <summary>
+    /// Closes the oldest unidentified connection. Idle connections must not lock out nodes, which send their Hello
+    /// immediately.
+    /// </summary>
     private bool DropStranger()
     {
         lock (_lock)
@@ -331,7 +346,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 PeerLog.Refused(logger, RemoteHost.Of((socket.RemoteEndPoint as IPEndPoint)?.Address) ?? "?", refusal);
                 var other = HelloTo(new NodeId(hello.NodeId));
                 (other.Refusal, other.IsDuplicate) = (refusal, duplicate is not null);
-                // All that earlier releases read of an answer is whether it fits: then the reason is in their log, too.
+                // Earlier releases ignore the refusal text and only check whether the reply is compatible. Reporting
+                // the cluster version as the format version puts the reason into their log too.
                 if (IsTooOld(hello)) other.FormatVersion = ClusterVersion();
                 if (IsTooOld(hello) || other.LostReplicaId > 0 || other.IsDuplicate) SendHello(socket, tls, other);
                 return;
@@ -355,7 +371,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             SeenRun? run = null;
             while (frames.TryRead(out body))
             {
-                // One that only greets asks whether there is TLS.
+                // A connection is counted at its first frame, because one that only sends a Hello is a probe for TLS
+                // support.
                 if (!isCounted) Plain?.Count(PlainConnections.Nodes);
                 isCounted = true;
                 traffic?.CountReceived(body.Length);
@@ -385,7 +402,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             }
 
             Processes.Closed(from, socket);
-            // Whoever sees its connection end may dial again at once, and needs the place.
+            // Release the slot before closing the socket, because the peer may reconnect immediately.
             Limit?.Leave();
             socket.Dispose();
             tls?.Dispose();
@@ -401,7 +418,10 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         System.Buffers.ArrayPool<byte>.Shared.Return(frame.Array!);
     }
 
-    /// <summary>False for one who has gone, or speaks HTTP and was told where to go.</summary>
+    /// <summary>
+    /// Reads the first frame. Returns false if the caller has disconnected, or has sent HTTP and was told the correct
+    /// port.
+    /// </summary>
     private bool TryGreet(Socket socket, FrameReader frames, out ReadOnlySpan<byte> body)
     {
         try
@@ -413,7 +433,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             PeerLog.SpeaksHttp(logger, socket.RemoteEndPoint?.ToString() ?? "?", Advice.ClientPort);
             socket.Send(Advice.ToHttp());
             socket.Shutdown(SocketShutdown.Send);
-            // Closed with unread bytes, the connection would be reset, and the answer lost.
+            // Closing a socket with unread bytes would reset the connection, and the response would be lost.
             var rest = new byte[1024];
             while (socket.Receive(rest) > 0) continue;
             body = default;

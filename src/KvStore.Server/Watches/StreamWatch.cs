@@ -4,27 +4,29 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Watches;
 
-/// <summary>One watch of a stream, from its request on. Guarded by the stream's lock.</summary>
+/// <summary>
+/// The state of one watch of a stream, starting with its create request. Guarded by the stream's lock.
+/// </summary>
 internal sealed class StreamWatch(WatchStream stream, ulong id) : IWatchSink
 {
     public ulong Id => id;
 
-    /// <summary>Null until the node has begun it.</summary>
+    /// <summary>The node's watch, or null until the node has opened it.</summary>
     public Watch? Watch { get; set; }
 
-    /// <summary>What it watches lies in this range; known when it has begun.</summary>
+    /// <summary>The range that contains the watched keys, or null until the watch has been opened.</summary>
     public RangeDescriptor? Range { get; set; }
 
-    /// <summary>What the gate has let it read; null until then, and while the gate is off.</summary>
+    /// <summary>The approved access request. It is null before authorization, and if authorization is off.</summary>
     public AccessRequest? AccessRequest { get; set; }
 
-    /// <summary>It stands in the stream's queue of those that have something to tell.</summary>
+    /// <summary>Whether the watch is in the stream's queue of watches with pending updates.</summary>
     public bool IsReady { get; set; }
 
-    /// <summary>Cancelled by the client, perhaps before it began.</summary>
+    /// <summary>Whether the watch has been cancelled, possibly before it was opened.</summary>
     public bool IsCancelled { get; set; }
 
-    /// <summary>What is left of a piece that was too large for one update.</summary>
+    /// <summary>The batch that is being sent. A large batch takes several updates.</summary>
     public WatchBatch? Piece { get; set; }
     public int PieceEventsSent { get; set; }
 

@@ -8,11 +8,11 @@ using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Watches;
 
-/// <summary>kvstore.v1.Watch: streams that carry many watches.</summary>
+/// <summary>Implements kvstore.v1.Watch, in which each stream carries many watches.</summary>
 internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan bookmarkInterval,
     Func<ServerCallContext, WatchAccess?> accessOf, Router? router = null) : V1.Watch.WatchBase
 {
-    // Not disposed: a call may come in after the node has begun to go down, and links to it.
+    // This source is never disposed, because a call that arrives during shutdown still links to its token.
     private readonly CancellationTokenSource _closing = new();
 
     public override async Task Watch(IAsyncStreamReader<WatchRequest> requestStream,
@@ -33,6 +33,6 @@ internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan b
         }
     }
 
-    /// <summary>Ends every stream: the node goes down, and clients are to go elsewhere.</summary>
+    /// <summary>Closes all streams when the node shuts down, so that their clients move to other nodes.</summary>
     public void Close() => _closing.Cancel();
 }

@@ -12,9 +12,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Server.Watches;
 
 /// <summary>
-/// The watches of one stream. One loop reads requests, one writes what the watches have to tell, in turn, as much as
-/// fits into a message. When the client reads slowly the writing loop waits, the watches' queues fill, and the node
-/// leaves these watches behind; nobody else waits.
+/// The watches of one stream. One loop reads requests. Another loop takes updates from the watches in round-robin order
+/// and packs them into messages. If the client reads slowly, the writing loop waits, the watches' queues fill up and
+/// those watches fall behind, without delaying other streams.
 /// </summary>
 internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStreamWriter<WatchResponse> writer,
     TimeSpan bookmarkInterval, WatchAccess? access)
@@ -31,7 +31,9 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     private bool _isSignalled;
     private readonly SemaphoreSlim _signal = new(0);
 
-    /// <summary>Ends when the client half-closes or goes, or <paramref name="ended"/> says so.</summary>
+    /// <summary>
+    /// Runs until the client half-closes or disconnects, or until <paramref name="ended"/> is cancelled.
+    /// </summary>
     public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests, CancellationTokenSource ended)
     {
         using var followed = access?.Follow(EndWithdrawn);
@@ -54,12 +56,12 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
         }
     }
 
-    /// <summary>From the node's watch worker.</summary>
+    /// <summary>Called on the node's watch worker when a watch has updates to deliver.</summary>
     public void HasNews(StreamWatch watch)
     {
         lock (_lock)
         {
-            // Before its creation was answered, news wait.
+            // Updates must wait until the watch's creation has been confirmed.
             if (watch.IsReady || watch.Watch is null) return;
             watch.IsReady = true;
             _ready.Enqueue(watch);
@@ -121,7 +123,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
             {
                 var demand = await access.AdmitAsync(query, cancellationToken).ConfigureAwait(false);
                 lock (_lock) watch.AccessRequest = demand;
-                // The users may have changed since the decision, and this watch been passed over.
+                // The users may have changed since the decision, and the periodic check may have skipped this watch.
                 EndIfWithdrawn(watch);
             }
             var begun = await node.Watches.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);
@@ -146,7 +148,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
         }
         catch (OperationCanceledException)
         {
-            // The stream has ended, and with it everything that could be answered.
+            // The stream has closed, so no response can be sent.
             Take(watch);
         }
         catch (Exception unexpected)
@@ -157,8 +159,8 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     }
 
     /// <summary>
-    /// Asks for a bookmark; if the replica cannot find out how far that is, the watch ends, so that the client looks
-    /// for a better one.
+    /// Requests a bookmark. If the replica cannot determine the current revision, the watch is cancelled, so that the
+    /// client moves to another replica.
     /// </summary>
     private async Task RequestProgressAsync(StreamWatch watch, CancellationToken cancellationToken)
     {
@@ -194,8 +196,8 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     }
 
     /// <summary>
-    /// False when it has gone. Its id may be another watch's by then, which has to stay: only those in the table are
-    /// checked and ended.
+    /// Removes the watch, or returns false if it was already removed. Its id may have been reused by another watch,
+    /// which must stay in the table, because only watches in the table are rechecked and cancelled.
     /// </summary>
     private bool Take(StreamWatch watch)
     {
@@ -207,7 +209,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
         lock (_lock) return _watches.Remove(id, out var watch) ? watch : null;
     }
 
-    /// <summary>Watches that have begun: one, or all for 0.</summary>
+    /// <summary>Returns the opened watch with this id, or all opened watches if the id is 0.</summary>
     private List<StreamWatch> Find(ulong id)
     {
         lock (_lock) return [.. _watches.Values.Where(watch => watch.Watch is not null && (id == 0 || watch.Id == id))];
@@ -243,19 +245,19 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
             {
                 await _signal.WaitAsync(ended.Token).ConfigureAwait(false);
                 lock (_lock) _isSignalled = false;
-                // If an answer leaves a message empty, its signal brings the next one.
+                // If Fill returns null because an answer was just queued, that answer's signal starts the next round.
                 while (Fill() is { } response) await writer.WriteAsync(response).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException or IOException
             or InvalidOperationException or ObjectDisposedException)
         {
-            // The client has gone, or the stream has ended: the client resumes its watches where it likes.
+            // The client has disconnected or the stream has closed. The client can resume its watches on any node.
             await ended.CancelAsync().ConfigureAwait(false);
         }
     }
 
-    /// <summary>The next message; null when there is nothing to tell.</summary>
+    /// <summary>Builds the next message, or returns null if there is nothing to send.</summary>
     private WatchResponse? Fill()
     {
         var response = new WatchResponse();
@@ -282,7 +284,8 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
             if (update.Ended is not null) _watches.Remove(watch.Id);
             else if (!watch.IsReady)
             {
-                // Perhaps there is more: the watch stands at the end of the queue, so that none of the others starves.
+                // The watch may have more updates. It goes to the end of the queue, so that other watches do not
+                // starve.
                 watch.IsReady = true;
                 _ready.Enqueue(watch);
             }
@@ -295,7 +298,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     {
         lock (_lock)
         {
-            // A watch's creation is answered before its news: an answer that came meanwhile begins the next message.
+            // A watch's confirmation must precede its updates, so a newly queued answer starts the next message.
             if (_answers.Count > 0 || !_ready.TryDequeue(out var watch)) return null;
             watch.IsReady = false;
             return watch;

@@ -8,10 +8,10 @@ using WatchEvent = KvStore.Node.Watches.WatchEvent;
 
 namespace KvStore.Server.Watches;
 
-/// <summary>From what a watch tells to kvstore.v1.</summary>
+/// <summary>Converts the output of the node's watches to kvstore.v1 messages.</summary>
 internal static class WatchUpdates
 {
-    /// <summary>Events of an update take about so many bytes at most, unless one event alone is larger.</summary>
+    /// <summary>The approximate size limit for the events of one update. A single larger event is still sent.</summary>
     public const int EventsBytesMax = 1 << 20;
     private const int EventOverheadBytes = 64;
 
@@ -26,21 +26,24 @@ internal static class WatchUpdates
         },
     };
 
-    /// <summary>Of a watch that did not begin, or was cancelled by its client (no error).</summary>
+    /// <summary>The final update of a watch. The error is null if the client cancelled the watch.</summary>
     public static WatchUpdate Ended(ulong id, NodeError? error) => new() { WatchId = id, Ended = End(error) };
 
-    /// <summary>The next update of a piece, and its size; the piece is done when all its events were sent.</summary>
+    /// <summary>
+    /// Returns the next update of the watch's current batch, and its size. The batch is cleared after its last event.
+    /// </summary>
     public static WatchUpdate Next(StreamWatch watch, out int bytes)
     {
         var piece = watch.Piece!;
-        // A watch of the future must not be resumed before its first revision.
+        // A watch that starts at a future revision must not be resumed before that revision.
         var beforeFirst = watch.Watch?.First.Value - 1 ?? 0;
         var revision = Math.Max(piece.Revision.Value, beforeFirst);
         var update = new WatchUpdate { WatchId = watch.Id, Header = Header(watch.Range!, revision) };
         bytes = EventOverheadBytes;
         var hasAdvanced = revision > Math.Max(watch.ReportedRevision, beforeFirst);
         watch.ReportedRevision = revision;
-        // Clients resume after the last event or bookmark, and the history after an old one may have been compacted.
+        // Clients resume after the last event or bookmark. A final bookmark keeps them from resuming at an old
+        // revision, whose history may have been compacted.
         if (piece.Kind == WatchBatchKind.Ended && hasAdvanced)
         {
             update.Bookmark = new WatchBookmark();

@@ -5,7 +5,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.WebConsole;
 
-/// <summary>The gRPC API as one console request sees it. Every call passes the authorizer and the audit log.</summary>
+/// <summary>The gRPC clients for one console request. Every call passes the authorizer and the audit log.</summary>
 internal sealed class ConsoleCalls(CallInvoker invoker)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10), NodeTimeout = TimeSpan.FromSeconds(2);
@@ -23,7 +23,9 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
 
     public static CallOptions Options => new(deadline: DateTime.UtcNow + Timeout);
 
-    /// <summary>The time that each node has for a report. It exceeds a node's wait for the sizes of prefixes.</summary>
+    /// <summary>
+    /// The timeout for each node's report. It is longer than a node waits for its estimate of prefix sizes.
+    /// </summary>
     public static TimeSpan SurveyTimeout { get; } = TimeSpan.FromSeconds(4);
 
     public Task<ClusterMap> MapAsync() => Cluster.GetMapAsync(new(), Options).ResponseAsync;
@@ -35,7 +37,9 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
         Func<CallOptions, AsyncUnaryCall<T>> call) where T : class =>
         TryAsync(options => call(options.WithHeaders(HeadersFor(node))));
 
-    /// <summary>Makes a call that a page can do without. The response is null if it fails or takes too long.</summary>
+    /// <summary>
+    /// Makes a call that is optional for a page. The response is null if the call fails or times out.
+    /// </summary>
     public static async Task<(T? Response, StatusCode Code)> TryAsync<T>(Func<CallOptions, AsyncUnaryCall<T>> call)
         where T : class
     {

@@ -20,7 +20,9 @@ internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions ses
         + "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
         + "require-trusted-types-for 'script'";
 
-    /// <summary>Each call of the API, with what the policy must allow for it. The authorizer applies as well.</summary>
+    /// <summary>
+    /// The API's calls, each with the access that the console policy must allow. The authorizer applies as well.
+    /// </summary>
     private static readonly Dictionary<string, (Needs Needs, Func<ConsoleRequest, Task> Serve)> Api = new()
     {
         ["session"] = (Needs.Nothing, r => r.SendAsync(r.Sessions.DescribeAsync(r.Http, r.Calls), Json.SessionView)),

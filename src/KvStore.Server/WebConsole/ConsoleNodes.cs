@@ -4,7 +4,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.WebConsole;
 
-/// <summary>All nodes as a console request reaches them: this node forwards each call for the user.</summary>
+/// <summary>Reaches all nodes for a console request. This node forwards each call on behalf of the user.</summary>
 internal sealed class ConsoleNodes(CallInvoker invoker) : AllNodes
 {
     public override Task<T> CallAsync<T>(AskedNode node, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,

@@ -54,7 +54,9 @@ internal sealed class ConsolePolicy(KvStoreServerOptions options, Func<bool> has
 
     public static ConsoleRefusedException Forbidden(string message) => new(StatusCodes.Status403Forbidden, message);
 
-    /// <summary>A reverse proxy connects from loopback too, so the request must show no sign of one.</summary>
+    /// <summary>
+    /// A reverse proxy also connects from loopback, so a request is local only if it shows no sign of a proxy.
+    /// </summary>
     private static bool IsLocal(HttpContext http) =>
         http.Connection.RemoteIpAddress is { } remote && IPAddress.IsLoopback(remote)
         && (http.Request.Host.Host == "localhost"

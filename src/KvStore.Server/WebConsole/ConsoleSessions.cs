@@ -7,14 +7,16 @@ using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.WebConsole;
 
-/// <summary>What the browser may show. This only hides controls; every call is authorized separately.</summary>
+/// <summary>
+/// The features that the browser offers. This only hides controls; every call is authorized separately.
+/// </summary>
 internal sealed record SessionView(ulong Node, string? User, bool MaySignOut, bool MaySeeCluster, bool MaySeeUsers,
     string? WhyKeysAreHidden, string? WhyReadOnly, string[] Keyspaces);
 
 /// <summary>Keeps a signed-in user's token in a cookie, and describes that user's permissions.</summary>
 internal sealed class ConsoleSessions(KvNode node, AccessGate gate, ConsolePolicy policy)
 {
-    // Browsers send a cookie to all ports of a host, so each cluster has its own name.
+    // Browsers send a cookie to all ports of a host, so each cluster uses its own cookie name.
     private readonly string _cookie = $"__Host-kvstore-{Convert.ToHexStringLower(node.ClusterId.Span)}";
 
     public string? TokenOf(HttpContext http) => http.Request.Cookies[_cookie];

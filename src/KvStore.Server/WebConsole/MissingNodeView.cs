@@ -2,7 +2,7 @@ using KvStore.Protocol.Surveys;
 
 namespace KvStore.Server.WebConsole;
 
-/// <summary>A node whose part a report lacks.</summary>
+/// <summary>A node whose data is missing from a report.</summary>
 /// <param name="Detail">As in <see cref="MissingNode.Detail"/>.</param>
 internal sealed record MissingNodeView(ulong Node, string Detail)
 {

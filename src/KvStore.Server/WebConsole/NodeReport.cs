@@ -9,7 +9,7 @@ internal sealed record NodeReport(NodeDescriptor Node, StatusResponse? Status, I
 {
     public ulong Id => Node.NodeId;
 
-    /// <summary>How the call for the status ended.</summary>
+    /// <summary>The gRPC status code of the status call.</summary>
     public StatusCode Code { get; init; }
 
     /// <summary>Whether the node is known to run although it has not reported its status.</summary>
@@ -19,8 +19,9 @@ internal sealed record NodeReport(NodeDescriptor Node, StatusResponse? Status, I
     public string Health => Status is null ? IsSlow ? "slow" : "down" : Status.Ready ? "ready" : "not ready";
 
     /// <summary>
-    /// A call also times out if the node's machine is switched off. The difference is that a slow node still answers
-    /// pings, which other nodes report as round trips for ten seconds. Without any report, this node is the slow one.
+    /// Distinguishes slow nodes from nodes that are down, since a call to either times out. A slow node still answers
+    /// pings, which other nodes report as round trips for ten seconds. If no node has reported at all, the local node
+    /// is the slow one.
     /// </summary>
     public static NodeReport[] MarkSlow(NodeReport[] reports)
     {
@@ -46,7 +47,7 @@ internal sealed record NodeReport(NodeDescriptor Node, StatusResponse? Status, I
         };
     }
 
-    /// <summary>A replica that lags overstates the age, so each range counts with its most recent report.</summary>
+    /// <summary>A lagging replica overstates the age, so the lowest reported age of each range is used.</summary>
     public static double? BackupAgeSeconds(IEnumerable<NodeReport> reports) =>
         reports.SelectMany(report => report.Gauges).Where(gauge => gauge.Name == "kvstore_backup_age_seconds")
             .GroupBy(gauge => (gauge.Labels["backup"], gauge.Labels["range"]))

@@ -10,7 +10,7 @@ internal sealed record SlowCallView(DateTimeOffset Time, ulong Node, string Oper
 
 internal sealed record SlowDiskView(ulong Node, long Syncs, double LongestMs, DateTimeOffset Last, bool IsStalled);
 
-/// <param name="User">Empty for an anonymous user. It and the client are null if the holder is not known.</param>
+/// <param name="User">Empty for an anonymous user. The user and the client are null if the holder is unknown.</param>
 internal sealed record HeldLockView(string Kind, string Id, ReportedKeyView Key, string? User, string? Client,
     double HeldMs);
 

@@ -5,8 +5,9 @@ using KvStore.Server.Telemetry;
 
 namespace KvStore.Server.Diagnostics.Slow;
 
-/// <summary>A slow call in the history. It refers to no request or value.</summary>
+/// <summary>A slow call in the history. It holds no reference to a request or a stored value.</summary>
 /// <param name="Stages">Indexed by <see cref="CallStage"/>.</param>
-/// <param name="Lock">The first lock that the call waited for. Its key has been moved to the second element.</param>
+/// <param name="Lock">The first key lock that the call waited for. The lock's key is stored in the tuple's second
+/// element instead of in the conflict.</param>
 internal sealed record KeptCall(ServedCall Call, MonotonicTime End, KeptKey Key, TimeSpan[] Stages,
     (LockConflict Conflict, KeptKey Key)? Lock, NodeErrorCode? Error);

@@ -7,7 +7,7 @@ namespace KvStore.Server.Diagnostics.Slow;
 
 /// <summary>
 /// Keeps a selection of the recent slow calls. When one call is slow, thousands often are, so only a few are kept per
-/// second. Calls are kept by their longest stage, so that a frequent cause cannot displace a rare one. Thread-safe.
+/// second. Calls are grouped by their longest stage, so that a frequent cause cannot displace a rare one. Thread-safe.
 /// </summary>
 internal sealed class SlowCallHistory
 {
@@ -39,7 +39,7 @@ internal sealed class SlowCallHistory
         }
     }
 
-    /// <summary>Returns the calls that are kept, and how many there were in all.</summary>
+    /// <summary>Returns the retained calls and the total number of slow calls.</summary>
     public (List<KeptCall> Calls, long Count) Read()
     {
         lock (_lock) return ([.. _stages.SelectMany(stage => stage.Calls)], _count);
@@ -53,7 +53,10 @@ internal sealed class SlowCallHistory
 
         public Queue<KeptCall> Calls { get; } = new();
 
-        /// <summary>Admits the first calls of a second, and any that took twice as long as all of them.</summary>
+        /// <summary>
+        /// Admits the first few calls of each second, and any later call that took twice as long as the slowest of
+        /// them.
+        /// </summary>
         public bool Admits(TimeSpan duration, MonotonicTime now)
         {
             if (now >= _secondEnds) (_secondEnds, _admitted, _longest) = (now + Second, 0, TimeSpan.Zero);

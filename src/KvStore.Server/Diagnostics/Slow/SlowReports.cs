@@ -12,7 +12,7 @@ using PartKind = KvStore.StateMachine.Protos.Commands.PartKind;
 
 namespace KvStore.Server.Diagnostics.Slow;
 
-/// <summary>Implements Diagnostics.Slow from what this node has in memory.</summary>
+/// <summary>Implements Diagnostics.Slow from this node's in-memory records.</summary>
 internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, AccessGate gate, ITimeSource time)
 {
     private const int HeldLocksMax = 20;
@@ -28,7 +28,7 @@ internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, 
             HeldLocks = { threshold is { } held ? HeldLocks(held, names) : [] },
             Owners = { owners.Select(owner => OwnerOf(IdOf(owner.Id), owner.Origin)) },
         };
-        // The ages are taken last, because the caller takes them as of the response.
+        // The ages are computed last, because the caller interprets them relative to the time of the response.
         var now = time.Now;
         foreach (var (call, record) in calls.Zip(response.Calls)) record.AgeUs = Microseconds(now - call.End);
         response.Syncs.Add(syncs.Read(now).Select(period => new SlowSyncRecord
@@ -76,7 +76,7 @@ internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, 
     private static LockOwner OwnerOf(string id, CallOrigin origin) =>
         new() { Id = id, User = origin.User ?? "", Client = CallOrigins.AddressOf(origin.Client) };
 
-    /// <summary>An id without a coordinator has the id of its node instead of a term.</summary>
+    /// <summary>If an attempt has no coordinator, the term field of its id holds a node id.</summary>
     private static string IdOf(AttemptId id) => id.Coordinator == Node.Transactions.AttemptIds.NoCoordinator
         ? FormattableString.Invariant($"n{id.Term}.{id.Counter}") : id.ToString();
 

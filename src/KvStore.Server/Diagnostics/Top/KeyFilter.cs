@@ -15,8 +15,8 @@ internal sealed record KeyFilter(KeyspaceId? Keyspace, ByteString Prefix, int De
         Includes(keyspace) && key.StartsWith(Prefix.Span);
 
     /// <summary>
-    /// Returns the prefix of an included key. A key with fewer segments gets the longest prefix that it has. A slash at
-    /// the start of a key, which is usual in etcd, ends no segment.
+    /// Returns the prefix under which an included key is counted. A key with too few segments gets its longest prefix.
+    /// A leading slash, which is common in etcd, does not end a segment.
     /// </summary>
     public ReadOnlySpan<byte> PrefixOf(ReadOnlySpan<byte> key)
     {

@@ -9,7 +9,7 @@ using KvStore.StateMachine.Entries;
 namespace KvStore.Server.Diagnostics.Top;
 
 /// <summary>
-/// Samples operations in the forms in which they arrive. A batch is parsed only if it contains a sample. Thread-safe.
+/// Samples operations directly from their wire formats. A batch is parsed only if it contains a sample. Thread-safe.
 /// </summary>
 internal sealed class OperationSampler(MonotonicTime started)
 {

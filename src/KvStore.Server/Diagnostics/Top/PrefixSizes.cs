@@ -13,7 +13,9 @@ namespace KvStore.Server.Diagnostics.Top;
 /// </summary>
 internal sealed class PrefixSizes(KvNode node, ITimeSource time)
 {
-    /// <summary>The index leaves of one estimate. They are divided among the ranges by size.</summary>
+    /// <summary>
+    /// The number of index leaves that one estimate samples. They are divided among the ranges by size.
+    /// </summary>
     private const int Leaves = 1024, LeavesPerRangeMin = 2;
     private const int PrefixesMax = Protocol.Surveys.TopLists.LimitMax;
     private const double GrowthMax = 1.0 / 32;
@@ -78,8 +80,8 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
             catch (Exception e) when (e is SnapshotEndedException or ObjectDisposedException
                 or RecordDamagedException)
             {
-                // The range has just been split or has left, so a later estimate counts its successors. A corrupt
-                // index page is reported by the scrubber.
+                // The range has just been split or moved, so a later estimate counts its successors. A corrupt index
+                // page is reported by the scrubber.
             }
         }
         return [.. sizes.Values.OrderByDescending(size => size.Bytes).Take(PrefixesMax)];

@@ -5,7 +5,7 @@ using KvStore.StateMachine;
 
 namespace KvStore.Server.Diagnostics.Top;
 
-/// <summary>One sampled event on a key. It stands for 1 / <see cref="Probability"/> such events.</summary>
+/// <summary>One sampled event on a key. It represents 1 / <see cref="Probability"/> such events.</summary>
 internal struct Sample
 {
     public CallOrigin Origin;
@@ -13,7 +13,7 @@ internal struct Sample
     public float Count;
     public float Amount;
 
-    /// <summary>The weight by which it was selected.</summary>
+    /// <summary>The weight with which the event was selected.</summary>
     public long Weight;
     public float Probability;
 

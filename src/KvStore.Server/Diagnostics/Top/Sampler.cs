@@ -7,9 +7,10 @@ namespace KvStore.Server.Diagnostics.Top;
 
 /// <summary>Keeps a weighted random sample of the events of the last 30 seconds, in 2 MiB. Thread-safe.</summary>
 /// <remarks>
-/// Each period of two seconds has a fixed number of places. It begins by taking every event. Whenever it is full, it
-/// doubles its threshold and discards samples at random, as if that threshold had applied from the start. The work for
-/// a period therefore grows with the logarithm of its events, and a large or rare event is not missed.
+/// Each two-second period has a fixed number of slots, and initially samples every event. Whenever the slots are full,
+/// the sampler doubles its threshold and discards samples at random, as if that threshold had applied from the start.
+/// The work per period therefore grows with the logarithm of the number of events, and large or rare events are not
+/// missed.
 /// </remarks>
 internal sealed class Sampler(MonotonicTime started)
 {
@@ -64,7 +65,7 @@ internal sealed class Sampler(MonotonicTime started)
 
     public void Visit(TimeSpan window, MonotonicTime now, Visitor visit)
     {
-        // The visitor works on a copy, so that it holds up no call.
+        // The visitor works on a copy, so that it does not block calls.
         var copy = ArrayPool<Sample>.Shared.Rent(SamplesPerPeriod);
         for (var number = FirstPeriod(window, now); number <= NumberOf(now); number++)
         {

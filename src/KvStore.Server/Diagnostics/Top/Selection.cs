@@ -1,8 +1,9 @@
 namespace KvStore.Server.Diagnostics.Top;
 
 /// <summary>
-/// Selects from a sequence of events, each with the probability weight / threshold. The events are laid end to end, and
-/// those at every threshold from a random offset on are taken. One random number thus decides a whole batch.
+/// Systematic sampling: selects each event of a sequence with the probability weight / threshold. The weights are
+/// summed, starting from a random offset, and an event is selected whenever the sum crosses a multiple of the
+/// threshold. A whole batch therefore needs only one random number.
 /// </summary>
 internal struct Selection(long threshold, long offset)
 {

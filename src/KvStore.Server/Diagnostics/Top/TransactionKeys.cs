@@ -3,8 +3,8 @@ using KvStore.StateMachine.Entries;
 namespace KvStore.Server.Diagnostics.Top;
 
 /// <summary>
-/// Finds the distinct keys of a validated transaction in its bytes. If they are more than the places that it is given,
-/// it keeps a random choice of them. An interval counts as its first key.
+/// Finds the distinct keys in the bytes of a validated transaction. If there are more keys than slots, it keeps a
+/// random subset. An interval counts as its first key.
 /// </summary>
 internal ref struct TransactionKeys
 {

@@ -160,7 +160,7 @@ internal sealed class EtcdAuthService(EtcdKeyspaces keyspaces, EtcdHeaders heade
     private async Task<(ResponseHeader, EtcdAuthRecord)> ReadAsync(ServerCallContext context,
         Func<EtcdUserRecord, bool> isOwn)
     {
-        // The decision follows the read, so that it uses users that are at least as new as the result.
+        // Authorization follows the read, so that it uses a user table that is at least as new as the result.
         var name = keyspaces.Of(context).Name;
         var auth = await accounts.ReadAsync(name, context.CancellationToken).ConfigureAwait(false);
         var scope = EtcdAuthorizer.UserOf(gate.LastUsers, Caller.Of(context)) is { } user && isOwn(user)

@@ -17,7 +17,9 @@ internal sealed class EtcdProbes(KvNode node, EtcdKeyspaces keyspaces, EtcdAlarm
         json.WriteEndObject();
     });
 
-    /// <summary><c>serializable=true</c> ignores a missing leader, and <c>exclude=NOSPACE</c> that alarm.</summary>
+    /// <summary>
+    /// <c>serializable=true</c> ignores a missing leader, and <c>exclude=NOSPACE</c> ignores the NOSPACE alarm.
+    /// </summary>
     public Task HealthAsync(HttpContext http)
     {
         var query = http.Request.Query;

@@ -10,14 +10,18 @@ namespace KvStore.Server.Etcd.Gateway;
 /// <param name="requestBytesMax">The size limit of a request that may write.</param>
 internal sealed class GatewayAdmission(AccessGate gate, EtcdCallers callers, int requestBytesMax)
 {
-    /// <summary>The limit of the calls that need no sign-in. The largest holds a name and a password.</summary>
+    /// <summary>
+    /// The body size limit for calls that need no sign-in. The largest such request holds a name and a password.
+    /// </summary>
     private const int OpenBodyBytesMax = 64 << 10;
 
-    /// <summary>Leaves room for base64, of the largest write or of gRPC's usual limit of 4 MiB.</summary>
+    /// <summary>
+    /// Large enough for the base64 encoding of the largest write, or of gRPC's default limit of 4 MiB.
+    /// </summary>
     private int BodyBytesMax => Math.Max(6 << 20, 2 * requestBytesMax);
 
     /// <summary>Returns the maximum size of the request's body.</summary>
-    /// <exception cref="RpcException">The call needs a user, and the caller is none.</exception>
+    /// <exception cref="RpcException">The call requires a user, and the caller is not authenticated as one.</exception>
     public async ValueTask<int> AdmitAsync(IMethod method, ServerCallContext call)
     {
         var rule = EtcdRules.Of(method.ServiceName, method.Name);

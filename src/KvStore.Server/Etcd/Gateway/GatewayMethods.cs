@@ -101,7 +101,9 @@ internal sealed class GatewayMethods : ServiceBinderBase
         if (error is { } status) await JsonResponses.WriteStreamErrorAsync(http, status).ConfigureAwait(false);
     }
 
-    /// <summary>The descriptors are built at the first request, so a node that serves no JSON does not pay.</summary>
+    /// <summary>
+    /// The descriptors are built on the first request, so a node that serves no JSON avoids the cost.
+    /// </summary>
     private static JsonRequests<TRequest> RequestsOf<TRequest, TResponse>(Method<TRequest, TResponse> method,
         HttpContext http, int bytesMax)
         where TRequest : class => new(http, Descriptors.Inputs[method.FullName], bytesMax);

@@ -45,7 +45,7 @@ internal sealed class JsonGateway(GatewayMethods methods, EtcdProbes probes, Etc
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // The client has gone or has broken off its request. That is no error of the node.
+            // The client has disconnected or aborted its request, which is not an error of the node.
             http.Abort();
         }
     };

@@ -14,11 +14,11 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
     where T : class
 {
     /// <summary>
-    /// An incomplete request of a stream is parsed again as it grows. Above this size, which only long keys need, that
-    /// happens only after a closing brace, and a limited number of times.
+    /// An incomplete request in a stream is parsed again each time more bytes arrive. Above this size, which only long
+    /// keys reach, it is parsed again only after a closing brace, and only a limited number of times.
     /// </summary>
     private const int LongBytes = 64 << 10, LongParsesMax = 16;
-    /// <summary>A transaction takes three levels of JSON for each of its own.</summary>
+    /// <summary>Each nesting level of a transaction takes three nesting levels of JSON.</summary>
     private const int DepthMax = 3 * StateMachine.Transactions.TransactionLimits.EtcdDepthMax + 2;
 
     private readonly Lock _lock = new();
@@ -56,7 +56,7 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
         }
     }
 
-    /// <summary>Cancels a read that the handler has left behind, because the web server reuses the reader.</summary>
+    /// <summary>Cancels any read that the handler has left pending, because the web server reuses the reader.</summary>
     public async Task CloseAsync()
     {
         lock (_lock) _isClosed = true;

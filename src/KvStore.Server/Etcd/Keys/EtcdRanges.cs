@@ -97,7 +97,8 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers, Larg
         var scan = RangeTranslation.ToScan(request, keyspace.Name);
         scan.PageBytes = pageBytes;
         var page = await _scan(scan, context).ConfigureAwait(false);
-        // Clients watch from the header's revision, so it must be the one that was read unless they chose that.
+        // Clients start watches from the header's revision, so it must be the revision that was read, unless the client
+        // requested a specific revision.
         var revision = request.Revision > 0 ? page.NewestRevision : page.Header.Revision;
         var (count, returned) = ((long)(scan.CountOnly ? page.Count : page.TotalCount), 0L);
         while (true)

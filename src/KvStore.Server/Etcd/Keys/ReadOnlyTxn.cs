@@ -44,7 +44,7 @@ internal sealed class ReadOnlyTxn(EtcdRanges ranges, LargeResponses large, EtcdK
             if (result.ResponseCase == ResponseOp.ResponseOneofCase.None) return null;
             var bytes = result.ResponseRange?.CalculateSize() ?? 0;
             EtcdRanges.CheckSize(_bytes += bytes);
-            // A large interval has been counted while it was read.
+            // The size of a large interval was already counted while it was read.
             if (_bytes >= LargeResponses.BytesMin
                 && (bytes < LargeResponses.BytesMin || operation.RequestRange.RangeEnd.IsEmpty))
                 large.Hold(context, bytes);
@@ -55,7 +55,7 @@ internal sealed class ReadOnlyTxn(EtcdRanges ranges, LargeResponses large, EtcdK
 
     private async Task<RangeResponse?> TryReadAsync(RangeRequest request)
     {
-        // A local read may complete without looking at the token, and a transaction may have very many of them.
+        // A local read may complete without checking for cancellation, and a transaction may have many reads.
         context.CancellationToken.ThrowIfCancellationRequested();
         if (request.Revision > revision) throw EtcdError.FutureRevision.ToException();
         var pinned = request.Clone();

@@ -81,7 +81,9 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
         return response;
     }
 
-    /// <summary>The requests that arrive during one renewal share the next one. Responses keep their order.</summary>
+    /// <summary>
+    /// Requests that arrive during one renewal are batched into the next. Responses are sent in request order.
+    /// </summary>
     public override async Task LeaseKeepAlive(IAsyncStreamReader<LeaseKeepAliveRequest> requestStream,
         IServerStreamWriter<LeaseKeepAliveResponse> responseStream, ServerCallContext context)
     {
@@ -93,7 +95,7 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
             // Until the cut-over, a migrated lease would seem to have expired.
             revisions.RequireOpen(keyspace);
             var renewed = await _renewals.RenewAsync(keyspace, ids, context).ConfigureAwait(false);
-            // A native renewal does not return the TTL, and an id may have been granted again with another one.
+            // A native renewal does not return the TTL, and the lease id may have been reused with a different TTL.
             var leases = await Task.WhenAll(ids.Select(id => renewed.Contains(id)
                 ? FindAsync(keyspace, new LeaseTimeToLiveRequest { ID = id }, context)
                 : Task.FromResult<Native.LeaseTimeToLiveResponse?>(null))).ConfigureAwait(false);
@@ -136,7 +138,9 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
         }
     }
 
-    /// <summary>Keep-alive streams are not relayed, so a node without a replica asks one for the revision.</summary>
+    /// <summary>
+    /// Keep-alive streams are not relayed, so a node without a replica asks another node for the revision.
+    /// </summary>
     private async ValueTask<ResponseHeader> RecentAsync(EtcdKeyspace keyspace, ServerCallContext context)
     {
         if (headers.Of(keyspace) is { Revision: > 0 } local) return local;

@@ -13,8 +13,9 @@ namespace KvStore.Server.Etcd.Locking;
 
 /// <summary>
 /// The queues of etcd's locks and elections. A claim is the key <c>NAME/LEASE</c>, with the lease id in hexadecimal,
-/// and the claim with the lowest create revision holds the lock. Client libraries that lock by themselves use the same
-/// keys, so they and these services exclude each other. All access goes through the etcd services as the caller.
+/// and the claim with the lowest create revision holds the lock. Client libraries that implement locks themselves use
+/// the same keys, so their locks and these are mutually exclusive. All access goes through the etcd services with the
+/// caller's identity.
 /// </summary>
 internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
 {
@@ -42,7 +43,7 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
             },
         }, context).ConfigureAwait(false);
         var claim = joined.Responses[1].ResponseRange.Kvs[0];
-        // A cancelled repetition must not release a lock that the lease held before.
+        // A repeated call that is cancelled must not release a lock that the lease already held.
         if (joined.Responses[2].ResponseRange.Kvs[0].Key == claim.Key
             && (claim.Version > 1 || !context.CancellationToken.IsCancellationRequested))
             return (joined.Header, claim);
@@ -106,7 +107,7 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
         }
     }
 
-    /// <summary>A repeated call has written the claim again and now owns it, so the comparison then fails.</summary>
+    /// <summary>Deletes the claim, unless a repeated call has rewritten it and so taken it over.</summary>
     private async Task WithdrawAsync(KeyValue claim, ServerCallContext context)
     {
         var unchanged = new Compare { Key = claim.Key, Target = CompareTarget.Mod, ModRevision = claim.ModRevision };
@@ -124,7 +125,7 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
         }
     }
 
-    /// <summary>Runs a transaction to its end even if the caller has gone, so that its outcome is known.</summary>
+    /// <summary>Completes a transaction even if the caller has disconnected, so that its outcome is known.</summary>
     private async Task<TxnResponse> FinishAsync(TxnRequest request, ServerCallContext context)
     {
         using var timeout = new CancellationTokenSource(WriteTimeout);

@@ -21,7 +21,7 @@ internal sealed class KeyWatches(LocalServices etcd)
             stream, stream, new InnerCall(context, context.Deadline, stop.Token));
         if (await Task.WhenAny(stream.Finished, running).ConfigureAwait(false) == running)
         {
-            // Unless the caller has gone, a watch is cancelled only when the server stops.
+            // Unless the caller has disconnected, a watch is cancelled only when the server stops.
             if (!running.IsCanceled) await running.ConfigureAwait(false);
             context.CancellationToken.ThrowIfCancellationRequested();
             throw EtcdError.Stopped.ToException();

@@ -8,7 +8,7 @@ internal sealed class CallMetrics
 {
     private static readonly string[] Writes = ["Put", "DeleteRange", "Txn", "Compact", "LeaseGrant", "LeaseRevoke"];
 
-    /// <summary>It is complete before the node serves a call.</summary>
+    /// <summary>The list is complete before the node serves its first call.</summary>
     private readonly List<MethodCounts> _methods = [];
 
     public MethodCounts Add(IMethod method)
@@ -24,7 +24,7 @@ internal sealed class CallMetrics
         [
             new("grpc_server_started_total", "Calls of the etcd API that have started.", MetricKind.Counter,
                 [.. _methods.Select(each => new MetricSeries(LabelsOf(each.Method), each.Started))]),
-            // A rate needs the zero before the first failure, so every code has a series.
+            // Every code has a series from the start, because a rate needs a zero sample before the first failure.
             new("grpc_server_handled_total", "Calls of the etcd API that have ended.", MetricKind.Counter,
             [
                 .. from each in _methods

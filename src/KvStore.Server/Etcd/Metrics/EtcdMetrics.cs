@@ -15,7 +15,7 @@ internal sealed class EtcdMetrics(KvNode node, EtcdKeyspaces keyspaces, EtcdRevi
     private static readonly (string Native, string Etcd, string? Label)[] Renamed =
     [
         ("kvstore_log_sync_seconds", "etcd_disk_wal_fsync_duration_seconds", null),
-        // Like etcd's commit to its backend, this is the step between the log and the store for which writes wait.
+        // Like etcd's backend commit, applying is the step between the log and the store that writes wait for.
         ("kvstore_apply_seconds", "etcd_disk_backend_commit_duration_seconds", null),
         ("kvstore_watches", "etcd_debugging_mvcc_watcher_total", null),
         ("kvstore_peer_sent_bytes_total", "etcd_network_peer_sent_bytes_total", "To"),

@@ -17,13 +17,13 @@ internal sealed class EtcdWatch(WatchCreateRequest request, Action<EtcdWatch> ha
     /// <summary>Assigned when the stream confirms the watch.</summary>
     public long Id { get; set; }
 
-    /// <summary>What the caller was allowed to read, or null if authorization is off.</summary>
+    /// <summary>The access request that was approved for this watch, or null if authorization is off.</summary>
     public AccessRequest? Admission { get; set; }
 
     /// <summary>Null until the node has opened the watch.</summary>
     public SequencedWatch? Sequenced { get; private set; }
 
-    /// <summary>The newest revision when the watch was opened, or null if it was not.</summary>
+    /// <summary>The newest revision when the watch was opened, or null if it has not been opened.</summary>
     public long? OpenedAt => (long?)_source?.NewestAtStart.Value;
 
     public void Attach(Watch source)

@@ -24,7 +24,8 @@ internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, Etc
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         try
         {
-            // An etcd client has all its watches on one stream, but it must leave some of the node's to other clients.
+            // An etcd client puts all its watches on one stream. One stream may use only half of the node's watch
+            // limit, which leaves room for other clients.
             await new EtcdWatchStream(keyspace, requests, headers, access, responseStream, node.Watches.CountMax / 2)
                 .RunAsync(requestStream, ended.Token).ConfigureAwait(false);
         }

@@ -12,7 +12,8 @@ namespace KvStore.Server.Etcd.Watches;
 /// <summary>
 /// The watches of one etcd stream. One loop reads and prepares the requests in order. A second loop owns all state and
 /// writes every response, so a confirmation precedes the watch's events and a cancellation follows them. When the
-/// client reads slowly, the queues of its watches fill and the node leaves them behind; no other stream waits.
+/// client reads slowly, the queues of its watches fill up and those watches fall behind, without delaying other
+/// streams.
 /// </summary>
 /// <param name="access">Null if authorization is off.</param>
 internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests requests, EtcdHeaders headers,
@@ -62,7 +63,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
     {
         try
         {
-            // Room is awaited first, so that a watch that has been opened always reaches the queue.
+            // The loop waits for queue space first, so that an opened watch can always be enqueued.
             while (await _steps.Writer.WaitToWriteAsync(cancellationToken).ConfigureAwait(false)
                 && await stream.MoveNext(cancellationToken).ConfigureAwait(false))
             {
@@ -73,7 +74,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
         }
         catch (Exception e)
         {
-            // The writing loop throws it.
+            // The writing loop rethrows the exception.
             _wakeUps.Writer.Complete(e);
         }
     }
@@ -86,7 +87,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
 
     private void Wake() => _wakeUps.Writer.TryWrite(true);
 
-    /// <summary>One round: at most one request, and one batch of each watch that is ready.</summary>
+    /// <summary>Handles at most one request, and one batch of each watch that is ready.</summary>
     private async ValueTask WriteAsync()
     {
         if (Interlocked.Exchange(ref _usersChanged, 0) == 1)
@@ -176,7 +177,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
     private ValueTask EndIfWithdrawnAsync(EtcdWatch watch) =>
         access?.Withdrawal(watch.Admission!) is { } refusal ? EndAsync(watch, refusal) : ValueTask.CompletedTask;
 
-    /// <summary>Clients take a cancellation as final, so a transient error fails the whole stream instead.</summary>
+    /// <summary>Clients treat a cancellation as final, so a transient error fails the whole stream instead.</summary>
     private async ValueTask EndAsync(EtcdWatch watch, NodeError error)
     {
         Remove(watch);

@@ -21,8 +21,8 @@ internal static class WatchEvents
         foreach (var change in batch.Events)
         {
             var revision = (long)change.Revision.Value;
-            // Events are shared between watches, so they may carry a previous entry that this one did not ask for.
-            // A creation has none, even if the same transaction has deleted the key before.
+            // Events are shared between watches, so they may carry a previous entry that this watch did not request. An
+            // event that creates a key has no previous entry, even if the same transaction deleted the key earlier.
             var isCreation = change.Current.Create == change.Revision;
             var previous = revision >= previousFrom && !isCreation ? change.Previous : null;
             var size = SizeOf(change.Current) + (previous is null ? 0 : SizeOf(previous.Value));

@@ -11,7 +11,9 @@ using static KvStore.Etcd.V3.WatchCreateRequest.Types;
 
 namespace KvStore.Server.Etcd.Watches;
 
-/// <summary>Does the part of a watch request that waits: authorization, the read index and opening the watch.</summary>
+/// <summary>
+/// Performs the asynchronous steps of a watch request: authorization, the read index and opening the watch.
+/// </summary>
 /// <param name="access">Null if authorization is off.</param>
 internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevisions revisions, EtcdHeaders headers,
     WatchAccess? access, ServerCallContext context)

@@ -2,7 +2,7 @@ using KvStore.Node;
 
 namespace KvStore.Server.Etcd.Watches;
 
-/// <summary>A request of a watch stream after everything that it must wait for has been done.</summary>
+/// <summary>A request of a watch stream whose asynchronous preparation is complete.</summary>
 internal abstract record WatchStep
 {
     /// <param name="Compacted">The error if the watch starts in compacted history, and so was not opened.</param>

@@ -1,11 +1,10 @@
 namespace KvStore.Server.Hosting.Turns;
 
 /// <summary>
-/// A turn of a worker that this thread has woken and takes itself, where the worker's own thread would have to be woken
-/// for it: on the way of a write every such hand-off costs a sleeping thread's wake-up, 32 µs
-/// (docs/internals/decisions/threads.md). Only within <see cref="Collect"/>, and no more than two: of the first brief
-/// worker that is woken, and of the first one that its turn wakes. A longer chain would keep this thread from its own
-/// work.
+/// Lets a thread that wakes a worker run the worker's iteration inline. This avoids waking the worker's own thread,
+/// which costs 32 µs for each hand-off on the write path (docs/internals/decisions/threads.md). Inlining happens only
+/// within <see cref="Collect"/>, and for at most two iterations: that of the first woken worker whose iterations are
+/// brief, and that of the first such worker that it wakes. A longer chain would delay the calling thread's own work.
 /// </summary>
 internal static class BorrowedTurns
 {
@@ -13,9 +12,9 @@ internal static class BorrowedTurns
     [ThreadStatic] private static WorkerThread? _taken;
 
     /// <summary>
-    /// Until the scope ends, the first brief worker that this thread wakes is kept, and takes its turn here at the end,
-    /// and so is the first that this turn wakes: the thread must hold no lock then. A scope within another adds
-    /// nothing.
+    /// Opens a scope that captures the first worker with brief iterations that this thread wakes. When the scope ends,
+    /// this thread runs that worker's iteration, and then that of the first such worker that it wakes. The thread must
+    /// hold no lock at that point. A nested scope has no effect.
     /// </summary>
     public static Scope Collect()
     {
@@ -24,7 +23,7 @@ internal static class BorrowedTurns
         return new Scope(outermost);
     }
 
-    /// <summary>True when the turn will be taken here, soon.</summary>
+    /// <summary>Returns true if the calling thread will run the worker's iteration when its scope ends.</summary>
     public static bool TryTake(WorkerThread worker)
     {
         if (!_collecting || _taken is not null) return false;

@@ -4,18 +4,20 @@ using KvStore.Server.Telemetry.Stalls;
 
 namespace KvStore.Server.Hosting.Turns;
 
-/// <summary>Gives every worker a thread of its own; see <see cref="WorkerThread"/> for who takes its turns.</summary>
+/// <summary>
+/// Gives every worker its own thread. <see cref="WorkerThread"/> describes when other threads run its iterations.
+/// </summary>
 internal sealed class ThreadWorkerHost(ITimeSource time) : IWorkerHost
 {
     private readonly List<WorkerThread> _threads = [];
     private volatile bool _stopping;
 
     /// <summary>
-    /// Called on the thread that took the turn when an exception leaves a worker; the worker runs no more.
+    /// Called when a worker throws an exception, on the thread that ran the iteration. The worker does not run again.
     /// </summary>
     public Action<IWorker, Exception>? Crashed { get; set; }
 
-    /// <summary>Receives the long turns and late timers of the workers that calls wait for.</summary>
+    /// <summary>Receives the long iterations and late timers of the workers that calls wait for.</summary>
     public StallMonitor? Stalls { get; init; }
 
     public bool IsStopping => _stopping;
@@ -31,7 +33,8 @@ internal sealed class ThreadWorkerHost(ITimeSource time) : IWorkerHost
     }
 
     /// <summary>
-    /// On threads of their own: a step may wait for work that the thread pool does, and would keep it from there.
+    /// Runs the steps on dedicated threads, because a step may wait for work on the thread pool and could starve the
+    /// pool.
     /// </summary>
     public void DoAll(IReadOnlyList<Action> steps)
     {

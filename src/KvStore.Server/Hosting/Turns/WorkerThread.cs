@@ -5,8 +5,8 @@ using KvStore.Server.Telemetry.Stalls;
 namespace KvStore.Server.Hosting.Turns;
 
 /// <summary>
-/// A worker and the thread that is its own. Its turns are taken one at a time, by that thread or by one that has woken
-/// a brief worker and can take the turn at once (<see cref="BorrowedTurns"/>).
+/// A worker and its dedicated thread. The worker's iterations run one at a time, either on that thread or, if they are
+/// brief, inline on the thread that woke the worker (<see cref="BorrowedTurns"/>).
 /// </summary>
 internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWakeup
 {
@@ -17,18 +17,20 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
     private Thread? _thread;
 
     /// <summary>
-    /// Only who moved it to <see cref="Running"/> runs the worker. Who moves it to <see cref="Wanted"/> sees to it that
-    /// somebody will: its own thread is woken, or the turn is borrowed.
+    /// Only the thread that set the state to <see cref="Running"/> runs the worker. A thread that sets it to
+    /// <see cref="Wanted"/> must ensure that the worker runs, by waking the dedicated thread or by running it inline.
     /// </summary>
     private int _state;
 
     /// <summary>
-    /// Nanoseconds: when the worker wants to run again, as its newest turn said. Written by who runs it.
+    /// The time in nanoseconds at which the next iteration is due, as returned by the last iteration. Only the thread
+    /// that runs the worker writes it.
     /// </summary>
     private long _due = long.MaxValue;
 
     /// <summary>
-    /// Nanoseconds: when its own thread wakes by itself. A turn taken elsewhere that wants an earlier one wakes it.
+    /// The time in nanoseconds at which the dedicated thread's sleep times out. An inline iteration that returns an
+    /// earlier due time must wake the thread.
     /// </summary>
     private long _sleepsUntil = long.MaxValue;
 
@@ -51,18 +53,18 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
         }
     }
 
-    /// <summary>The host is stopping: lets the thread see it.</summary>
+    /// <summary>Wakes the thread so that it notices that the host is stopping.</summary>
     public void End() => _gate.Set();
 
-    /// <summary>Returns when no turn runs or will run, here or elsewhere.</summary>
+    /// <summary>Waits until no iteration is running or can start, on any thread.</summary>
     public void Join()
     {
         if (_thread != Thread.CurrentThread) _thread!.Join();
     }
 
     /// <summary>
-    /// One turn on a thread that is not the worker's own, if it is still brief. What the worker is wanted for meanwhile
-    /// is for its own.
+    /// Runs one iteration on the calling thread, if the worker is still brief. Any further work is left to the
+    /// dedicated thread.
     /// </summary>
     public void TakeTurn()
     {
@@ -90,7 +92,7 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
             }
         }
 
-        // A turn that another thread took may still run.
+        // An inline iteration may still be running on another thread.
         var spin = new SpinWait();
         while (Interlocked.CompareExchange(ref _state, Ended, Idle) != Idle
             && Interlocked.CompareExchange(ref _state, Ended, Wanted) != Wanted)
@@ -105,12 +107,13 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
             RunOnce();
             return;
         }
-        // What a slow worker has done is mostly for one that is brief, which then need not be woken.
+        // A slow worker mostly produces work for a brief worker. Running that worker inline saves a wake-up.
         using (BorrowedTurns.Collect()) RunOnce();
     }
 
     /// <summary>
-    /// Who has moved the state to <see cref="Running"/> takes the turn. True when the worker is wanted again.
+    /// Runs one iteration. The caller must have set the state to <see cref="Running"/>. Returns true if the worker was
+    /// woken again in the meantime.
     /// </summary>
     private bool RunOnce()
     {
@@ -122,7 +125,7 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
 
     private void Sleep()
     {
-        // While another thread takes a turn it is that one which says when the next is due.
+        // While another thread runs an iteration, that thread determines when the next one is due.
         var state = Volatile.Read(ref _state);
         var until = state == Idle ? Volatile.Read(ref _due) : long.MaxValue;
         Volatile.Write(ref _sleepsUntil, until);

@@ -2,10 +2,10 @@ using KvStore.Node.Workers;
 
 namespace KvStore.Server.Telemetry.Stalls;
 
-/// <summary>A time in which a worker made no progress for its callers, divided among the causes.</summary>
+/// <summary>A period in which a worker made no progress for its callers, broken down by cause.</summary>
 /// <remarks>
-/// The counters overlap: a thread can wait for the CPU during a sync, or run a garbage collection itself. The causes
-/// therefore take their time in a fixed order, and each gets at most what the earlier ones have left.
+/// The counters overlap: a thread can wait for the CPU during a sync, or run a garbage collection itself. Time is
+/// therefore attributed to the causes in a fixed order, and each cause gets at most the time that remains.
 /// </remarks>
 internal sealed class Stall
 {
@@ -27,7 +27,9 @@ internal sealed class Stall
         .AggregateBy(part => part.Cause, TimeSpan.Zero, (sum, part) => sum + part.Time)
         .OrderByDescending(part => part.Value).Select(part => (part.Key, part.Value));
 
-    /// <summary>A turn that took long. A worker spends little time in the kernel except for faults and I/O.</summary>
+    /// <summary>
+    /// Explains a long iteration. A worker spends little time in the kernel except for page faults and I/O.
+    /// </summary>
     public static Stall OfTurn(IWorker worker, TimeSpan duration, in ThreadUsage usage)
     {
         var stall = new Stall(worker.Name, duration, usage);
@@ -40,7 +42,7 @@ internal sealed class Stall
         return stall;
     }
 
-    /// <summary>A sleeping worker that woke later than it had asked to.</summary>
+    /// <summary>Explains why a sleeping worker woke later than it had requested.</summary>
     public static Stall OfLateTimer(IWorker worker, TimeSpan delay, in ThreadUsage usage)
     {
         var stall = new Stall(worker.Name, delay, usage);

@@ -1,6 +1,6 @@
 namespace KvStore.Server.Telemetry.Stalls;
 
-/// <summary>Where the time of a stall went. In snake case, the names are the values of a metric's label.</summary>
+/// <summary>The cause of a stall. The names, in snake case, are the values of a metric label.</summary>
 internal enum StallCause
 {
     GarbageCollection,
@@ -13,7 +13,7 @@ internal enum StallCause
     Apply,
     /// <summary>The CPU time of any other worker.</summary>
     Cpu,
-    /// <summary>The thread was blocked during a turn, and no other cause explains it.</summary>
+    /// <summary>The thread was blocked during an iteration, and no other cause explains it.</summary>
     Lock,
     /// <summary>A timer fired late, and no other cause explains it: the process or the machine was stopped.</summary>
     Suspended,

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Telemetry.Stalls;
 
 /// <summary>
-/// Counts and logs the stalls of a node. It has no thread or timer: workers time their own turns, and the ticks of the
-/// replica loops reveal a pause of the whole process. A stall is therefore reported when it is over. Thread-safe.
+/// Counts and logs the stalls of a node. It has no thread or timer: workers time their own iterations, and the ticks of
+/// the replica loops reveal a pause of the whole process. A stall is therefore reported when it is over. Thread-safe.
 /// </summary>
 /// <param name="clock">Real time, even if the node runs on a skewed clock.</param>
 /// <param name="logger">Receives the reports.</param>
@@ -16,7 +16,7 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
 {
     public static readonly TimeSpan Threshold = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Within this time after a line, only a stall that is at least twice as long is logged.</summary>
+    /// <summary>For this time after a logged stall, only a stall that is at least twice as long is logged.</summary>
     public static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
     private static readonly StallCause[] Causes = Enum.GetValues<StallCause>();
@@ -45,7 +45,9 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
             Report(Stall.OfLateTimer(worker, delay, timer.ReadUsage()));
     }
 
-    /// <summary>Counts a stall that has just ended, unless another worker has reported the same time.</summary>
+    /// <summary>
+    /// Counts a stall that has just ended, unless another worker has already reported the same period.
+    /// </summary>
     public void Report(Stall stall)
     {
         var parts = stall.Parts.ToList();
@@ -54,7 +56,7 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
         lock (_lock)
         {
             var now = clock.GetTimestamp();
-            // Stalls that end so close together overlap. Only a much longer one is more than the same pause.
+            // Stalls that end this close together overlap, so they count as one unless the later stall is much longer.
             if (_lastStall is { } last && clock.GetElapsedTime(last.End, now) <= Threshold
                 && stall.Duration <= last.Duration + Threshold)
                 return;

@@ -1,12 +1,14 @@
 namespace KvStore.Server.Telemetry.Stalls;
 
 /// <summary>
-/// Measures one turn or one sleep on the calling thread. It normally costs two readings of the clock, because it reuses
-/// a recent reading of the thread's counters.
+/// Measures one iteration or one sleep on the calling thread. It normally costs two readings of the clock, because it
+/// reuses a recent reading of the thread's counters.
 /// </summary>
 internal readonly ref struct StallTimer
 {
-    /// <summary>The age up to which a reading is reused, and so the greatest error in the time of a cause.</summary>
+    /// <summary>
+    /// The maximum age of a reused reading, which also bounds the error in the time attributed to a cause.
+    /// </summary>
     private static readonly TimeSpan ReadingAgeMax = TimeSpan.FromMilliseconds(10);
 
     [ThreadStatic] private static (TimeProvider? Clock, long Timestamp, ThreadUsage Usage) _reading;

@@ -14,7 +14,7 @@ export function nodePage(view) {
   const cards = h("div", "thirds"), events = h("div", "stack"), inspection = h("div", "stack");
   if (!/^\d+$/.test(id)) return note(`The cluster has no node ${visible(id)}.`);
 
-  /** This is not repeated, because the audit log records every inspection. */
+  /** This is not refreshed periodically, because the audit log records every inspection. */
   const inspect = () => view.load(async () => {
     const { settings, log } = await call("inspect", { node: id });
     show(inspection, h("div", {}, button("Reload settings and log", inspect)), h("div", "columns",
