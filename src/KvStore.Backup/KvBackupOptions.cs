@@ -11,7 +11,7 @@ public sealed record KvBackupOptions
     /// </summary>
     public IReadOnlyList<string>? Keyspaces { get; init; }
 
-    /// <summary>Limits the keys and values that are read per second, in bytes. The default, 0, sets no limit.</summary>
+    /// <summary>The maximum bytes of keys and values to read per second. The default, 0, sets no limit.</summary>
     public long BytesPerSecondMax { get; init; }
 
     /// <summary>

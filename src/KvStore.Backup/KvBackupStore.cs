@@ -63,11 +63,13 @@ public sealed class KvBackupStore : IDisposable
     }
 
     /// <summary>
-    /// Stores every write and takes periodic full backups until it is cancelled, which enables point-in-time recovery.
-    /// Transient failures after the start are logged and retried. After cancellation or a crash, the cluster retains
-    /// new writes, so that the next run continues without a gap, until <see cref="StopContinuousBackupAsync"/>.
+    /// Runs a continuous backup for point-in-time recovery: it stores every write and takes periodic full backups until
+    /// it is cancelled. Transient failures after the start are logged and retried. After a cancellation or a crash, the
+    /// cluster retains new writes until <see cref="StopContinuousBackupAsync"/> is called, so that the next run
+    /// continues without a gap.
     /// </summary>
-    /// <exception cref="OperationCanceledException">The token was cancelled. This is the normal end.</exception>
+    /// <exception cref="OperationCanceledException">The token was cancelled, which is the normal way to
+    /// stop.</exception>
     /// <exception cref="KvBackupException">
     /// The location belongs to another cluster, is in use, or holds a log with other keyspaces or another key.
     /// </exception>

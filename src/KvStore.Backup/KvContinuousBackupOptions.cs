@@ -21,7 +21,9 @@ public sealed record KvContinuousBackupOptions
     /// <summary>The options of the full backups. Their keyspaces also apply to the log.</summary>
     public KvBackupOptions FullBackup { get; init; } = new();
 
-    /// <summary>Is called with the earliest recovery point as soon as one exists, and again after each gap.</summary>
+    /// <summary>
+    /// A callback that receives the earliest recovery point as soon as one exists, and again after each gap in the log.
+    /// </summary>
     public Action<DateTimeOffset>? OnRestorable { get; init; }
 
     internal void Validate()

@@ -12,7 +12,10 @@ public sealed record KvPruneOptions
     /// </summary>
     public int KeepCount { get; init; } = 1;
 
-    /// <summary>Keeps everything that is needed to restore the state of this long ago. The default is zero.</summary>
+    /// <summary>
+    /// The retention period. Pruning keeps everything that is needed to restore a state of this age. The default is
+    /// zero.
+    /// </summary>
     public TimeSpan KeepFor { get; init; }
 
     /// <summary>Reports what would be deleted without deleting anything.</summary>

@@ -1,6 +1,6 @@
 namespace KvStore.Backup;
 
-/// <summary>A period in which a continuous backup can restore every second.</summary>
+/// <summary>A period in which a continuous backup can restore the state at any whole second.</summary>
 /// <param name="From">The first recovery point.</param>
 /// <param name="Until">The last recovery point.</param>
 /// <param name="Keyspaces">The keyspaces that can be restored.</param>

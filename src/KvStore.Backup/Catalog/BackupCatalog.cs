@@ -53,7 +53,10 @@ internal sealed class BackupCatalog
         if (!_exists) throw new KvBackupException(KvBackupError.NotFound, $"there is no {_location}");
     }
 
-    /// <summary>A backup of a newer format may be the newest one, so no choice among the others is safe.</summary>
+    /// <summary>
+    /// Fails if any backup has a newer format. That backup may be the newest, so it is not safe to choose among the
+    /// others.
+    /// </summary>
     /// <exception cref="KvBackupException">A backup has a newer format.</exception>
     public void RequireKnownFormats()
     {
@@ -62,7 +65,7 @@ internal sealed class BackupCatalog
     }
 
     /// <summary>Returns the newest finished backup.</summary>
-    /// <exception cref="KvBackupException">There is no readable one, or a backup has a newer format.</exception>
+    /// <exception cref="KvBackupException">No finished backup is readable, or a backup has a newer format.</exception>
     public StoredBackup RequireNewest()
     {
         RequireLocation();

@@ -17,8 +17,8 @@ internal sealed record LocationOwner(string Path, string ClusterId, DateTimeOffs
     private const string Remedy = "Use a new location, or restore the backup into a cluster with a new Token first.";
 
     /// <summary>
-    /// A continuous backup writes only to a location of its own cluster. The newest log decides if there is one, so
-    /// that a full backup of another cluster does not lock out the continuous backup that already runs there.
+    /// Checks that the location belongs to this cluster. If the location has logs, the newest log determines the owner,
+    /// so that a full backup of another cluster does not lock out a continuous backup that already runs there.
     /// </summary>
     /// <exception cref="KvBackupException">The location belongs to another cluster.</exception>
     public static void CheckForContinuousBackup(BackupCatalog backups, LogCatalog logs, ClusterSurvey cluster)
@@ -61,8 +61,9 @@ internal sealed record LocationOwner(string Path, string ClusterId, DateTimeOffs
         $"{Path} belongs to another cluster ({ClusterId}); this cluster is {cluster.ClusterId}";
 
     /// <summary>
-    /// A cluster that is bootstrapped again with the same settings has the same id, but its revisions start over.
-    /// Those of a keyspace also start over when a migration discards its history, but the range reports that.
+    /// Fails if the cluster's revisions are lower than the stored revisions. A cluster that is bootstrapped again with
+    /// the same settings has the same id, but its revisions start over. A keyspace's revisions also start over when a
+    /// migration discards its history, but the range then reports the discarded revision.
     /// </summary>
     private void RequireNotBehind(ClusterSurvey cluster)
     {

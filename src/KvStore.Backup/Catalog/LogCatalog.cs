@@ -48,7 +48,10 @@ internal sealed class LogCatalog
             notices.Warn($"a log has a gap: {error.Message}");
     }
 
-    /// <summary>Returns false, and adds nothing, if it finds another corrupt segment.</summary>
+    /// <summary>
+    /// Adds a log and its recovery windows. Returns false and adds nothing if the search encounters a segment that was
+    /// not yet known to be corrupt.
+    /// </summary>
     private async Task<bool> TryAddAsync(LogFolder log, List<(long Number, bool HasFile)> segments,
         IReadOnlyList<StoredBackup> backups, CancellationToken cancellationToken)
     {

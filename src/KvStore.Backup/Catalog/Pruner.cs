@@ -16,7 +16,10 @@ namespace KvStore.Backup.Catalog;
 /// </remarks>
 internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, DateTimeOffset now, Notices notices)
 {
-    /// <summary>For this long after its last segment, a log may still be resumed and keeps a full backup.</summary>
+    /// <summary>
+    /// The period after a log's last segment in which the log may still be resumed. Pruning keeps a full backup for the
+    /// log during this period.
+    /// </summary>
     private static readonly TimeSpan LogResumableFor = TimeSpan.FromDays(1);
 
     private readonly Dictionary<string, bool> _isIntact = [];
@@ -62,7 +65,10 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
 
     private bool IsOldEnough(BackupManifest manifest) => now - manifest.Started >= options.KeepFor;
 
-    /// <summary>A backup of all keyspaces also replaces one with a keyspace that has since been dropped.</summary>
+    /// <summary>
+    /// Whether the newer backup supersedes the older backup. If both cover all keyspaces, this holds even if the older
+    /// backup contains a keyspace that has since been dropped.
+    /// </summary>
     private static bool Replaces(BackupManifest newer, BackupManifest older) =>
         newer.ClusterId == older.ClusterId && !newer.IsBehind(older)
         && (KeyspaceSet.AreComplete(newer.Definitions, older.Definitions)
@@ -105,7 +111,10 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
         return obsolete;
     }
 
-    /// <summary>Whether enough newer, intact backups replace one, and one of them reaches back far enough.</summary>
+    /// <summary>
+    /// Whether enough newer, intact backups supersede the given backup, and at least one of them is as old as the
+    /// retention period.
+    /// </summary>
     private async Task<bool> IsReplacedAsync(StoredBackup backup, List<StoredBackup> newer,
         CancellationToken cancellationToken)
     {
@@ -122,8 +131,8 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
     }
 
     /// <summary>
-    /// For each gapless run of segments, the last intact window that contains the oldest retained recovery point, and
-    /// all later windows.
+    /// Returns the recovery windows that must be kept. For each gapless run of segments, these are the last intact
+    /// window that contains the oldest retained recovery point, and all later windows.
     /// </summary>
     private async Task<List<RecoveryWindow>> FindRetainedAsync(List<RecoveryWindow> windows,
         CancellationToken cancellationToken)

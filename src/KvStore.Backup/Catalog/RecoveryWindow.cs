@@ -36,7 +36,8 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
         if (!needed.Continues(full.Definitions, full.Ranges)
             || Pairs(needed, full).Any(pair => pair.Log.After > pair.Full.Revision))
             return null;
-        // A backup of format 1 cannot tell a keyspace from a later one with the same name.
+        // A backup of format 1 has no keyspace ids, so it cannot distinguish a keyspace from a later keyspace with the
+        // same name.
         if (full.Definitions is null && needed.Ranges.Exists(range => range.KeyspaceId != 0)) return null;
         var reached =
             await log.SearchAsync(needed.Number, last, segment => HasReached(segment, full), cancellationToken)

@@ -4,7 +4,7 @@ namespace KvStore.Backup.Clusters;
 
 /// <summary>The current revision and size of some ranges of a cluster.</summary>
 /// <param name="ClusterId">The id of the cluster.</param>
-/// <param name="Ranges">The first part of a read of each range, by range id.</param>
+/// <param name="Ranges">The first response to a read of each range, by range id.</param>
 internal sealed record ClusterSurvey(string ClusterId, IReadOnlyDictionary<ulong, KvRangePart> Ranges)
 {
     private const int RangesAtOnce = 16;
@@ -24,7 +24,8 @@ internal sealed record ClusterSurvey(string ClusterId, IReadOnlyDictionary<ulong
         }
         return new ClusterSurvey(clusterId, parts);
 
-        // The read starts at the range's end, because the node would otherwise send a window of keys that nobody needs.
+        // The read starts at the end of the range, because the node would otherwise send keys that the survey does not
+        // need.
         Task<KvRangePart> ReadAsync(KvRangePlace range) => cluster
             .ReadRangeAsync(range, 0, range.Keys.End.Length > 0 ? range.Keys.End : HighKey, cancellationToken)
             .FirstAsync(cancellationToken).AsTask();

@@ -2,7 +2,9 @@ using KvStore.Client;
 
 namespace KvStore.Backup.Clusters;
 
-/// <summary>Runs steps that name the ranges of a cluster map, while ranges are being split and merged.</summary>
+/// <summary>
+/// Runs steps that depend on the cluster map, and repeats them if the ranges or keyspaces change in the meantime.
+/// </summary>
 internal static class CurrentMap
 {
     private const int AttemptsMax = 50;

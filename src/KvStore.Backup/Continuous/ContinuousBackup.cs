@@ -26,7 +26,10 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
     /// <summary>The last segment of a log whose files were lost, until a new log has replaced it.</summary>
     private LogSegment? _abandoned;
 
-    /// <summary>Runs until it is cancelled. A failure of the first step is fatal: it is usually a mistake.</summary>
+    /// <summary>
+    /// Runs until it is cancelled. A failure of the first step is fatal, because it usually indicates a configuration
+    /// error.
+    /// </summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         for (var isFirst = true; ; isFirst = false)
@@ -51,7 +54,7 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
         }
     }
 
-    /// <summary>May be called again after a failure.</summary>
+    /// <summary>Runs one step of the continuous backup. It may be called again after a failure.</summary>
     public async Task StepAsync(CancellationToken cancellationToken)
     {
         // A full backup that has just failed is not restarted before the next step, which limits the rate of retries.
@@ -113,7 +116,10 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
         return new LogWriter(cluster, opened, options.Retention, schedule, time, notices.Warn);
     }
 
-    /// <summary>Also releases the lock, whose file is gone if the location was moved.</summary>
+    /// <summary>
+    /// Closes the log and releases the location's lock, because the lock file no longer exists if the location was
+    /// moved.
+    /// </summary>
     private async Task CloseAsync()
     {
         await CloseLogAsync().ConfigureAwait(false);
@@ -121,7 +127,7 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
         if (held is not null) await held.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>A full backup in progress is cancelled, because it could not be the base of a new log.</summary>
+    /// <summary>Closes the log and cancels any running full backup, which could not be the base of a new log.</summary>
     private Task CloseLogAsync()
     {
         (_log, _monitor) = (null, new RestorabilityMonitor(storage, time));
@@ -133,7 +139,7 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
         if (_fullBackup is not var (task, cancellation)) return;
         _fullBackup = null;
         await cancellation.CancelAsync().ConfigureAwait(false);
-        // Its outcome does not matter here: a later step or the next run resumes or repeats it.
+        // The result of the full backup is ignored, because a later step or the next run resumes or repeats the backup.
         await ((Task)task).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.Dispose();
     }

@@ -51,7 +51,7 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
             .. files.Where(segment => segment.Contains(ManifestName(segment.Key))).OrderBy(segment => segment.Key)
                 .Select(segment => (segment.Key, segment.Any(IsDataFile))),
         ];
-        // A store may list the newest segments late.
+        // The listing of an object store may not include the newest segments yet.
         var next = segments.LastOrDefault().Number + 1;
         while (await HasAsync(next, cancellationToken).ConfigureAwait(false)) segments.Add((next++, true));
         return segments;
@@ -123,7 +123,10 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
         storage.CreateAsync($"{Name}/{ManifestName(segment.Number)}",
             ManifestEnvelope.Seal(segment, BackupJson.Default.LogSegment, key), cancellationToken);
 
-    /// <summary>Deletes the oldest segment first and its manifest first, so the rest is always a valid log.</summary>
+    /// <summary>
+    /// Deletes the segments before the given number. It starts with the oldest segment and deletes each manifest before
+    /// its data file, so the remaining segments always form a valid log.
+    /// </summary>
     public async Task DeleteBeforeAsync(long kept, CancellationToken cancellationToken)
     {
         var files = await ListFilesAsync(cancellationToken).ConfigureAwait(false);

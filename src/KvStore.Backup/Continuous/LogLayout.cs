@@ -14,8 +14,8 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
         new(stored.Ranges, stored.Definitions is { } set ? set with { Dropped = [] } : null);
 
     /// <summary>
-    /// Carries the positions over to a newer map. A log of all keyspaces takes up a new keyspace before its first
-    /// write, because the keyspace has inherited the log's retention hold.
+    /// Maps the saved positions to the ranges of a newer cluster map. A log of all keyspaces covers a new keyspace from
+    /// its first write, because the keyspace inherits the log's retention hold.
     /// </summary>
     /// <param name="map">The cluster map.</param>
     /// <param name="selected">The keyspaces that the user has selected, or null for all.</param>
@@ -30,7 +30,7 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
         if (KeyspaceSet.AreComplete(Keyspaces, next))
         {
             RequireCurrent(map, next!);
-            // A log that began during a drop has never had that keyspace.
+            // Exclude any keyspace that was already being dropped when the log began, because the log never covered it.
             var live = next!.Live.FindAll(keyspace =>
                 keyspace.Id > Keyspaces!.LastId || Keyspaces.Live.Exists(known => known.Id == keyspace.Id));
             places.RemoveAll(place => !live.Exists(keyspace => keyspace.Name == place.Keyspace));
@@ -50,7 +50,10 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
         return new LogLayout(positions, next);
     }
 
-    /// <summary>A missing keyspace that is newer than all that the map knows has not been dropped.</summary>
+    /// <summary>
+    /// Fails if the map is outdated. If the map lacks a keyspace whose id is greater than all ids that the map knows,
+    /// the map predates the keyspace, and the keyspace has not been dropped.
+    /// </summary>
     private void RequireCurrent(KvClusterMap map, KeyspaceSet next)
     {
         if (map.Recoveries.Count == 0 && Keyspaces!.Live.Find(known => known.Id > next.LastId) is { } newer)
@@ -60,14 +63,19 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
             };
     }
 
-    /// <summary>The keyspace did not exist when the other ranges were saved, so it lacks no earlier write.</summary>
+    /// <summary>
+    /// Returns the initial position of a new keyspace. The keyspace did not exist when the other ranges were saved, so
+    /// the log lacks none of its writes before that time.
+    /// </summary>
     private LogRange Unsaved(StoredKeyspace keyspace) =>
         new(0, keyspace.Name, keyspace.FirstRevision, keyspace.FirstRevision, Ranges.Min(range => range.Second))
         {
             Keys = new RangeBounds("", ""), KeyspaceId = keyspace.Id,
         };
 
-    /// <summary>Includes the keyspaces that were both created and dropped since the last map.</summary>
+    /// <summary>
+    /// Returns the drops since the previous map, including those of keyspaces that were also created since then.
+    /// </summary>
     private IEnumerable<StoredDrop> FindDrops(KvClusterMap map, List<StoredKeyspace> live, LogSegment last)
     {
         var gone = Keyspaces!.Live.Where(known => !live.Exists(keyspace => keyspace.Id == known.Id))
@@ -77,7 +85,8 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
         foreach (var (id, name) in gone)
         {
             var saved = Ranges.Where(range => range.KeyspaceId == id).Min(range => (long?)range.Second) ?? last.Until;
-            // The map forgets old drops, and a recovery from quorum loss may lose a creation.
+            // The map may have no record of the drop, because old drops are removed from it, and a recovery from quorum
+            // loss may lose the creation of a keyspace.
             var drop = map.DroppedKeyspaces.FirstOrDefault(each => each.Id == id);
             var second = drop?.Time.ToUnixTimeSeconds() ?? saved;
             yield return new StoredDrop(id, name, second,

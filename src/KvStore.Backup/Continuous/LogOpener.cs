@@ -115,7 +115,7 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
     /// <returns>The reason why the log cannot be resumed, or null if the cluster has every missing write.</returns>
     private async Task<string?> TakeOverHoldAsync(OpenedLog log, CancellationToken cancellationToken)
     {
-        // The first step of the log repeats this, and gives the warnings.
+        // Warnings are ignored here, because the first step of the log repeats this call and reports them.
         if (LogLayout.After(log.Last).Follow(log.Map, keyspaces, log.Last, static _ => { }) is not { } layout)
             return "the keyspaces of the cluster have changed";
         try
@@ -126,7 +126,8 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
                 var mark =
                     await cluster.History.AdvanceAsync(range, log.HoldAfter(log.Last), new(saved.Through, 0),
                         cancellationToken).ConfigureAwait(false);
-                // This read fails if the log has lost its last files, because the hold is then ahead of it.
+                // This read fails if the log has lost its last files, because the hold has then advanced beyond the end
+                // of the log.
                 await cluster.History.ReadAsync(range, saved.Through, mark.Revision, cancellationToken)
                     .AnyAsync(cancellationToken).ConfigureAwait(false);
             }

@@ -3,7 +3,7 @@ using KvStore.Client;
 
 namespace KvStore.Backup.Continuous;
 
-/// <summary>Carries the positions of a log over to the ranges that have replaced its own.</summary>
+/// <summary>Maps the saved positions of a log to the new ranges after a split or a merge.</summary>
 internal static class LogPositions
 {
     public static LogRange Unwritten(KvRangePlace place, KeyspaceSet? keyspaces) =>
@@ -22,8 +22,9 @@ internal static class LogPositions
     }
 
     /// <summary>
-    /// The cluster merges only ranges whose holds have saved the same revision. If the log has lost that position, the
-    /// lower revision makes the cluster report the gap.
+    /// Derives the position of a range from the saved ranges that it overlaps. The cluster merges ranges only if their
+    /// retention holds are at the same revision. If the log has lost that position, the saved revisions differ, and
+    /// using the lower revision makes the cluster report the gap.
     /// </summary>
     private static LogRange Inherit(IGrouping<LogRange, LogRange> sources) =>
         sources.Any(source => source.Range > sources.Key.Range)

@@ -17,11 +17,14 @@ internal sealed record LogRange(ulong Range, string Keyspace, ulong After, ulong
     public ulong KeyspaceId { get; init; }
 
     /// <summary>
-    /// No write up to <see cref="Through"/> is later than the greater of this second and <see cref="Second"/>. Absent
-    /// in format 1.
+    /// An upper bound on write times: no write up to <see cref="Through"/> is later than the greater of this Unix
+    /// second and <see cref="Second"/>. Absent in format 1.
     /// </summary>
     public long LatestSecond { get; init; }
 
-    /// <summary>No stored write after this second belongs to a transaction across ranges. 0 if none does.</summary>
+    /// <summary>
+    /// The latest Unix second of a stored write that may belong to a cross-range transaction, or 0 if there is no such
+    /// write.
+    /// </summary>
     public long TransactionSecond { get; init; }
 }

@@ -5,7 +5,7 @@ namespace KvStore.Backup.Continuous;
 
 /// <summary>
 /// The manifest of a few seconds of writes (docs/internals/formats/backup.md). Each segment repeats the properties of
-/// its log, so that earlier segments can be deleted. Persisted: fields are only added.
+/// its log, so that earlier segments can be deleted. The type is persisted, so fields may only be added.
 /// </summary>
 /// <param name="Format">The backup format of this segment.</param>
 /// <param name="ClusterId">The id of the source cluster.</param>
@@ -25,7 +25,7 @@ internal sealed record LogSegment(int Format, string ClusterId, string Name, ulo
     /// <summary>The end of the year 9998, which leaves room to compute with the value as a date.</summary>
     public const long SecondMax = 253_370_764_799;
 
-    /// <summary>Whether the file contains the users. It does whenever they may have changed.</summary>
+    /// <summary>Whether the data file contains the users, which is the case whenever they may have changed.</summary>
     public bool HasUsers { get; init; }
 
     /// <summary>Whether the log is meant to cover every keyspace, including those that are created later.</summary>
@@ -57,7 +57,7 @@ internal sealed record LogSegment(int Format, string ClusterId, string Name, ulo
 
     /// <summary>
     /// Whether this segment has the same keyspaces as a full backup or an earlier segment. If both cover all keyspaces,
-    /// some may have been dropped, and others may begin here with their first write.
+    /// they may differ by keyspaces that were dropped, and by new keyspaces whose first write is in this segment.
     /// </summary>
     public bool Continues(KeyspaceSet? keyspaces, IReadOnlyList<IStoredRange> ranges) =>
         KeyspaceSet.AreComplete(Definitions, keyspaces)

@@ -13,13 +13,16 @@ namespace KvStore.Backup.Continuous;
 internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan? retention,
     SegmentSchedule schedule, TimeProvider time, Action<string> warn)
 {
-    /// <summary>Limits a range's share of a segment, which is built in memory. One revision may exceed it.</summary>
+    /// <summary>
+    /// The maximum bytes per range in one segment, which is built in memory. A single large revision may exceed this
+    /// limit.
+    /// </summary>
     private const long RangeBytesMax = 8 << 20;
     private const int LineBytes = 80;
     private const int LeasesPerBatch = 64;
     private const int ClockSkewSecondsMax = 5;
 
-    /// <summary>One unresponsive node must not stall the log.</summary>
+    /// <summary>The timeout for fetching the cluster map, so that one unresponsive node cannot stall the log.</summary>
     private static readonly TimeSpan MapWaitMax = TimeSpan.FromSeconds(3);
 
     /// <summary>The leases that writes have referred to and that no segment has recorded since.</summary>
@@ -39,7 +42,10 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     /// <summary>The last stored segment. The retention hold never advances beyond it.</summary>
     public LogSegment Last { get; private set; } = log.Last;
 
-    /// <summary>Without a full backup nothing is restorable, so no recovery point is reported to the nodes.</summary>
+    /// <summary>
+    /// Whether the log has a full backup. Until it does, nothing is restorable, and no recovery point is reported to
+    /// the nodes.
+    /// </summary>
     public bool HasFullBackup { get; set; }
 
     /// <summary>Whether the last segment was too small for all pending writes.</summary>
@@ -56,7 +62,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     public async Task SaveAsync(CancellationToken cancellationToken)
     {
         IsBehind = false;
-        // A write that failed may have taken effect.
+        // An earlier attempt to store a segment may have succeeded even though it reported a failure.
         while (await Folder.HasAsync(Last.Number + 1, cancellationToken).ConfigureAwait(false))
         {
             var found = await Folder.ReadAsync(Last.Number + 1, cancellationToken).ConfigureAwait(false);
@@ -89,7 +95,8 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
             Format = BackupFormat.Current, HasUsers = users is not null, AllKeyspaces = log.Keyspaces is null,
             Definitions = _saved.Keyspaces,
         };
-        // A split or a merge can advance a revision without a write, and the hold must not pass the stored segments.
+        // A split or a merge can advance a revision without a write. That counts as a change, because the retention
+        // hold must not advance beyond the stored segments.
         var isUnchanged = ranges.Select(Position).SequenceEqual(Last.Ranges.Select(Position))
             && KeyspaceSet.AreEqual(_saved.Keyspaces, LogLayout.After(Last).Keyspaces);
         if (isUnchanged && recorded.Count == 0 && users is null && !schedule.IsDue(Last, segment))
@@ -111,7 +118,10 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
 
     private static (ulong, ulong) Position(LogRange range) => (range.Range, range.Through);
 
-    /// <summary>A range that is replaced later in this step is not advanced, and the next step continues it.</summary>
+    /// <summary>
+    /// Updates the ranges from the current cluster map. If a range is split or merged later in this step, it does not
+    /// advance until the next step.
+    /// </summary>
     private async Task FollowRangesAsync(CancellationToken cancellationToken)
     {
         try
@@ -216,7 +226,10 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         return recorded;
     }
 
-    /// <summary>A key of an etcd keyspace has a lease of that keyspace, or else an ordinary one.</summary>
+    /// <summary>
+    /// Finds the lease of a key. For a key of an etcd keyspace, the leases of that keyspace are searched before the
+    /// ordinary leases.
+    /// </summary>
     private async Task<BackupLease?> FindLeaseAsync(string keyspace, KvLeaseId id, CancellationToken cancellationToken)
     {
         var own = KeyspaceLeases.Keyspaces(_map).Contains(keyspace)

@@ -17,7 +17,10 @@ internal sealed record OpenedLog(LogFolder Folder, LogSegment Last, BackupKey? K
     /// <summary>The keyspaces that the user has selected, or null for all.</summary>
     public IReadOnlyList<string>? Keyspaces { get; init; }
 
-    /// <summary>A log of format 1 can follow a split only after it has stored the bounds of its ranges.</summary>
+    /// <summary>
+    /// Returns the retention hold to request after the given segment. A log of format 1 can follow a split only after
+    /// it has stored the bounds of its ranges.
+    /// </summary>
     public KvHistoryHold HoldAfter(LogSegment last) => Hold with
     {
         FollowsMoves = RangeLayouts.HasBounds(last.Ranges), FollowsKeyspaces = last.Definitions is { IsComplete: true },

@@ -55,7 +55,8 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file,
         }
         Writes += _open.Count;
         var closed = _open[0];
-        // A transaction may follow later writes, and one that is still open is not among the requested writes at all.
+        // A transaction's writes may be ordered after writes with later timestamps, and an open transaction is not
+        // among the requested writes at all. The range is therefore complete only up to the lower of both bounds.
         var complete = Math.Min(closed.EarliestSecond > 0 ? closed.EarliestSecond : closed.Second, mark.Second);
         Range = Range with
         {
@@ -66,7 +67,10 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file,
         _open.Clear();
     }
 
-    /// <summary>Every revision has a write, unless the cluster says that splits and merges may skip some.</summary>
+    /// <summary>
+    /// Fails if a revision is missing. Every revision has a write, unless the cluster reports that splits and merges
+    /// may have skipped revisions.
+    /// </summary>
     private void RequireSaved(ulong revision, KvHistoryMark mark)
     {
         if (mark.MaySkipRevisions ? revision < Range.Through : revision != Range.Through)

@@ -13,7 +13,10 @@ internal static class RetentionHoldName
         (await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false)).Newest?.Last.Name
         ?? Derive(storage);
 
-    /// <summary>Stable across restarts, so a run that crashed before its first write leaks no retention hold.</summary>
+    /// <summary>
+    /// Derives a name from the location. The name is stable across restarts, so a run that crashes before its first
+    /// write does not leak a retention hold.
+    /// </summary>
     public static string Derive(IBackupStorage storage)
     {
         var location = storage.PathOf("");

@@ -44,7 +44,10 @@ internal sealed class SegmentLines
         file.EndLine();
     }
 
-    /// <summary>Reads the writes of a cut that follow a full backup, and the users before the given second.</summary>
+    /// <summary>
+    /// Reads the writes that are newer than the full backup and within the recovery cut, and the users that were stored
+    /// before the given second.
+    /// </summary>
     /// <exception cref="KvBackupException">The content is invalid.</exception>
     public static SegmentLines Read(BackupFileContent content, BackupKey? key, LogSegment segment, BackupManifest full,
         Func<LogRange, RecoveryCut> cutOf, long usersBefore)
@@ -59,7 +62,10 @@ internal sealed class SegmentLines
         return lines;
     }
 
-    /// <summary>Returns the line's write if it applies. Lines with leases and users are recorded directly.</summary>
+    /// <summary>
+    /// Returns the write on a line if the restore applies it. Lines with leases and users are recorded directly in this
+    /// object.
+    /// </summary>
     private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, (BaseRevisions, RecoveryCut)> ranges,
         long usersBefore)
     {

@@ -3,8 +3,8 @@ using KvStore.Backup.Files;
 namespace KvStore.Backup.Continuous;
 
 /// <summary>
-/// Decides whether a segment without any changes is stored. Such a segment only extends the recovery window, which is
-/// worth two requests to an object store shortly after a change, but rarely while the cluster is idle.
+/// Decides whether to store a segment that has no changes. Such a segment only extends the recovery window and costs
+/// two requests to an object store, so it is stored soon after a change, but only rarely while the cluster is idle.
 /// </summary>
 /// <param name="idleInterval">The time between segments while the cluster is idle.</param>
 /// <param name="time">The clock.</param>
@@ -20,7 +20,9 @@ internal sealed class SegmentSchedule(TimeSpan idleInterval, TimeProvider time)
     private long _wantedRecoveryPoint;
     private long _lastStored;
 
-    /// <summary>Makes the next segment due, and those after it until one is a new recovery point.</summary>
+    /// <summary>
+    /// Makes the next segment due, and also the following segments until the log has a new recovery point.
+    /// </summary>
     public void Request() => _isRequested = true;
 
     /// <summary>Whether <paramref name="next"/> must be stored although it has no changes.</summary>
@@ -31,7 +33,7 @@ internal sealed class SegmentSchedule(TimeSpan idleInterval, TimeProvider time)
     public void RecordStored(LogSegment previous, LogSegment stored)
     {
         var hasWrites = stored.File.Keys > 0;
-        // A window begins only after a segment in which every range has a date.
+        // A recovery window can begin only after a segment in which every range has a timestamp.
         if (hasWrites || stored.HasUsers || _isRequested || previous.Until == 0
             || !KeyspaceSet.AreEqual(stored.Definitions, LogLayout.After(previous).Keyspaces))
             _wantedRecoveryPoint = Math.Max(_wantedRecoveryPoint,

@@ -5,7 +5,9 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Backup.Files;
 
-/// <summary>A key and its value, as stored in one line of a backup file. Persisted: fields are only added.</summary>
+/// <summary>
+/// A key and its value, as stored in one line of a backup file. The format is persisted, so fields may only be added.
+/// </summary>
 /// <param name="Keyspace">The keyspace of the range that the key was read from. It is not part of the line.</param>
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value.</param>
@@ -13,12 +15,16 @@ namespace KvStore.Backup.Files;
 /// <param name="Version">The key's version, or 0 if the line records a deletion.</param>
 internal readonly record struct BackupEntry(string Keyspace, KvBytes Key, KvBytes Value, string? Lease, ulong Version)
 {
-    /// <summary>Escaping can make text six times as long, and the lines of a file have a limit.</summary>
+    /// <summary>
+    /// The largest key or value that is stored as text instead of base64. Escaping can make text six times as long, and
+    /// the length of a line is limited.
+    /// </summary>
     private const int TextBytesMax = 4 << 20;
 
     /// <summary>
-    /// When the key's TTL elapses, by the clock of the process that took the backup, or null if it has none. With a
-    /// <see cref="Lease"/>, it is the deadline of that lease, and is present only if the lease ends with its keys.
+    /// The time at which the key's TTL elapses, by the clock of the process that took the backup, or null if the key
+    /// has no TTL. If the key has a <see cref="Lease"/>, this is the deadline of that lease, and is present only if the
+    /// lease ends together with its keys.
     /// </summary>
     public DateTimeOffset? Expires { get; init; }
 

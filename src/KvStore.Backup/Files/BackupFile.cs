@@ -8,7 +8,9 @@ namespace KvStore.Backup.Files;
 /// <param name="Sha256">The hexadecimal SHA-256 of the stored bytes.</param>
 internal sealed record BackupFile(string Name, ulong Range, long Keys, long Bytes, string Sha256)
 {
-    /// <summary>In particular, the name cannot refer to a file outside the folder.</summary>
+    /// <summary>
+    /// Whether the fields are valid. In particular, the name must not refer to a file outside the folder.
+    /// </summary>
     public bool IsWellFormed() =>
         Keys is >= 0 and <= int.MaxValue && Bytes is >= 0 and <= int.MaxValue
         && Name is [not '.', ..] and { Length: <= 64 } && Name.All(c => char.IsAsciiLetterOrDigit(c) || c == '.');

@@ -9,7 +9,7 @@ namespace KvStore.Backup.Files;
 
 /// <summary>
 /// The folder of one full backup or one log. A full backup is finished once it has a manifest, which is written last.
-/// Until then, a progress file records how far it is.
+/// Until then, a progress file records which parts have been stored.
 /// </summary>
 /// <param name="storage">The backup location.</param>
 /// <param name="folder">The folder's name in the location, or "" if the location is the folder itself.</param>
@@ -41,7 +41,10 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
     public async Task<bool> HasAsync(string file, CancellationToken cancellationToken) =>
         await storage.FindAsync(NameOf(file), cancellationToken).ConfigureAwait(false) is not null;
 
-    /// <summary>A listing may lag behind recent writes, so it does not prove that a file is missing.</summary>
+    /// <summary>
+    /// Lists the files of the folder. A listing may lag behind recent writes, so it does not prove that a file is
+    /// missing.
+    /// </summary>
     public async Task<IReadOnlyList<StoredFile>> ListAsync(CancellationToken cancellationToken) =>
         (await storage.ListAsync(folder, cancellationToken).ConfigureAwait(false))?.Files ?? [];
 
@@ -96,7 +99,10 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
         }
     }
 
-    /// <summary>Compares only names and lengths, which is cheaper than reading the files.</summary>
+    /// <summary>
+    /// Checks that the files of a backup exist. It compares only names and lengths, which is cheaper than reading the
+    /// files.
+    /// </summary>
     public async Task<KvBackupException?> FindMissingFileAsync(BackupManifest manifest,
         CancellationToken cancellationToken)
     {
@@ -130,7 +136,8 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
         ReadSealedAsync(ProgressName, BackupJson.Default.BackupManifest, null, cancellationToken);
 
     /// <summary>Reads a manifest. Its signature is verified only if the user's key is given.</summary>
-    /// <exception cref="KvBackupException">It is missing, corrupt or too new, or the key is wrong.</exception>
+    /// <exception cref="KvBackupException">The manifest is missing or corrupt, has a newer format, or the key is
+    /// wrong.</exception>
     public async Task<T> ReadSealedAsync<T>(string name, JsonTypeInfo<T> type, byte[]? userKey,
         CancellationToken cancellationToken) where T : IManifest =>
         ManifestEnvelope.Open(PathOf(name), await ReadAsync(name, cancellationToken).ConfigureAwait(false), type,

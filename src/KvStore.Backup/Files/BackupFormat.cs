@@ -10,7 +10,10 @@ internal static class BackupFormat
     public const string LeasesFile = "leases" + LinesExtension;
     public const string UsersFile = "users.zst";
 
-    /// <summary>Format 1 compressed with gzip. A log that format 1 began holds files of both kinds.</summary>
+    /// <summary>
+    /// The extension of the gzip files of format 1. A log that was started in format 1 can contain both gzip and zstd
+    /// files.
+    /// </summary>
     public const string Format1LinesExtension = ".jsonl.gz";
 
     public static bool IsGzip(string file) => file.EndsWith(".gz", StringComparison.Ordinal);

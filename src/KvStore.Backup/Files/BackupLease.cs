@@ -3,7 +3,8 @@ using System.Text.Json;
 namespace KvStore.Backup.Files;
 
 /// <summary>A lease and its remaining time to live (TTL) at the time <paramref name="At"/>.</summary>
-/// <param name="Lease">The id of the lease in the source cluster, or its <see cref="NameIn"/> a keyspace.</param>
+/// <param name="Lease">The id of the lease in the source cluster or, for a lease of an etcd keyspace, the result of
+/// <see cref="NameIn"/>.</param>
 /// <param name="TtlMs">The TTL with which the lease was granted.</param>
 /// <param name="RemainingMs">The remaining TTL.</param>
 /// <param name="At">When the cluster reported the remaining TTL.</param>
@@ -12,10 +13,15 @@ internal sealed record BackupLease(string Lease, long TtlMs, long RemainingMs, D
     /// <summary>How late an unrenewed lease may expire because of an election or clock skew.</summary>
     private const long LateMs = 2000;
 
-    /// <summary>The name of a lease that belongs to an etcd keyspace, where any id may be in use.</summary>
+    /// <summary>
+    /// Qualifies the id of a lease with its etcd keyspace, because such a lease may have the same id as another lease.
+    /// </summary>
     public static string NameIn(string keyspace, string id) => $"{keyspace}/{id}";
 
-    /// <summary>The remaining TTL at a time when the lease existed. A lease that outlived it was renewed.</summary>
+    /// <summary>
+    /// Returns the remaining TTL at a time when the lease is known to have existed. If the recorded TTL had run out by
+    /// then, the lease must have been renewed, and the full TTL is returned.
+    /// </summary>
     public TimeSpan RemainingAt(DateTimeOffset time)
     {
         var remaining = RemainingMs + (long)(At - time).TotalMilliseconds;

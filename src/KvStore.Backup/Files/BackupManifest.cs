@@ -3,8 +3,10 @@ using KvStore.Client;
 
 namespace KvStore.Backup.Files;
 
-/// <summary>Describes a full backup (docs/internals/formats/backup.md). Persisted: fields are only added.</summary>
-/// <param name="Format">Raised when an earlier release could not restore the backup.</param>
+/// <summary>
+/// Describes a full backup (docs/internals/formats/backup.md). The type is persisted, so fields may only be added.
+/// </summary>
+/// <param name="Format">The format version, which increases when earlier releases could not restore the backup.</param>
 /// <param name="ClusterId">The id of the source cluster.</param>
 /// <param name="Started">When the backup started.</param>
 /// <param name="Finished">When the backup finished, or null while it is unfinished.</param>
@@ -30,7 +32,10 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     /// <summary>The definitions of the keyspaces. Absent in format 1.</summary>
     public KeyspaceSet? Definitions { get; init; }
 
-    /// <summary>The nodes accept the lease counter of format 1 in place of an id.</summary>
+    /// <summary>
+    /// The newest lease ids of the source cluster. For format 1, this is the lease counter, which the nodes accept in
+    /// place of an id.
+    /// </summary>
     [JsonIgnore]
     public IEnumerable<KvLeaseId> KnownLeases => (NewestLeases ?? [LeaseNumber]).Select(id => new KvLeaseId(id));
 

@@ -7,14 +7,16 @@ namespace KvStore.Backup.Files;
 /// Makes releases that know only backup format 1 refuse a location that holds format 2.
 /// </summary>
 /// <remarks>
-/// Their prune command selects backups by folder name without reading the manifests, and it does not recognize zstd
-/// segments, so it would delete backups that the retention period protects. However, before it deletes anything, it
-/// reads the last segment of every log, as their restore, show and verify commands do. The guard is a log with a single
-/// placeholder segment of format 2, which stops all of them with their message about a newer format.
+/// The prune command of those releases selects backups by folder name without reading the manifests, and does not
+/// recognize zstd segments, so it would delete backups that the retention period protects. However, their prune,
+/// restore, show and verify commands first read the last segment of every log. The guard is a log with a single
+/// placeholder segment of format 2, which makes all these commands fail with an error about a newer format.
 /// </remarks>
 internal static class FormatGuard
 {
-    /// <summary>Sorts before every real log. Current releases skip it.</summary>
+    /// <summary>
+    /// The name of the placeholder log, which sorts before every real log. Current releases skip this log.
+    /// </summary>
     public const string LogName = "19700101T000000.000Z";
 
     private const string Segment = $"{LogFolder.Parent}/{LogName}/0000000000";

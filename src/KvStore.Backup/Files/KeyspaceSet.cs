@@ -3,7 +3,9 @@ using KvStore.Client;
 
 namespace KvStore.Backup.Files;
 
-/// <summary>The keyspaces of a full backup or of a log segment. Persisted: fields are only added.</summary>
+/// <summary>
+/// The keyspaces of a full backup or of a log segment. The type is persisted, so fields may only be added.
+/// </summary>
 /// <param name="IsComplete">Whether these are all keyspaces of the cluster, and not a selection.</param>
 /// <param name="LastId">The greatest id that the cluster had assigned. A greater id means a later keyspace.</param>
 /// <param name="Live">The keyspaces whose ranges the manifest lists.</param>
@@ -30,7 +32,10 @@ internal sealed record KeyspaceSet(bool IsComplete, ulong LastId, List<StoredKey
 
     public ulong IdOf(string name) => Live.Find(keyspace => keyspace.Name == name)?.Id ?? 0;
 
-    /// <summary>Whether the ranges of each keyspace that is newer than an id begin before its first write.</summary>
+    /// <summary>
+    /// Whether every keyspace with an id greater than <paramref name="lastId"/> is covered from its first write by the
+    /// given ranges.
+    /// </summary>
     public bool StartsKeyspacesAfter(ulong lastId, IEnumerable<(ulong Keyspace, ulong After)> ranges) =>
         ranges.All(range => range.Keyspace <= lastId
             || Live.Exists(keyspace => keyspace.Id == range.Keyspace && keyspace.FirstRevision == range.After));

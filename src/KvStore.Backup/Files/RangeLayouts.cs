@@ -7,14 +7,19 @@ namespace KvStore.Backup.Files;
 /// </remarks>
 internal static class RangeLayouts
 {
-    /// <summary>Whether no range has bounds, or the ranges of each keyspace cover it.</summary>
+    /// <summary>
+    /// Whether the ranges of each keyspace cover the whole keyspace. Also true if no range has bounds, as in format 1.
+    /// </summary>
     public static bool IsWellFormed(IReadOnlyList<IStoredRange> ranges) =>
         ranges.All(range => range.Keys is null) || ranges.GroupBy(range => range.Keyspace)
             .All(keyspace => RangeBounds.CoverKeyspace(keyspace.Select(range => range.Keys)));
 
     public static bool HasBounds(IReadOnlyList<IStoredRange> ranges) => ranges is [{ Keys: not null }, ..];
 
-    /// <summary>Whether both lists cover the same keys, and <see cref="Overlaps"/> finds all their pairs.</summary>
+    /// <summary>
+    /// Whether both lists cover the same keys, and <see cref="Overlaps"/> can find every overlapping pair of their
+    /// ranges.
+    /// </summary>
     public static bool AreComparable(IReadOnlyList<IStoredRange> one, IReadOnlyList<IStoredRange> other) =>
         HasBounds(one) && HasBounds(other)
             ? one.Select(KeyspaceOf).ToHashSet().SetEquals(other.Select(KeyspaceOf))

@@ -3,19 +3,19 @@ using KvStore.Client;
 
 namespace KvStore.Backup.Files;
 
-/// <summary>The definition of a keyspace in a backup. Persisted: fields are only added.</summary>
+/// <summary>The definition of a keyspace in a backup. The type is persisted, so fields may only be added.</summary>
 /// <param name="Id">The id in the source cluster, or 0 if it is built in. Later keyspaces have greater ids.</param>
-/// <param name="Name">The name, which a later keyspace may have too.</param>
+/// <param name="Name">The name of the keyspace, which a later keyspace may reuse.</param>
 /// <param name="Sharding">One of <c>anywhere</c>, <c>prefix</c> and <c>never</c>.</param>
 internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
 {
-    /// <summary>In the order of <see cref="KvSharding"/>.</summary>
+    /// <summary>The stored names of the sharding modes, in the order of <see cref="KvSharding"/>.</summary>
     private static readonly string[] Modes = ["anywhere", "prefix", "never"];
 
     /// <summary>Whether the keyspace was created for the etcd API, or is the built-in keyspace for it.</summary>
     public bool Etcd { get; init; }
 
-    /// <summary>0 if there is no quota.</summary>
+    /// <summary>The storage quota, or 0 if there is none.</summary>
     public long QuotaBytes { get; init; }
 
     /// <summary>The Unix second of the creation, or 0 for a built-in keyspace.</summary>
@@ -24,7 +24,7 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
     /// <summary>The revision before the first write.</summary>
     public ulong FirstRevision { get; init; }
 
-    /// <summary>In lowercase hexadecimal and in key order. Absent if there are none.</summary>
+    /// <summary>The spread prefixes, in lowercase hexadecimal and in key order. Absent if there are none.</summary>
     public List<string>? SpreadPrefixes { get; init; }
 
     /// <summary>Absent if the keyspace has no placement policy.</summary>

@@ -2,7 +2,9 @@ using KvStore.Client;
 
 namespace KvStore.Backup.Files;
 
-/// <summary>The placement policy of a keyspace in a backup. Persisted: fields are only added.</summary>
+/// <summary>
+/// The placement policy of a keyspace in a backup. The type is persisted, so fields may only be added.
+/// </summary>
 /// <param name="LeaderRegions">The regions for the leaders, most preferred first.</param>
 /// <param name="Survive">One of <c>none</c>, <c>zone</c> and <c>region</c>.</param>
 /// <param name="Replicas">The number of voters, or 0 for the cluster's default.</param>
@@ -10,7 +12,7 @@ namespace KvStore.Backup.Files;
 internal sealed record StoredPlacement(List<string> LeaderRegions, string Survive, int Replicas,
     List<string> ReadRegions)
 {
-    /// <summary>In the order of <see cref="KvSurvivalGoal"/>.</summary>
+    /// <summary>The stored names of the survival goals, in the order of <see cref="KvSurvivalGoal"/>.</summary>
     private static readonly string[] Goals = ["none", "zone", "region"];
 
     public static StoredPlacement? Of(KvPlacement? placement) => placement is null ? null : new(

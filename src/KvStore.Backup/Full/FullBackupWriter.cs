@@ -12,7 +12,7 @@ namespace KvStore.Backup.Full;
 
 /// <summary>
 /// Takes a full backup: the keys and leases, then the users and the manifest. From cluster version 3 on, all ranges are
-/// read from one snapshot. Below that version, each range has its own.
+/// read from one snapshot. Below that version, each range has its own snapshot.
 /// </summary>
 internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage storage, byte[]? userKey,
     KvBackupOptions options, TimeProvider time, Notices notices)
@@ -25,7 +25,9 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     /// <summary>The time for which the cluster retains history for a backup that was interrupted.</summary>
     public static readonly TimeSpan HoldTimeToLive = TimeSpan.FromMinutes(10);
 
-    /// <summary>The keyspaces of the current attempt that can be dropped.</summary>
+    /// <summary>
+    /// The ids of the user-created keyspaces in the current attempt, which may be dropped during the backup.
+    /// </summary>
     private List<ulong> _created = [];
 
     /// <summary>The keyspaces of the current attempt that have leases of their own.</summary>
@@ -36,11 +38,16 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     public Task<StoredBackup> CreateAsync(CancellationToken cancellationToken) =>
         RepeatAfterDropsAsync(() => TryCreateAsync(cancellationToken), cancellationToken);
 
-    /// <summary>Takes a backup for a log. A backup that started before the log cannot be its base.</summary>
+    /// <summary>
+    /// Takes a full backup as the base of a log. A backup that started before the log cannot serve as its base.
+    /// </summary>
     public Task<StoredBackup> CreateBaseAsync(DateTimeOffset logStarted, CancellationToken cancellationToken) =>
         RepeatAfterDropsAsync(() => TryCreateBaseAsync(logStarted, cancellationToken), cancellationToken);
 
-    /// <summary>A drop does not wait for a full backup, which then starts again without the keyspace.</summary>
+    /// <summary>
+    /// Restarts the backup without a keyspace that is dropped during it, because a drop does not wait for a full
+    /// backup.
+    /// </summary>
     private async Task<StoredBackup> RepeatAfterDropsAsync(Func<Task<StoredBackup>> create,
         CancellationToken cancellationToken)
     {
@@ -72,7 +79,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             throw BackupLocation.IsSingleBackup(root);
         var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
         var logs = await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false);
-        // The survey follows the catalog, so that no backup in the catalog can be ahead of it.
+        // The cluster is surveyed after the catalog is read, so that no backup in the catalog has newer revisions than
+        // the survey.
         var (map, survey) = await SurveyAsync(cancellationToken).ConfigureAwait(false);
         catalog.WarnOfUnreadable(notices);
         LocationOwner.CheckForFullBackup(catalog, logs, survey, notices);
@@ -90,7 +98,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     private Task<(KvClusterMap Map, ClusterSurvey Survey)> SurveyAsync(CancellationToken cancellationToken) =>
         CurrentMap.UseAsync(cluster, time, async current =>
         {
-            // A node that is cut off returns its last map, and the backup would silently lack the newer keyspaces.
+            // Other nodes are asked too, because a partitioned node returns an outdated map, and the backup would then
+            // silently lack the newer keyspaces.
             var nodes = await cluster.SurveyVersionAsync(current, cancellationToken).ConfigureAwait(false);
             var map = RangeSelection.WithoutDropping(nodes.NewerMap ?? current);
             return (map, await ClusterSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, cancellationToken)
@@ -139,7 +148,10 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         }
     }
 
-    /// <summary>The backup is complete, so neither a failure nor a cancellation may report it as unfinished.</summary>
+    /// <summary>
+    /// Reports the finished backup to the cluster's metrics. The backup is already complete, so neither a failure nor a
+    /// cancellation of this call may make it appear unfinished.
+    /// </summary>
     private async Task RecordAsync()
     {
         try
@@ -152,7 +164,10 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         }
     }
 
-    /// <summary>Ranges that were read at different times are usable only if no transaction spanned them.</summary>
+    /// <summary>
+    /// Fails if the cluster was upgraded to support cross-range transactions during the backup. Ranges that were read
+    /// at different times are consistent only if no transaction spanned them.
+    /// </summary>
     private async Task ConfirmNoUpgradeAsync(KvClusterMap map, CancellationToken cancellationToken)
     {
         var after = await cluster.SurveyVersionAsync(map, cancellationToken).ConfigureAwait(false);
@@ -183,7 +198,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             if (resumed is null)
             {
                 var snapshot = await cluster.History.SnapshotAsync(scope, cancellationToken).ConfigureAwait(false);
-                // The snapshot goes by name, and must not contain a keyspace that has replaced one of the manifest.
+                // The snapshot selects keyspaces by name, so it would be wrong if a keyspace of the manifest had been
+                // dropped and recreated with the same name.
                 if (!await AreKeyspacesLiveAsync(cancellationToken).ConfigureAwait(false))
                     throw new KvUnavailableException("a keyspace was dropped during the backup");
                 await backup.BeginSnapshotAsync(id, snapshot, cancellationToken).ConfigureAwait(false);
@@ -240,7 +256,10 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         }
     }
 
-    /// <summary>Runs after the last snapshot, so that the lease of every key is stored unless it has ended.</summary>
+    /// <summary>
+    /// Stores the leases. It runs after the last snapshot is taken, so that the lease of every key is stored unless it
+    /// has expired or was revoked.
+    /// </summary>
     private async Task<BackupFile?> WriteLeasesAsync(PendingBackup backup, CancellationToken cancellationToken)
     {
         using var writer = new BackupFileWriter(backup.Folder, backup.Key);
@@ -277,7 +296,9 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         return await writer.StoreAsync(BackupFormat.UsersFile, 0, 1, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Grants a short lease in each group. A restored cluster issues only lease ids after these.</summary>
+    /// <summary>
+    /// Grants a short lease in each group to learn the newest lease ids. A restored cluster issues only greater ids.
+    /// </summary>
     private async Task<List<ulong>> GrantProbeLeasesAsync(KvClusterMap map, CancellationToken cancellationToken)
     {
         var grants = map.Ranges.DistinctBy(place => place.Group).Select(place => cluster.GrantAsync(

@@ -15,7 +15,10 @@ namespace KvStore.Backup.Full;
 /// </summary>
 internal sealed class PendingBackup : IAsyncDisposable
 {
-    /// <summary>After a longer interruption, the backup would be too old to be worth completing.</summary>
+    /// <summary>
+    /// How long an interrupted backup can be resumed. After a longer interruption, it is too old to be worth
+    /// completing.
+    /// </summary>
     public static readonly TimeSpan ResumableFor = TimeSpan.FromHours(1);
 
     /// <summary>
@@ -111,7 +114,7 @@ internal sealed class PendingBackup : IAsyncDisposable
             await Folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Discards all that was stored, so that every range is read from the given snapshot.</summary>
+    /// <summary>Discards all stored files, so that every range is read from the given snapshot.</summary>
     /// <param name="hold">The id of the snapshot's hold.</param>
     /// <param name="snapshot">The snapshot. Its ranges replace those with which the backup was opened.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
@@ -202,8 +205,8 @@ internal sealed class PendingBackup : IAsyncDisposable
     }
 
     /// <summary>
-    /// An outdated progress file is safe. A resumed backup replaces or deletes the files that it does not list, and a
-    /// backup is not resumed if a listed file was discarded.
+    /// Saves the progress file. An outdated progress file is safe: a resumed backup replaces or deletes the data files
+    /// that are not listed, and a backup is not resumed if a listed file was discarded.
     /// </summary>
     private async Task SaveProgressAsync(CancellationToken cancellationToken)
     {

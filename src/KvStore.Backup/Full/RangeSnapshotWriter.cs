@@ -8,12 +8,14 @@ namespace KvStore.Backup.Full;
 /// <summary>
 /// Copies the snapshot of one range into data files. An interrupted copy resumes at the same revision after the last
 /// stored key. If the cluster has compacted that revision, a range with its own snapshot is copied again from a new
-/// one. If all ranges share a snapshot, the error is passed on, because all of them must be copied again.
+/// snapshot. If all ranges share a snapshot, the error is rethrown, because all ranges must be copied again.
 /// </summary>
 internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup backup, ProgressMeter meter,
     TimeProvider time)
 {
-    /// <summary>The keys and values per file. It bounds the memory of a reader and the work lost in a crash.</summary>
+    /// <summary>
+    /// The maximum bytes of keys and values per file. It bounds the memory of a reader and the work lost in a crash.
+    /// </summary>
     private const long FileBytesMax = 16 << 20;
 
     public async Task WriteAsync(KvRangePlace place, CancellationToken cancellationToken)

@@ -4,8 +4,8 @@ using KvStore.Shared.Transfers;
 namespace KvStore.Backup.Restores;
 
 /// <summary>
-/// Writes restored entries in batches, and keeps as many batches in flight as the path to the cluster carries. The
-/// batches may be applied in any order, so a key must be added only once.
+/// Writes restored entries in batches, and adapts the number of batches in flight to the capacity of the connection to
+/// the cluster. The batches may be applied in any order, so a key must be added only once.
 /// </summary>
 /// <param name="write">Writes one batch, given the path of its file.</param>
 /// <param name="time">Measures the latency of a batch.</param>
@@ -33,7 +33,10 @@ internal sealed class EntryBatcher(Func<List<BackupEntry>, string, CancellationT
         if (_batchBytes >= BatchBytes) await SendAsync(path, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Sends the added entries, and waits only for room in the window. Call it after each file.</summary>
+    /// <summary>
+    /// Sends the added entries. It waits only until the limit on batches in flight allows that, and not for the
+    /// response. Call it after each file.
+    /// </summary>
     /// <exception cref="KvBackupException">An entry could not be written.</exception>
     public async Task SendAsync(string path, CancellationToken cancellationToken)
     {

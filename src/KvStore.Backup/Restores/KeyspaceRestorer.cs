@@ -4,9 +4,9 @@ using KvStore.Client;
 namespace KvStore.Backup.Restores;
 
 /// <summary>
-/// Gives the target of a restore the keyspaces of the backup, with their spread prefixes, cuts, quotas and placement
-/// policies. The ranges are cut while they are empty, so that the keys go to all groups from the start. Every step can
-/// be repeated.
+/// Creates the keyspaces of the backup in the target cluster, with their spread prefixes, range boundaries, quotas and
+/// placement policies. The ranges are split while they are empty, so that the keys are distributed over all groups from
+/// the start. Every step is idempotent.
 /// </summary>
 internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, TimeProvider time, Notices notices)
 {
@@ -80,7 +80,10 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
                 await PlaceAsync(keyspace.Name, placement, map, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>The target may have other regions than the source, which must not make the restore fail.</summary>
+    /// <summary>
+    /// Applies a placement policy. The target may have different regions from the source, which must not make the
+    /// restore fail.
+    /// </summary>
     private async Task PlaceAsync(string name, KvPlacement placement, KvClusterMap map,
         CancellationToken cancellationToken)
     {
@@ -100,11 +103,17 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         }
     }
 
-    /// <summary>A keyspace with another name is never created, because that name may be a typing error.</summary>
+    /// <summary>
+    /// Returns the keyspaces that the restore may create. A target keyspace whose name differs from the source is never
+    /// created, because the name may be a typing error.
+    /// </summary>
     private static IEnumerable<RestoredKeyspace> Selected(RestoreSource source, RestoreTarget target) =>
         source.Keyspaces.Where(keyspace => target.Includes(keyspace.Definition.Name) && target.Into == target.Keyspace);
 
-    /// <summary>The cuts only affect speed, so the restore continues without those that the cluster refuses.</summary>
+    /// <summary>
+    /// Splits the keyspace at the saved range boundaries. The splits affect only performance, so the restore continues
+    /// if the cluster refuses some of them.
+    /// </summary>
     private async Task CutAsync(RestoredKeyspace keyspace, KvClusterMap map, CancellationToken cancellationToken)
     {
         var options = new KvSplitOptions { Keyspace = keyspace.Definition.Name };

@@ -4,10 +4,11 @@ namespace KvStore.Backup.Restores;
 
 /// <summary>Selects the logged writes that a restore applies to its full backup.</summary>
 /// <remarks>
-/// All writes of a transaction have one timestamp, which is not before that of any write that the transaction read or
-/// overwrote. The writes before a second therefore contain whole transactions and their causes, whatever the clocks
-/// showed, provided that every range has stored all its writes before that second. The snapshot of a full backup has
-/// the same property, and so has the union of both.
+/// All writes of a transaction have the same timestamp, which is not earlier than the timestamp of any write that the
+/// transaction read or overwrote. The writes before a given second therefore consist of whole transactions and
+/// everything that they depend on, regardless of clock skew, provided that every range has stored all its writes before
+/// that second. The snapshot of a full backup has the same property, and so does the union of the snapshot and those
+/// writes.
 /// </remarks>
 /// <param name="Before">Writes with this Unix second or a later one are left out.</param>
 internal readonly record struct RecoveryCut(long Before)

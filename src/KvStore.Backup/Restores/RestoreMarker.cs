@@ -7,8 +7,8 @@ using KvStore.Client;
 namespace KvStore.Backup.Restores;
 
 /// <summary>
-/// Prepares the target of a restore. The target must be empty unless the same restore was started there before, which
-/// a marker key in the keyspace "system" records until the restore finishes.
+/// Prepares the target of a restore. The target must be empty unless the same restore was started there before. A
+/// marker key in the keyspace "system" identifies the restore until it finishes.
 /// </summary>
 internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target, Notices notices)
 {

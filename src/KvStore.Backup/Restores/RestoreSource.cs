@@ -44,7 +44,9 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     /// <summary>The logged writes to restore. There must be at least one segment.</summary>
     public RecoveryCut Cut => At is { } at ? new RecoveryCut(at) : RecoveryCut.Newest(Segments[^1].Ranges);
 
-    /// <summary>Reads what one of the segments adds to the full backup, up to the recovery point.</summary>
+    /// <summary>
+    /// Reads the changes in a segment that are newer than the full backup and precede the recovery point.
+    /// </summary>
     public async Task<SegmentLines> ReadAsync(LogSegment segment, CancellationToken cancellationToken)
     {
         var cut = Cut;

@@ -11,7 +11,9 @@ namespace KvStore.Backup.Restores;
 /// </summary>
 internal sealed class RestoreSourceSelector
 {
-    /// <summary>The ranges of a healthy cluster are stored up to times that differ by less than this.</summary>
+    /// <summary>
+    /// In a healthy cluster, the times up to which the ranges are stored differ by less than this many seconds.
+    /// </summary>
     private const int OmittedSecondsMax = 10;
 
     private static readonly TimeSpan ClockSkewMax = TimeSpan.FromMinutes(5);
@@ -38,8 +40,8 @@ internal sealed class RestoreSourceSelector
         var backups = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
         var newest = backups.RequireNewest();
         backups.WarnOfUnreadable(notices);
-        // The log after a backup of all keyspaces also has those that were created later. A backup of format 1 does
-        // not say whether it has all keyspaces.
+        // A backup of all keyspaces is always eligible, because its log also contains the keyspaces that were created
+        // later. A backup of format 1 does not record whether it covers all keyspaces.
         var eligible = backups.Finished.FindAll(backup =>
             backup.Manifest.Definitions is not { IsComplete: false }
             || backup.Manifest.Keyspaces.Any(target.Includes));
@@ -61,7 +63,9 @@ internal sealed class RestoreSourceSelector
         return source;
     }
 
-    /// <summary>A full backup with its log precedes the same backup alone.</summary>
+    /// <summary>
+    /// Orders the candidates from newest to oldest. A full backup with its log is preferred to the same backup alone.
+    /// </summary>
     private static List<Candidate> NewestFirst(List<StoredBackup> backups, LogCatalog logs) =>
     [
         .. logs.Windows.Select(window => new Candidate(window.Base, window))

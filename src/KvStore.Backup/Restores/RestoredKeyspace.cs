@@ -6,11 +6,14 @@ namespace KvStore.Backup.Restores;
 /// <summary>A keyspace that exists at the recovery point of a restore.</summary>
 /// <param name="Definition">Its newest definition in the files that the restore reads.</param>
 /// <param name="Ranges">Its ranges at the time of that definition.</param>
-/// <param name="SavedSecond">If the log lacks its last writes before a drop, the second from which it does.</param>
+/// <param name="SavedSecond">If the keyspace was dropped before the log saved its last writes, the first second whose
+/// writes may be missing. Otherwise null.</param>
 internal sealed record RestoredKeyspace(StoredKeyspace Definition, IReadOnlyList<IStoredRange> Ranges,
     long? SavedSecond)
 {
-    /// <summary>Returns the keyspaces that were created and not dropped before a second, or before the end.</summary>
+    /// <summary>
+    /// Returns the keyspaces that exist at the given second, or at the end of the segments if the second is null.
+    /// </summary>
     public static List<RestoredKeyspace> At(long? second, BackupManifest full, List<LogSegment> segments)
     {
         var first = full.Definitions ?? new KeyspaceSet(IsComplete: false, LastId: 0, [], []);
@@ -19,7 +22,8 @@ internal sealed record RestoredKeyspace(StoredKeyspace Definition, IReadOnlyList
             keyspace => (Definition: keyspace, Ranges: (IReadOnlyList<IStoredRange>)full.Ranges));
         foreach (var segment in segments)
         {
-            // An older keyspace that the full backup lacks was dropped before it.
+            // A keyspace that predates the full backup but is not part of it was dropped before the backup, and is
+            // skipped.
             foreach (var keyspace in segment.Definitions?.Live ?? [])
                 if (newest.ContainsKey((keyspace.Id, keyspace.Name))
                     || (keyspace.Id > first.LastId && keyspace.CreatedSecond < before))

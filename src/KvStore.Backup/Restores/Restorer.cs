@@ -14,8 +14,8 @@ namespace KvStore.Backup.Restores;
 internal sealed class Restorer
 {
     /// <summary>
-    /// For a lease that ended before the backup could query it. Its keys are restored, because they may have moved to
-    /// another lease in the meantime.
+    /// The TTL for a lease that expired or was revoked before the backup could query it. Its keys are restored, because
+    /// they may have been attached to another lease in the meantime.
     /// </summary>
     private static readonly TimeSpan UnknownLeaseTtl = TimeSpan.FromMinutes(1);
 
@@ -38,7 +38,9 @@ internal sealed class Restorer
     /// <summary>The target's keyspaces that have leases of their own. Null until such a lease is restored.</summary>
     private List<string>? _withLeases;
 
-    /// <summary>Null for a full backup alone, which has a snapshot time for each range.</summary>
+    /// <summary>
+    /// The recovery point, or null for a full backup without a log, which has a snapshot time for each range.
+    /// </summary>
     private DateTimeOffset? _recoveryPoint;
 
     public Restorer(IBackupCluster cluster, RestoreTarget target, TimeProvider time, Notices notices)
@@ -48,7 +50,7 @@ internal sealed class Restorer
         _batcher = new EntryBatcher(WriteBatchAsync, time);
     }
 
-    /// <summary>Restores the definitions of the keyspaces. Without it, the keyspaces must exist.</summary>
+    /// <summary>Restores the definitions of the keyspaces. If it is null, the keyspaces must already exist.</summary>
     public KeyspaceRestorer? Keyspaces { get; init; }
 
     /// <exception cref="KvBackupException">The target is not suitable, or a key could not be written.</exception>
@@ -116,7 +118,10 @@ internal sealed class Restorer
         await _batcher.DrainAsync().ConfigureAwait(false);
     }
 
-    /// <summary>A key names its lease by the id alone, even if the lease belongs to the key's keyspace.</summary>
+    /// <summary>
+    /// Returns the name under which the backup stores a key's lease. A key stores only the lease id, even if the lease
+    /// belongs to the key's etcd keyspace.
+    /// </summary>
     private string NameOf(string keyspace, string lease) =>
         BackupLease.NameIn(keyspace, lease) is var name && _leases.ContainsKey(name) ? name : lease;
 
@@ -153,7 +158,10 @@ internal sealed class Restorer
     private static KvBackupException Failed(string path, KvException cause) =>
         new(KvBackupError.Failed, $"{path}: {cause.Message}", cause);
 
-    /// <summary>The lease of an etcd keyspace becomes an ordinary lease if its keys go to another kind.</summary>
+    /// <summary>
+    /// Grants the replacement for a saved lease. A lease of an etcd keyspace becomes an ordinary lease if the target
+    /// keyspace has no leases of its own.
+    /// </summary>
     private async Task<KvLeaseId> GrantAsync(BackupEntry entry, bool isOrdinary, CancellationToken cancellationToken)
     {
         var ttl = RemainingTtl(entry.Lease!, entry.TimeToLive);
@@ -172,7 +180,9 @@ internal sealed class Restorer
         return remaining > KvLeases.TimeToLiveMin ? remaining : KvLeases.TimeToLiveMin;
     }
 
-    /// <summary>Loads the keys in bulk. A key with a lease is put alone, because its lease may have expired.</summary>
+    /// <summary>
+    /// Loads the keys in bulk. A key with a lease is written with a separate put, because its lease may have expired.
+    /// </summary>
     private async Task WriteBatchAsync(List<BackupEntry> batch, string path, CancellationToken cancellationToken)
     {
         var loads = batch.Where(entry => entry.Lease is null).GroupBy(entry => entry.Keyspace)
@@ -188,7 +198,9 @@ internal sealed class Restorer
         }
     }
 
-    /// <summary>The files of a full backup are sorted already, but the segments of a continuous one are not.</summary>
+    /// <summary>
+    /// Sorts entries by key. The files of a full backup are already sorted, but log segments are not.
+    /// </summary>
     private static List<KvLoadEntry> Sorted(IEnumerable<BackupEntry> entries)
     {
         var sorted = entries.Select(entry =>
@@ -212,6 +224,8 @@ internal sealed class Restorer
         }
     }
 
-    /// <summary>A put cannot set a higher version, but the source cluster may have stored one.</summary>
+    /// <summary>
+    /// Caps the version at the maximum that a put can set. The source cluster may have stored a higher version.
+    /// </summary>
     private static ulong VersionOf(BackupEntry entry) => Math.Min(entry.Version, long.MaxValue);
 }

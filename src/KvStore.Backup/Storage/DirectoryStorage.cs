@@ -83,7 +83,9 @@ internal sealed class DirectoryStorage(string directory) : IBackupStorage
     private static StoredFile? Describe(string path) =>
         new FileInfo(path) is { Exists: true } file ? new(file.Name, file.Length, file.LastWriteTimeUtc) : null;
 
-    /// <summary>Waits for the disk on its own thread, so that the thread pool keeps reading and compressing.</summary>
+    /// <summary>
+    /// Writes a file on a dedicated thread, so that the thread pool keeps reading and compressing during the disk wait.
+    /// </summary>
     private Task WriteAsync(string name, ReadOnlyMemory<byte> content, bool overwrite,
         CancellationToken cancellationToken) =>
         Task.Factory.StartNew(() => Write(PathOf(name), content.Span, overwrite), cancellationToken,
@@ -98,7 +100,7 @@ internal sealed class DirectoryStorage(string directory) : IBackupStorage
         try
         {
             DurableFiles.Write(file, content);
-            // The exclusive lock would keep readers out.
+            // The file is closed before it is renamed, because its exclusive lock would block readers.
             file.Close();
             File.Move(file.Name, path, overwrite);
         }

@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace KvStore.Backup.Storage;
 
-/// <summary>Creates private files and makes them durable. .NET would ignore a failed fsync.</summary>
+/// <summary>
+/// Creates files that only their owner can access, and makes them durable. It calls fsync directly, because .NET
+/// ignores a failed fsync.
+/// </summary>
 internal static class DurableFiles
 {
     private const int ReadOnly = 0;
@@ -71,7 +74,10 @@ internal static class DurableFiles
         }
     }
 
-    /// <summary>EPERM, EINVAL, ENOSYS and EOPNOTSUPP, as sandboxes and some file systems return them.</summary>
+    /// <summary>
+    /// Whether the error is EPERM, EINVAL, ENOSYS or EOPNOTSUPP, which sandboxes and some file systems return for an
+    /// unsupported call.
+    /// </summary>
     private static bool IsUnsupported(int error) => error is 1 or 22 or 38 or 95;
 
     private static void Require(int result, string path)

@@ -14,7 +14,9 @@ namespace KvStore.Backup.Storage;
 /// </summary>
 internal sealed class S3Bucket(S3Settings settings) : IDisposable
 {
-    /// <summary>Well below the 15 minutes after which a request signature expires.</summary>
+    /// <summary>
+    /// The timeout of a transfer, which is well below the 15 minutes after which a request signature expires.
+    /// </summary>
     private static readonly TimeSpan TransferTimeMax = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RequestTimeMax = TimeSpan.FromMinutes(1);
 
@@ -266,8 +268,8 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
     }
 
     /// <summary>
-    /// Repeats a request once with reloaded credentials, and a few times if it is throttled or has met a concurrent
-    /// request. Such a conflict says nothing about the condition of a write.
+    /// Retries a request once with reloaded credentials, and a few times if it is throttled or conflicts with a
+    /// concurrent request. Such a conflict does not mean that the condition of a write has failed.
     /// </summary>
     private async Task<T> RetryAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {

@@ -12,7 +12,9 @@ internal sealed class S3Lock : IAsyncDisposable
     internal static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(5);
     internal static readonly TimeSpan StaleAfter = 3 * RenewalInterval;
 
-    /// <summary>After a longer pause, the holder renews the lock before it writes.</summary>
+    /// <summary>
+    /// How long a renewal is trusted. If the last renewal is older, the holder renews the lock before it writes a file.
+    /// </summary>
     private static readonly TimeSpan TrustedFor = 2 * RenewalInterval;
 
     /// <summary>Stores limit the versions of an object, so the old ones are deleted about once per minute.</summary>
@@ -69,7 +71,9 @@ internal sealed class S3Lock : IAsyncDisposable
     /// <exception cref="KvBackupException">Another process has taken the lock over.</exception>
     public Task RequireAsync(CancellationToken cancellationToken) => RenewAsync(TrustedFor, cancellationToken);
 
-    /// <summary>If the object cannot be deleted, it becomes stale and the next process takes it over.</summary>
+    /// <summary>
+    /// Releases the lock. If the lock object cannot be deleted, it becomes stale and the next process takes it over.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         await _released.CancelAsync().ConfigureAwait(false);
@@ -77,7 +81,10 @@ internal sealed class S3Lock : IAsyncDisposable
         await RemoveAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>After a failed renewal, the next write renews the lock and reports any failure.</summary>
+    /// <summary>
+    /// Renews the lock periodically. A failure is ignored here, because the next write then renews the lock and reports
+    /// any error.
+    /// </summary>
     private async Task KeepAsync()
     {
         for (var renewal = 1L; !IsReleased; renewal++)
@@ -89,7 +96,10 @@ internal sealed class S3Lock : IAsyncDisposable
         }
     }
 
-    /// <summary>The time limit keeps a slow store from delaying the next renewal until the lock is stale.</summary>
+    /// <summary>
+    /// Deletes old versions of the lock object. The timeout prevents a slow store from delaying the next renewal until
+    /// the lock is stale.
+    /// </summary>
     private async Task DeleteOldVersionsAsync()
     {
         using var limit = new CancellationTokenSource(RenewalInterval / 2, _time);

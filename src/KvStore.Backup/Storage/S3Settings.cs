@@ -8,8 +8,8 @@ namespace KvStore.Backup.Storage;
 
 /// <summary>
 /// The address of a bucket and the credentials for it (docs/operating/s3.md). Every AWS client must be given its
-/// credentials, its region or endpoint, and its configuration mode. The AWS SDK would look up a missing one at the
-/// instance metadata service, and its only other switch for that is an environment variable of the whole process.
+/// credentials, its region or endpoint, and its configuration mode. Otherwise the AWS SDK queries the instance metadata
+/// service for the missing setting, and only a process-wide environment variable can disable that query.
 /// </summary>
 /// <param name="Bucket">The name of the bucket.</param>
 /// <param name="Folder">The key prefix without a leading or trailing '/', or "" for the whole bucket.</param>
@@ -106,7 +106,9 @@ internal sealed record S3Settings(string Bucket, string Folder, Uri? Endpoint, s
         return name is null ? null : throw Invalid($"AWS_PROFILE: there is no profile '{name}' in {path}");
     }
 
-    /// <summary>The AWS SDK reads a profile file completely, whatever its size.</summary>
+    /// <summary>
+    /// Checks the size of a profile file in advance, because the AWS SDK reads the whole file regardless of its size.
+    /// </summary>
     private static void RequireSmallText(string path)
     {
         try

@@ -8,10 +8,11 @@ using KvStore.Protocol.Text;
 namespace KvStore.Backup.Storage;
 
 /// <summary>Exchanges a web identity token, such as a Kubernetes service account token, for temporary keys.</summary>
-/// <param name="TokenFile">Read for each exchange, because the platform rotates the token.</param>
+/// <param name="TokenFile">The token's file. It is read for each exchange, because the platform rotates the
+/// token.</param>
 /// <param name="Role">The ARN of the role to assume.</param>
 /// <param name="SessionName">Identifies the session in the provider's audit log.</param>
-/// <param name="Endpoint">The Security Token Service (STS), or null for that of AWS in the region.</param>
+/// <param name="Endpoint">The address of the Security Token Service (STS), or null for the regional STS of AWS.</param>
 /// <param name="Region">The region of the bucket.</param>
 internal sealed record WebIdentity(string TokenFile, string Role, string SessionName, Uri? Endpoint, string Region)
 {

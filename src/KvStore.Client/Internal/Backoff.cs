@@ -1,8 +1,8 @@
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// Pauses that double from attempt to attempt up to a limit, each shortened at random by up to a half, so that many
-/// clients do not come back at once.
+/// Exponential backoff with jitter. The delay doubles with each attempt up to a limit, and is randomly shortened by up
+/// to half, so that many clients do not retry at the same time.
 /// </summary>
 internal sealed class Backoff(TimeSpan min, TimeSpan max, TimeProvider time)
 {
@@ -15,7 +15,7 @@ internal sealed class Backoff(TimeSpan min, TimeSpan max, TimeProvider time)
     public TimeSpan After(int attempts) =>
         WithJitter(TimeSpan.FromTicks(Math.Min(max.Ticks, min.Ticks << Math.Clamp(attempts, 0, DoublingsMax))));
 
-    /// <summary>The same in ticks of the time provider's timestamps.</summary>
+    /// <summary>Returns the result of <see cref="After"/> in timestamp ticks of the time provider.</summary>
     public long Ticks(int attempts) => ToTicks(After(attempts));
 
     public long ToTicks(TimeSpan span) => (long)(span.TotalSeconds * time.TimestampFrequency);

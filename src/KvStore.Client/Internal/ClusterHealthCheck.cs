@@ -2,7 +2,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Whether the cluster answers a linearizable read in time.</summary>
+/// <summary>A health check that passes if the cluster answers a linearizable read within the timeout.</summary>
 internal sealed class ClusterHealthCheck(IKvClient client, TimeSpan? timeout) : IHealthCheck
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(2);

@@ -8,26 +8,29 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Decides where each attempt of an operation goes and what follows from its failure. Thread-safe.</summary>
+/// <summary>
+/// Routes each attempt of an operation to a node, and decides whether to retry it after a failure. Thread-safe.
+/// </summary>
 internal sealed class Dispatcher
 {
     public static readonly Failure Disposed = new(ErrorCode.Unavailable, "the client was disposed");
 
     /// <summary>
-    /// So often is an operation sent to a better place at once when a node says that it is not the right one; after
-    /// that with pauses.
+    /// The number of attempts that are retried immediately when a node redirects the operation. Later retries use
+    /// backoff.
     /// </summary>
     private const int ImmediateRetriesMax = 2;
 
     /// <summary>
-    /// How many maps must show too low a cluster version, or lack a keyspace, before a call is refused. The first one
-    /// may have been requested before the upgrade or the creation.
+    /// The number of cluster maps that must lack a keyspace or a required cluster version before a call is refused. One
+    /// map is not enough, because it may have been requested before the keyspace was created or the cluster was
+    /// upgraded.
     /// </summary>
     private const int MapsBeforeRefusal = 2;
 
     /// <summary>
-    /// While operations wait for a leader, the nodes are asked this often who it is: an operation's own pauses grow
-    /// longer than an election needs.
+    /// The interval at which the cluster map is refreshed while operations wait for a leader. The backoff of an
+    /// operation can grow longer than an election takes.
     /// </summary>
     private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(50);
 
@@ -73,7 +76,9 @@ internal sealed class Dispatcher
 
     public CompletionQueue Completions { get; }
 
-    /// <summary>Timestamp ticks of silence after which an operation may be sent elsewhere.</summary>
+    /// <summary>
+    /// How long a node may be unresponsive before an operation may be sent to another node, in timestamp ticks.
+    /// </summary>
     public long AttemptTicks { get; }
 
     public uint UnaryAttemptMilliseconds { get; }
@@ -101,10 +106,12 @@ internal sealed class Dispatcher
         return Task.Delay(left < pause ? left : pause, _time, cancellationToken);
     }
 
-    /// <summary>Whether so many maps prove that a keyspace or a cluster version is missing.</summary>
+    /// <summary>
+    /// Whether enough cluster maps have arrived to conclude that a keyspace or a cluster version is missing.
+    /// </summary>
     public bool MayRefuseAfter(int maps) => maps >= MapsBeforeRefusal && Topology.HasAskedOthers;
 
-    /// <summary>Takes over the engine's hold of a new operation.</summary>
+    /// <summary>Starts a new operation and takes ownership of it.</summary>
     public void Submit(Operation operation)
     {
         Dispatch(operation);
@@ -144,18 +151,21 @@ internal sealed class Dispatcher
     public void Expire(Operation operation, ExpiredWhile phase) =>
         Finish(operation, phase, static (o, p) => FailureTranslation.Expired(o, p));
 
-    /// <summary>Whether an operation would go to another node by what is known now.</summary>
+    /// <summary>
+    /// Whether the current cluster map routes the operation to a different connection. Also starts a refresh of the
+    /// map.
+    /// </summary>
     public bool BelongsElsewhere(Operation operation, NodeConnection connection)
     {
         _ = Topology.RefreshAsync();
         return Locate(operation, operation.Attempts + 1) is { } place && !ReferenceEquals(place.Connection, connection);
     }
 
-    /// <summary>An attempt failed. Takes over the engine's hold.</summary>
+    /// <summary> Retries or fails an operation after a failed attempt. Takes ownership of the operation. </summary>
     public void OnFailure(Operation operation, Failure failure)
     {
-        // The attempt that finds its session expired is never applied. A node sets the flag because it cannot know
-        // about earlier attempts, but MayBeApplied records those.
+        // An attempt that fails because its session has expired is never applied. The node still reports an unknown
+        // outcome, because it cannot know about earlier attempts, but MayBeApplied already records those.
         operation.MayBeApplied |=
             failure.OutcomeUnknown && operation.IsWrite && failure.Code != ErrorCode.SessionExpired;
         operation.LastFailure = failure;
@@ -177,7 +187,8 @@ internal sealed class Dispatcher
                 _ = Topology.RefreshAsync();
                 Retry(operation, Pause(operation.Attempts, failure));
                 break;
-            // No write needs a higher version than a TTL does, and the version never falls, so the node's map is stale.
+            // The refusing node has a stale map. The cluster is known to support TTLs, no write needs a higher cluster
+            // version, and the version never decreases.
             case ErrorCode.FailedPrecondition
                 when failure.IsVersionRefusal && Topology.ClusterVersion >= KeyTtl.ClusterVersion:
             case var _ when failure.IsTransient && !_disposed:
@@ -200,7 +211,8 @@ internal sealed class Dispatcher
     }
 
     /// <summary>
-    /// Where to send a request for a range: its leader, or the nearest replica for reads that allow it. 0: not known.
+    /// Returns the node for a request to a range: the leader, or the nearest replica for reads that allow it. Returns 0
+    /// if the node is not known.
     /// </summary>
     public ulong NodeFor(RangeRoute route, ReplicaChoice choice, int attempt) =>
         choice == ReplicaChoice.Any ? Nearest.NodeFor(route.Group, attempt) : route.Group.Leader;
@@ -242,7 +254,10 @@ internal sealed class Dispatcher
         }
     }
 
-    /// <summary>An operation that is too large waits for newer maps, whose limits may be higher, and fails.</summary>
+    /// <summary>
+    /// Whether the operation is within the size limits. If it is too large, it waits for newer cluster maps, whose
+    /// limits may be higher, and fails if they do not allow it either.
+    /// </summary>
     private bool Fits(Operation operation)
     {
         var limits = Topology.LimitsOf(operation.Keyspace);
@@ -252,7 +267,10 @@ internal sealed class Dispatcher
         return false;
     }
 
-    /// <summary>The write is not sent, because a node of an earlier release could store it without its TTL.</summary>
+    /// <summary>
+    /// Delays or fails a write with a TTL while the cluster version is too low. The write must not be sent, because a
+    /// node of an earlier release could store it without its TTL.
+    /// </summary>
     private void AwaitTtlSupport(Operation operation)
     {
         if (!MayRefuseAfter(operation.MapsAwaited)) WaitForMap(operation);
@@ -292,7 +310,7 @@ internal sealed class Dispatcher
     private Place? Locate(Operation operation, RangeRoute? route, int attempt)
     {
         if (route is null) return null;
-        // Waiting for a map counts as an attempt, but it is no reason to pass over the nearest replica.
+        // Waiting for a map counts as an attempt, but must not cause the nearest replica to be skipped.
         var node = operation.FromAnyReplica
             ? Nearest.NodeFor(route.Group, Math.Max(0, attempt - operation.MapsAwaited)) : route.Group.Leader;
         if (Paths.To(route.Group, node, attempt) is not { } path) return null;
@@ -301,7 +319,10 @@ internal sealed class Dispatcher
         return new Place(route, node, path);
     }
 
-    /// <summary>The leader's advertised address led to another node, as it does when it is a load balancer's.</summary>
+    /// <summary>
+    /// Whether a node has redirected to a leader that has the same advertised address, which happens behind a load
+    /// balancer.
+    /// </summary>
     private bool RedirectsToSameAddress(Operation operation, Failure failure) =>
         failure.Code == ErrorCode.NotLeader && Topology.AddressOf(failure.LeaderNode) is { } address
         && address == Topology.AddressOf(operation.Node);
@@ -378,7 +399,11 @@ internal sealed class Dispatcher
         Completions.Add(operation);
     }
 
-    /// <summary>Deadlines, due retries, and whatever stands still. Called by the pulse, one at a time.</summary>
+    /// <summary>
+    /// Expires overdue operations, dispatches due retries, and handles stalled nodes and completions. The deadline
+    /// timer calls it, never concurrently.
+    /// </summary>
+    /// <returns>Whether any operation is still pending.</returns>
     private bool Sweep()
     {
         using var deferred = CompletionQueue.Defer();

@@ -2,15 +2,16 @@ using System.Globalization;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>A node's address as a user writes it.</summary>
+/// <summary>A node's address as it is given in the client's options.</summary>
 internal readonly record struct Endpoint(string Scheme, string Address)
 {
     /// <summary>
-    /// Endpoints separated by commas. One that is a port alone takes scheme and host of the one before.
+    /// Parses a comma-separated list of endpoints. An entry that is only a port inherits the scheme and host of the
+    /// previous entry.
     /// </summary>
-    /// <param name="endpoints">As a user writes them.</param>
-    /// <param name="scheme">Of those that name none.</param>
-    /// <exception cref="KvInvalidArgumentException">One is malformed.</exception>
+    /// <param name="endpoints">The list to parse.</param>
+    /// <param name="scheme">The scheme for endpoints that do not specify one.</param>
+    /// <exception cref="KvInvalidArgumentException">An endpoint is malformed.</exception>
     public static IEnumerable<Endpoint> Parse(string endpoints, string scheme = "http")
     {
         var parsed = new List<Endpoint>();
@@ -34,7 +35,7 @@ internal readonly record struct Endpoint(string Scheme, string Address)
         return parsed;
     }
 
-    /// <summary>Whether a text is a <c>host:port</c> that a connection can be made to.</summary>
+    /// <summary>Whether the text is a valid address of the form <c>host:port</c>.</summary>
     public static bool IsAddress(string text) =>
         Uri.TryCreate($"http://{text}", UriKind.Absolute, out var uri) && uri.PathAndQuery == "/"
             && HasPort($"http://{text}");

@@ -3,34 +3,43 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Why one attempt did not give a result.</summary>
+/// <summary>The reason why one attempt of a call failed.</summary>
 internal sealed record Failure(ErrorCode Code, string Message)
 {
     public KvErrorReason Reason { get; init; }
-    /// <summary>The attempt's write may have been proposed.</summary>
+    /// <summary>Whether the attempt's write may have been proposed, and may therefore still take effect.</summary>
     public bool OutcomeUnknown { get; init; }
     public TimeSpan RetryAfter { get; init; }
     public RangeDescriptor? Range { get; init; }
     public ulong LeaderNode { get; init; }
-    /// <summary>Of <see cref="ErrorCode.NotColocated"/>.</summary>
+    /// <summary>For <see cref="ErrorCode.NotColocated"/>, one of the two keys that are not colocated.</summary>
     public KvBytes Key { get; init; }
     public KvBytes OtherKey { get; init; }
     public Exception? Cause { get; init; }
-    /// <summary>Set when the node refuses the caller, which no retry changes.</summary>
+    /// <summary>Whether authentication or authorization failed. Such a failure is not retried.</summary>
     public bool Denied { get; init; } = Code is ErrorCode.PermissionDenied or ErrorCode.Unauthenticated;
-    /// <summary>A node of another cluster answered. Another address may still work.</summary>
+    /// <summary>Whether a node of another cluster answered. Another address may still work.</summary>
     public bool IsOtherCluster { get; init; }
-    /// <summary>All of the client's endpoints lead to another cluster, and no node of its own answers.</summary>
+    /// <summary>
+    /// Whether all endpoints lead to another cluster, and no node of the client's own cluster answers.
+    /// </summary>
     public bool IsClusterReplaced { get; init; }
-    /// <summary>The node did not propose the batch, because its map has too low a cluster version.</summary>
+    /// <summary>
+    /// Whether the node refused to propose the batch because the cluster version in its map is too low.
+    /// </summary>
     public bool IsVersionRefusal => Code == ErrorCode.FailedPrecondition && RetryAfter > TimeSpan.Zero;
     /// <summary>Whether another attempt may succeed. Every retry loop of the SDK uses this decision.</summary>
     public bool IsTransient => !IsFinal && Code is ErrorCode.Unavailable or ErrorCode.NotLeader
         or ErrorCode.EpochNotMatch or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
-    /// <summary>The client's credentials, endpoints or request are wrong, so every node gives this answer.</summary>
+    /// <summary>
+    /// Whether the client's credentials, endpoints or request are wrong, so that every node would return the same
+    /// error.
+    /// </summary>
     public bool IsFinal => Denied || IsClusterReplaced || Code == ErrorCode.InvalidArgument;
 
-    /// <summary>An expired token is transient, because the next attempt signs in again.</summary>
+    /// <summary>
+    /// Converts a node's error. An expired token becomes a transient failure, because the next attempt signs in again.
+    /// </summary>
     public static Failure From(Error error) =>
         new(error.Code == ErrorCode.TokenExpired ? ErrorCode.Unavailable : error.Code, error.Message)
     {

@@ -7,7 +7,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Reads what a failed gRPC call says.</summary>
+/// <summary>Converts the exception of a failed gRPC call to a <see cref="Failure"/>.</summary>
 internal static class FailureReader
 {
     public const string ErrorTrailer = "kvstore-error-bin";

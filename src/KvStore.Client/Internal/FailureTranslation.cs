@@ -4,15 +4,16 @@ using KvStore.Protocol.Wire;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Failures as the exceptions of the public API.</summary>
+/// <summary>Converts failures to the exceptions of the public API.</summary>
 internal static class FailureTranslation
 {
     private const int KeyShownMax = 64;
 
-    /// <summary>The end of an operation that cannot be tried again.</summary>
+    /// <summary>Creates the exception for an operation that has failed and cannot be retried.</summary>
     public static KvException ToException(Operation operation, Failure failure)
     {
-        // An answer that apply gave is exact even for a repeated write, because the repetition has the same id.
+        // An error from the state machine is definitive even for a retried write, because all attempts have the same
+        // write id.
         var fromApply = !failure.IsVersionRefusal
             && failure.Code is ErrorCode.FailedPrecondition or ErrorCode.Fenced or ErrorCode.LockNotFound
                 or ErrorCode.NotColocated or ErrorCode.QuotaExceeded or ErrorCode.LeaseNotFound;
@@ -52,7 +53,7 @@ internal static class FailureTranslation
         };
     }
 
-    /// <summary>The end of an operation whose deadline has passed.</summary>
+    /// <summary>Creates the exception for an operation whose deadline has passed.</summary>
     public static KvException Expired(Operation operation, ExpiredWhile phase)
     {
         var outcome = operation.IsWrite && (operation.MayBeApplied || phase == ExpiredWhile.Sent)
@@ -97,11 +98,11 @@ internal static class FailureTranslation
     }
 }
 
-/// <summary>Where a deadline found an operation.</summary>
+/// <summary>The state of an operation when its deadline passed.</summary>
 internal enum ExpiredWhile
 {
-    /// <summary>Between two attempts or before the first.</summary>
+    /// <summary>The operation was waiting for its first attempt or for a retry.</summary>
     Waiting,
-    /// <summary>In an attempt that may have reached its node.</summary>
+    /// <summary>An attempt was in flight and may have reached its node.</summary>
     Sent,
 }

@@ -9,7 +9,10 @@ namespace KvStore.Client.Internal;
 /// <summary>Takes, holds and reads the snapshots of exports and full backups.</summary>
 internal sealed class HeldSnapshotCalls(KvClient client)
 {
-    /// <summary>One retry outlasts a rate limit. A full disk would refuse the hold until the call times out.</summary>
+    /// <summary>
+    /// The number of refusals after which a hold fails. One retry is enough for a rate limit, whereas a node with a
+    /// full disk would keep refusing until the call times out.
+    /// </summary>
     private const int HoldRefusalsMax = 2;
 
     private readonly RepeatedCalls _calls = new(client);
@@ -51,7 +54,10 @@ internal sealed class HeldSnapshotCalls(KvClient client)
         }
     }
 
-    /// <summary>Reads by key, so the range may be split or moved meanwhile.</summary>
+    /// <summary>
+    /// Scans keys at the snapshot's revision. The scan is routed by key, so it continues if the range is split or
+    /// moved.
+    /// </summary>
     public async IAsyncEnumerable<KvEntry> ScanAsync(KvRangeRevision snapshot, KvRange keys,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {

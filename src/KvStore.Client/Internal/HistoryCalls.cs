@@ -93,7 +93,10 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
         };
     }
 
-    /// <summary>The range comes from a map that this client has fetched, so its own map is not older.</summary>
+    /// <summary>
+    /// Returns the current route of a range. The range comes from a map that this client has fetched, so the client's
+    /// cached map is at least as new.
+    /// </summary>
     private Route RouteOf(KvRangePlace range)
     {
         var topology = client.Dispatcher.Topology.Current;

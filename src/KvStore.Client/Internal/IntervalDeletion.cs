@@ -3,20 +3,21 @@ using KvStore.Client.Transactions;
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// Deletes an interval of keys: by a transaction for each colocation unit that has some, and keys that are alone in
-/// theirs many at once. A prefix that is spread or sharded anywhere can outgrow a transaction, and then goes in pieces.
+/// Deletes an interval of keys. Each non-empty colocation unit is deleted with one transaction, and keys without a '/'
+/// are deleted individually and concurrently. A prefix that is spread, or sharded at any key, can be too large for one
+/// transaction, and is then deleted in pieces.
 /// </summary>
 internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? options)
 {
     private static readonly KvScanOptions NextKeys = new() { Content = KvScanContent.KeysOnly, Limit = 256 };
 
-    /// <summary>A node deletes this many keys even without free memory.</summary>
+    /// <summary>The smallest piece. A node deletes this many keys even when it has reached its memory limit.</summary>
     private const int PieceKeysMin = 100;
 
-    /// <summary>The keys in one piece. A transaction may look at twenty times as many.</summary>
+    /// <summary>The number of keys per piece. The nodes allow a transaction to examine twenty times as many.</summary>
     public int PieceKeys { get; init; } = 50_000;
 
-    /// <returns>How many keys there were.</returns>
+    /// <returns>The number of deleted keys.</returns>
     public async Task<long> DeleteAsync(KvRange range, CancellationToken cancellationToken)
     {
         if (Unit(range.Start) is { } unit && IsWithin(range, unit))
@@ -28,8 +29,9 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
         return deleted;
     }
 
-    /// <summary>Deletes the first keys of an interval up to the end of the first unit with several.</summary>
-    /// <returns>How many were deleted by now, and what is left of the interval; null: nothing.</returns>
+    /// <summary>Deletes the next batch of keys without a '/', and then the colocation unit that follows them.</summary>
+    /// <returns>The total number of keys deleted so far, and the remaining interval, or null if nothing
+    /// remains.</returns>
     private async Task<(long Deleted, KvRange? Left)> DeleteNextAsync(KvRange range, long deleted,
         CancellationToken cancellationToken)
     {
@@ -107,7 +109,8 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
     }
 
     /// <summary>
-    /// The keys with the same prefix up to and including the first '/'. Null: the key has none, and is alone.
+    /// Returns the key's colocation unit: the keys with the same prefix up to and including the first '/'. Returns null
+    /// if the key has no '/', and so is a unit by itself.
     /// </summary>
     private static KvRange? Unit(KvBytes key)
     {
@@ -115,7 +118,7 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
         return slash < 0 ? null : KvRange.Prefix(new KvBytes(key.Memory[..(slash + 1)]));
     }
 
-    /// <summary>Whether an interval that begins in a unit ends there, too.</summary>
+    /// <summary>Whether an interval that starts in a colocation unit also ends in that unit.</summary>
     private static bool IsWithin(KvRange range, KvRange unit) =>
         range.End.Length > 0 && range.End.Memory.Span.SequenceCompareTo(unit.End.Memory.Span) <= 0;
 

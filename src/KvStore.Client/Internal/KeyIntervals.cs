@@ -19,7 +19,7 @@ internal static class KeyIntervals
     public static bool Contains(KvRange interval, KvBytes key) =>
         interval.Start.Span.SequenceCompareTo(key.Span) <= 0 && IsBefore(key.Span, interval.End.Span);
 
-    /// <summary>Returns the earlier of two ends.</summary>
+    /// <summary>Returns the lower of two exclusive end keys.</summary>
     public static KvBytes Earlier(KvBytes a, KvBytes b) => a.Length > 0 && IsBefore(a.Span, b.Span) ? a : b;
 
     /// <summary>Returns the keys that are in both intervals. The result may be empty.</summary>
@@ -33,7 +33,7 @@ internal static class KeyIntervals
     public static KvRange? Before(KvRange interval, KvBytes key) =>
         key.Length == 0 ? null : Overlap(interval, new KvRange(default, key));
 
-    /// <summary>Returns the part of an interval at or after an end, or null if it is empty.</summary>
+    /// <summary>Returns the part of an interval at or after the given end key, or null if that part is empty.</summary>
     public static KvRange? Behind(KvRange interval, KvBytes end) =>
         end.Length == 0 ? null : Overlap(interval, new KvRange(end, default));
 

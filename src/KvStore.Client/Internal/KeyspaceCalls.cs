@@ -74,7 +74,7 @@ internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
         return DropAsync(new DropKeyspaceRequest { Name = keyspace.Name, KeyspaceId = keyspace.Id }, cancellationToken);
     }
 
-    /// <summary>Repeats the request until it is done. The node holds each call for a while.</summary>
+    /// <summary>Repeats the request until the drop is complete. Each call is a long poll.</summary>
     private async Task DropAsync(DropKeyspaceRequest request, CancellationToken cancellationToken)
     {
         request.RequestId = NewRequestId();
@@ -95,7 +95,10 @@ internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
             CallAsync("drop", (node, call) => node.DropAsync(request, call), cancellationToken);
     }
 
-    /// <summary>A failure does not matter here, because the next call with an outdated route asks again.</summary>
+    /// <summary>
+    /// Refreshes the cluster map. A failure is harmless, because the next call with an outdated route refreshes the map
+    /// again.
+    /// </summary>
     private Task<Failure?> LearnMapAsync(CancellationToken cancellationToken) =>
         client.Dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken);
 

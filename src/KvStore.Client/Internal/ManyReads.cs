@@ -2,7 +2,7 @@ using System.Runtime.ExceptionServices;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Reads of many keys, all under way at once.</summary>
+/// <summary>Reads many keys concurrently.</summary>
 internal static class ManyReads
 {
     public static async Task<IReadOnlyList<KvEntry?>> GetAsync(IKvOperations keys, IEnumerable<KvBytes> many,
@@ -19,7 +19,7 @@ internal static class ManyReads
             }
             catch (Exception e)
             {
-                // Each has to be awaited before the first error is told.
+                // Every read must be awaited before the first error is rethrown.
                 first ??= ExceptionDispatchInfo.Capture(e);
             }
         }

@@ -22,7 +22,8 @@ internal sealed class NodeInspector(AskedNode node)
             async () => (ClockReading?)await node.ReadClockAsync().ConfigureAwait(false)).ConfigureAwait(false);
         var map = await TryAsync("cluster map", () => node.CallAsync(static (invoker, options) =>
             new Cluster.ClusterClient(invoker).GetMapAsync(new(), options))).ConfigureAwait(false);
-        // Without a quorum, a refusal of the details takes long, so the gauges are requested before them.
+        // The gauges are requested before the details, because a node without a quorum takes a long time to refuse the
+        // request for details.
         var gauges = await TryAsync("gauges", () => node.CallAsync(static (invoker, options) =>
             new Monitoring.MonitoringClient(invoker).MetricsAsync(new(), options))).ConfigureAwait(false);
         var details = await TryAsync("settings, counters and log", () => node.CallAsync(static (invoker, options) =>

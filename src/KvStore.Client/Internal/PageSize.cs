@@ -1,8 +1,9 @@
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// Chooses the size of the next page of one long read. Each page costs a round trip, so pages grow while their latency
-/// comes mostly from the distance. On a short link they stay small, because a large page delays other requests.
+/// Chooses the size of the next page of a long read. Each page costs a round trip, so the size grows while the network
+/// round trip dominates the latency of a page. On a low-latency link, pages stay small, because a large page delays
+/// other requests.
 /// </summary>
 internal sealed class PageSize
 {

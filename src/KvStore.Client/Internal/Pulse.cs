@@ -1,13 +1,13 @@
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// One timer for all deadlines and retries of a client. It beats only while there is something to watch.
+/// A single periodic timer for all deadlines and retries of a client. It runs only while operations are pending.
 /// </summary>
 internal sealed class Pulse : IDisposable
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Beats without anything pending after which the timer stops.</summary>
+    /// <summary>The number of consecutive ticks without pending work after which the timer stops.</summary>
     private const int IdleBeatsMax = 50;
 
     private readonly Func<bool> _sweep;
@@ -17,8 +17,8 @@ internal sealed class Pulse : IDisposable
     private int _beating;
     private volatile bool _disposed;
 
-    /// <param name="time">Drives the timer.</param>
-    /// <param name="sweep">Called at each beat, never twice at once; tells whether anything is pending.</param>
+    /// <param name="time">Creates the timer.</param>
+    /// <param name="sweep">Runs on each tick, never concurrently, and returns whether any work is pending.</param>
     public Pulse(TimeProvider time, Func<bool> sweep)
     {
         _sweep = sweep;
@@ -27,7 +27,9 @@ internal sealed class Pulse : IDisposable
                 Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Something is pending from now on. Call it after making it visible to the sweep.</summary>
+    /// <summary>
+    /// Starts the timer if it is stopped. Call it after the new work has become visible to the sweep.
+    /// </summary>
     public void Beat()
     {
         if (Volatile.Read(ref _beating) != 0) return;
@@ -51,7 +53,8 @@ internal sealed class Pulse : IDisposable
         if (_sweep()) _idle = 0;
         else if (++_idle >= IdleBeatsMax)
         {
-            // What became pending after the sweep and saw the flag still set is found by sweeping again.
+            // Work that was added after the sweep saw the flag still set and did not start the timer. A second sweep
+            // after clearing the flag finds that work.
             _idle = 0;
             Interlocked.Exchange(ref _beating, 0);
             if (!_sweep() || Interlocked.Exchange(ref _beating, 1) != 0) return;

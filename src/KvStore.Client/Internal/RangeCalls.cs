@@ -56,7 +56,7 @@ internal sealed class RangeCalls(KvClient client)
         };
         await CallAsync("spread", (ranges, options) => ranges.SpreadAsync(request, options), cancellationToken)
             .ConfigureAwait(false);
-        // A spread changes no epoch, so no later request would make this client fetch the map.
+        // Spreading a prefix changes no epoch, so no later request would make this client refresh its map.
         await client.Dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
@@ -70,7 +70,7 @@ internal sealed class RangeCalls(KvClient client)
 
     private static ulong NewRequestId() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
 
-    /// <summary>Repeats the request until it is done. The node holds each call for a while.</summary>
+    /// <summary>Repeats the request until the hand-off is complete. Each call is a long poll.</summary>
     private async Task<IReadOnlyList<KvRangePlace>> HandOffAsync(string operation,
         Func<Ranges.RangesClient, CallOptions, AsyncUnaryCall<HandOffResponse>> send,
         CancellationToken cancellationToken)

@@ -7,8 +7,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// Reads one range at one revision from one of its replicas, and continues at another one when that fails. If the
-/// range is split, the ranges that replace it are read at the same revision.
+/// Reads one range at a fixed revision from one of its replicas, and fails over to another replica after an error. If
+/// the range is split, the resulting ranges are read at the same revision.
 /// </summary>
 internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, KvClientOptions options)
 {
@@ -54,7 +54,8 @@ internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, Kv
     private RangeRoute? RouteFor(KvBytes start, ulong revision)
     {
         var topology = dispatcher.Topology.Current;
-        // The parts of a split have no current revision in common.
+        // A read of the current revision cannot follow a split, because the resulting ranges have different current
+        // revisions.
         var epoch = revision == 0 ? topology.Follow(range).Epoch : range.Epoch;
         var next = KeyIntervals.Contains(range.Keys, start) ? start : range.Keys.Start;
         return topology.Find(range.Keyspace, next.Span) is { } route && route.Epoch >= epoch

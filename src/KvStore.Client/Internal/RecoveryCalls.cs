@@ -3,7 +3,9 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>The calls of a recovery from quorum loss to one node. They are never forwarded.</summary>
+/// <summary>
+/// Sends the calls for a recovery from quorum loss to one specific node. These calls are never forwarded.
+/// </summary>
 internal sealed class RecoveryCalls(Dispatcher dispatcher, string address)
 {
     private Recovery.RecoveryClient Service => new(dispatcher.Connections.To(address).Invoker);

@@ -4,8 +4,8 @@ using KvStore.Client.Internal.Telemetry;
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// Unary calls that any node answers and that may be made more than once: the leader of the group that has to decide is
-/// asked first, and the call repeated until its time is over.
+/// Sends idempotent unary calls that any node can answer. The leader of the responsible group is tried first, and a
+/// call is retried until it times out.
 /// </summary>
 internal sealed class RepeatedCalls(KvClient client)
 {
@@ -15,12 +15,12 @@ internal sealed class RepeatedCalls(KvClient client)
     private readonly TimeProvider _time = client.Options.TimeProvider;
 
     /// <param name="operation">The call's name for telemetry.</param>
-    /// <param name="what">Begins every message.</param>
-    /// <param name="group">Whose leader to ask first; 0: any node.</param>
-    /// <param name="limit">All attempts together.</param>
+    /// <param name="what">The description of the call, with which every error message starts.</param>
+    /// <param name="group">The group whose leader is tried first, or 0 for any node.</param>
+    /// <param name="limit">The total timeout for all attempts.</param>
     /// <param name="send">Makes one attempt.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <param name="unknown">Called when an attempt has ended that may have taken effect.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <param name="unknown">Is called when an attempt fails with an unknown outcome.</param>
     public Task<T> CallAsync<T>(string operation, string what, ulong group, TimeSpan limit,
         Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, Action? unknown = null) =>
         CallTelemetry.TellAsync(operation, "",
@@ -37,7 +37,8 @@ internal sealed class RepeatedCalls(KvClient client)
     }
 
     /// <summary>
-    /// The same as a part of a larger call. One attempt takes at most 3 s, unless it is said otherwise.
+    /// Sends and retries a request as part of a larger call that owns the telemetry. Each attempt times out after 3 s,
+    /// unless <paramref name="attemptMax"/> is given.
     /// </summary>
     public async Task<T> RepeatAsync<T>(CallTelemetry? telemetry, string what, ulong group, TimeSpan limit,
         Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, Action? unknown = null,
@@ -86,7 +87,10 @@ internal sealed class RepeatedCalls(KvClient client)
         }
     }
 
-    /// <summary>The node to ask in an attempt: the leader, then all nodes in turn.</summary>
+    /// <summary>
+    /// Returns the address for an attempt. Even-numbered attempts go to the group's leader if it is known and
+    /// reachable, and the others rotate through all nodes.
+    /// </summary>
     public string AddressFor(ulong group, int attempt)
     {
         var topology = _dispatcher.Topology;
@@ -98,7 +102,10 @@ internal sealed class RepeatedCalls(KvClient client)
 
     public CallInvoker InvokerTo(string address) => _dispatcher.Connections.To(address).Invoker;
 
-    /// <summary>The node has not yet seen the upgrade that another node has reported.</summary>
+    /// <summary>
+    /// Whether the node refused the call only because it has not yet seen a cluster upgrade that another node has
+    /// reported.
+    /// </summary>
     private bool IsFromOutdatedMap(Failure failure) =>
         failure.IsVersionRefusal && _dispatcher.Topology.ClusterVersion >= ClusterVersionCheck.Required;
 }

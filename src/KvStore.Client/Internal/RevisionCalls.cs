@@ -49,7 +49,7 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
         }
         catch (KvCompactedException) when (mayHaveCompacted)
         {
-            // An earlier attempt, whose answer was lost, has done it.
+            // An earlier attempt performed the compaction, but its response was lost.
             return;
         }
     }
@@ -76,7 +76,10 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
 
     private ByteString StoredKey(KvBytes key) => ByteString.CopyFrom(prefix.Add(KvRange.From(key)).Start.Span);
 
-    /// <summary>The total count also makes the node refuse an interval that spans ranges.</summary>
+    /// <summary>
+    /// Builds the scan request of a query. Requesting the total count also makes the node refuse an interval that spans
+    /// ranges.
+    /// </summary>
     private ScanRequest RequestOf(KvRange stored, KvQueryOptions options) => new()
     {
         Keyspace = keyspace, Start = ByteString.CopyFrom(stored.Start.Span), End = ByteString.CopyFrom(stored.End.Span),

@@ -48,7 +48,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
     public IAsyncEnumerable<ScanPage> CountPagesAsync(KvRange range, CancellationToken cancellationToken) =>
         PagesAsync(range, long.MaxValue, CountOnly.Yes, cancellationToken);
 
-    /// <summary>Returns the part of an interval that a scan has passed when it has returned a key.</summary>
+    /// <summary>Returns the part of an interval that a scan has covered, up to and including the given key.</summary>
     public static KvRange Through(KvRange interval, KvBytes key, KvScanOrder order) =>
         order == KvScanOrder.Ascending
             ? interval with { End = KvRange.Single(key).End } : interval with { Start = key };
@@ -82,7 +82,9 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         }
     }
 
-    /// <summary>One page from the first (or last, when descending) range of what is left.</summary>
+    /// <summary>
+    /// Reads one page from the first range of the remaining interval, or from the last range in a descending scan.
+    /// </summary>
     private Task<ScanResponse> PageAsync(Cursor cursor, long limit, CountOnly countOnly,
         CancellationToken cancellationToken) =>
         CallTelemetry.TellAsync("scan", keyspace,
@@ -123,7 +125,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     failure = FailureReader.Read(e, connection.Address);
                     telemetry?.Failed(failure);
                     cursor.PageSize.Failed();
-                    // The page before came from a replica that is further than this one.
+                    // The previous page came from a replica that is ahead of this replica, so the request is retried.
                     var isBehind = failure.Code == ErrorCode.FutureRevision && cursor.Snapshot is not null;
                     if (!failure.IsTransient && !isBehind)
                         throw FailureTranslation.ToException(failure, $"scan: {failure.Message}", KvOutcome.NotApplied);
@@ -145,7 +147,10 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         options.Consistency is KvConsistency.Linearizable or KvConsistency.Quorum
             ? ReplicaChoice.Leader : ReplicaChoice.Any;
 
-    /// <summary>Points the cursor at the range that holds what is left. Null: nobody knows where that is.</summary>
+    /// <summary>
+    /// Points the cursor at the range with the next keys, and returns the connection to use, or null if the route is
+    /// unknown.
+    /// </summary>
     private NodeConnection? Aim(Cursor cursor, int attempt, CountOnly countOnly)
     {
         if (First(cursor.Left) is not { } route) return null;
@@ -221,7 +226,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
 
     private static KvRange Clip(KvRange interval, RangeRoute route) => KeyIntervals.Clip(interval, route.Keys);
 
-    /// <summary>The interval without the part that is done; null when nothing is left.</summary>
+    /// <summary>Returns the interval without the part that has been read, or null if nothing remains.</summary>
     private KvRange? Rest(KvRange left, KvRange done)
     {
         if (options.Order == KvScanOrder.Ascending) return done.End == left.End ? null : left with { Start = done.End };
@@ -235,14 +240,16 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
     private sealed class Cursor
     {
         public KvRange Left;
-        /// <summary>What is left if the resume token cannot be used.</summary>
+        /// <summary>
+        /// The interval after the last returned key, from which the scan restarts if the resume token cannot be used.
+        /// </summary>
         public KvRange Behind;
         public KvRange Part;
         /// <summary>The keys of a range that takes several pages, and the revision of the first page.</summary>
         public (KvRange Keys, ulong Revision)? Snapshot;
         public ByteString Resume = ByteString.Empty;
         public RangeRoute? Route;
-        /// <summary>The keyspace of the pages so far, or null before the first one.</summary>
+        /// <summary>The id of the keyspace that the earlier pages came from, or null before the first page.</summary>
         public ulong? KeyspaceId;
         public ulong Node;
         public readonly PageSize PageSize = new();

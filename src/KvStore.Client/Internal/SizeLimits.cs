@@ -5,25 +5,27 @@ using OperationKind = KvStore.Protocol.Wire.OperationKind;
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// The sizes that no node accepts in a keyspace. The client checks them, because a node refuses a whole batch with the
-/// writes of other callers, and closes the stream after a message that is too large.
+/// The size limits of a keyspace. The client checks them before sending, because a node would refuse the whole batch,
+/// including the writes of other callers, and closes the stream after an oversized message.
 /// </summary>
 internal sealed record SizeLimits(int KeyBytesMax, int ValueBytesMax, int RequestBytesMax)
 {
-    /// <summary>The room that the rest of a message needs beside an operation.</summary>
+    /// <summary>The bytes that are reserved in a message for everything except the operation.</summary>
     private const int FramingBytes = 8 << 10;
     private const int EtcdBytesMax = 10 << 20;
     private const uint EtcdClusterVersion = 4;
 
     public static readonly SizeLimits Ordinary = new(4096, 3 << 20, (4 << 20) - FramingBytes);
 
-    /// <summary>The limits of an etcd keyspace with the highest setting of the nodes.</summary>
+    /// <summary>
+    /// The limits of an etcd keyspace when the nodes are configured with the highest permitted values.
+    /// </summary>
     public static readonly SizeLimits Highest =
         new(EtcdBytesMax, EtcdBytesMax, (21 << 20) - FramingBytes) { IsEtcd = true };
 
     public bool IsEtcd { get; private init; }
 
-    /// <summary>What would raise the limits, as the end of an error message.</summary>
+    /// <summary>Advice on how to raise the limits, which is appended to an error message.</summary>
     private string Advice { get; init; } = "";
 
     /// <summary>Returns the limits of each keyspace, as the node that sent the map enforces them.</summary>

@@ -9,7 +9,9 @@ internal static class SortedLoad
     /// <summary>Below this version, every entry is sent as a put.</summary>
     private const uint ClusterVersion = 4;
 
-    /// <summary>Other clients' writes may have to wait behind one command.</summary>
+    /// <summary>
+    /// The size limit of a command. It is small, because other clients' writes may have to wait behind a command.
+    /// </summary>
     private const int CommandBytesMax = 64 << 10;
     private const int BytesInFlightMax = 4 << 20, CallsInFlightMax = 1024;
 
@@ -38,7 +40,9 @@ internal static class SortedLoad
         }
     }
 
-    /// <summary>The load for implementations of the interface that have only puts.</summary>
+    /// <summary>
+    /// Loads the entries with individual puts, for implementations of the interface that have no bulk load.
+    /// </summary>
     public static async Task PutEachAsync(IKvOperations keys, IReadOnlyList<KvLoadEntry> entries,
         CancellationToken cancellationToken)
     {
@@ -57,7 +61,10 @@ internal static class SortedLoad
                     + "duplicates.");
     }
 
-    /// <summary>A node would refuse the whole batch of an invalid entry, with the writes of other callers.</summary>
+    /// <summary>
+    /// Validates the entries, because a node would refuse the whole batch that contains an invalid entry, including the
+    /// writes of other callers.
+    /// </summary>
     private static KvLoadEntry[] Checked(KvKeyspace keyspace, KeyPrefix prefix, IReadOnlyList<KvLoadEntry> entries)
     {
         RequireAscending(entries);
@@ -95,7 +102,10 @@ internal static class SortedLoad
         return (end, bytes);
     }
 
-    /// <summary>A node applies only the leading puts if the range has been split, or if a later put fails.</summary>
+    /// <summary>
+    /// Sends load commands until all entries are applied. A node applies only the first entries of a command if the
+    /// range has been split or a later put fails.
+    /// </summary>
     private static async Task LoadAsync(KvKeyspace keyspace, ReadOnlyMemory<KvLoadEntry> entries, int bytes,
         CancellationToken cancellationToken)
     {

@@ -5,7 +5,7 @@ using UsersClient = KvStore.Protocol.V1.Users.UsersClient;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Calls about users and roles, at any node.</summary>
+/// <summary>The calls that manage users and roles. Any node can answer them.</summary>
 internal sealed class UserCalls(KvClient client)
 {
     private readonly RepeatedCalls _calls = new(client);
@@ -18,11 +18,13 @@ internal sealed class UserCalls(KvClient client)
     public Task<ListUsersResponse> ListAsync(string operation, CancellationToken cancellationToken) =>
         CallAsync(operation, (users, options) => users.ListAsync(new ListUsersRequest(), options), cancellationToken);
 
-    /// <summary>All attempts have one id, by which the change is made once.</summary>
+    /// <summary>
+    /// Sends a change. All attempts carry the same change id, so that the change is applied only once.
+    /// </summary>
     public Task ChangeAsync(string operation, Func<UsersClient, CallOptions, AsyncUnaryCall<UsersChanged>> send,
         CancellationToken cancellationToken)
     {
-        // Before a password goes out in the clear.
+        // The client checks this itself, so that a password is never sent in plaintext.
         if (!client.HasTls)
             return Task.FromException(new KvPreconditionFailedException(
                 $"{NameOf(operation)}: this client does not use TLS; users need Tls = required on all nodes"));
@@ -36,7 +38,8 @@ internal sealed class UserCalls(KvClient client)
     {
         const string Operation = "user.import";
         if (!HasOnlyEtcdUsers(request.Content)) return ChangeAsync(Operation, Send, cancellationToken);
-        // Every bcrypt hash begins with these bytes. Any cluster can have etcd roles, and users without passwords.
+        // Every bcrypt hash starts with "$2". An import without password hashes needs no TLS, because any cluster can
+        // have etcd roles and users without passwords.
         return client.HasTls || request.Content.Span.IndexOf("$2"u8) >= 0
             ? ImportEtcdAsync(Send, cancellationToken) : CallAsync(Operation, Send, cancellationToken);
 
@@ -64,7 +67,10 @@ internal sealed class UserCalls(KvClient client)
         await CallAsync(Operation, send, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>An export has its fields in order, and those of the cluster's users precede field 7.</summary>
+    /// <summary>
+    /// Whether an export contains only etcd users. Its protobuf fields are in ascending order, and the cluster's own
+    /// users precede field 7, so it is enough to check the first tag.
+    /// </summary>
     private static bool HasOnlyEtcdUsers(Google.Protobuf.ByteString exported) => exported.Span is [7 << 3 | 2, ..];
 
     private static string NameOf(string operation) => operation.Replace('.', ' ');

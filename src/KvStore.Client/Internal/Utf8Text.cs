@@ -3,8 +3,8 @@ using System.Text;
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// Texts as the cluster has them. Half of a surrogate pair has no UTF-8, and what other encoders put there instead
-/// would make one key of two.
+/// Encodes strings as strict UTF-8. An unpaired surrogate is rejected, because substituting a replacement character
+/// could map two different strings to the same key.
 /// </summary>
 internal static class Utf8Text
 {
@@ -12,8 +12,8 @@ internal static class Utf8Text
         new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <param name="text">The text.</param>
-    /// <param name="what">Names it in the message.</param>
-    /// <exception cref="KvInvalidArgumentException">It has no UTF-8.</exception>
+    /// <param name="what">The name of the text in the error message.</param>
+    /// <exception cref="KvInvalidArgumentException">The text contains an unpaired surrogate.</exception>
     public static byte[] BytesOf(string text, string what)
     {
         try
@@ -26,7 +26,7 @@ internal static class Utf8Text
         }
     }
 
-    /// <summary>The number of its bytes.</summary>
+    /// <summary>Returns the length of the text in UTF-8 bytes.</summary>
     /// <inheritdoc cref="BytesOf"/>
     public static int LengthOf(string text, string what)
     {

@@ -6,21 +6,26 @@ using Microsoft.Extensions.Options;
 namespace KvStore.Client.Internal.Configuration;
 
 /// <summary>
-/// One registered client: what <c>Configure&lt;KvClientOptions&gt;</c> says for its name, and after that what its own
-/// registration says.
+/// A client that is registered for dependency injection. Its options are set first by the
+/// <c>Configure&lt;KvClientOptions&gt;</c> calls for its name, and then by the callback of its own registration.
 /// </summary>
 internal sealed class ClientRegistration(string name, Action<IServiceProvider, KvClientOptions>? configure)
 {
     private static int _last;
 
-    /// <summary>Of its own, so that two clients of one name are both looked at.</summary>
+    /// <summary>
+    /// A unique options name for validation at startup, so that two clients with the same name are both validated.
+    /// </summary>
     public string StartName { get; } = $"{name}#{Interlocked.Increment(ref _last)}";
 
     public string Name => name;
 
     public KvClient Create(IServiceProvider provider) => KvClient.Create([], OptionsOf(provider));
 
-    /// <summary>A client without endpoints takes its connection string from the application's configuration.</summary>
+    /// <summary>
+    /// Builds the client's options. If they have no endpoints, the connection string is read from the application's
+    /// configuration.
+    /// </summary>
     /// <exception cref="KvInvalidArgumentException">A setting is malformed, or there is no endpoint.</exception>
     public KvClientOptions OptionsOf(IServiceProvider provider)
     {

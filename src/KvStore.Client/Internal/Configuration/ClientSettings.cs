@@ -71,7 +71,7 @@ internal sealed class ClientSettings(Func<string, string?> find, string source)
     private TimeSpan? Time(string name)
     {
         if (find(name)?.Trim() is not { Length: > 0 } text) return null;
-        // A number alone would be days.
+        // A colon is required, because TimeSpan would parse a plain number as days.
         if (text.Contains(':', StringComparison.Ordinal)
             && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var time))
             return time;

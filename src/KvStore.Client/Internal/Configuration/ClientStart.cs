@@ -3,10 +3,10 @@ using Microsoft.Extensions.Options;
 
 namespace KvStore.Client.Internal.Configuration;
 
-/// <summary>Stands for a registered client when a host looks at options before it starts.</summary>
+/// <summary>A placeholder options type that makes the host validate a registered client at startup.</summary>
 internal sealed class ClientStart;
 
-/// <summary>Makes the client's options, and says what is wrong with them.</summary>
+/// <summary>Builds the options of a registered client at startup, and reports any validation errors.</summary>
 internal sealed class ClientStartValidation(IServiceProvider provider, ClientRegistration registration)
     : IValidateOptions<ClientStart>
 {

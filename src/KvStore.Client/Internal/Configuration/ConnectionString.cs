@@ -41,7 +41,9 @@ internal static class ConnectionString
         return settings;
     }
 
-    /// <summary>Starts at the '=', and stops at the ';' after the value or at the end.</summary>
+    /// <summary>
+    /// Reads one value. It starts at the '=', and stops at the ';' after the value or at the end of the text.
+    /// </summary>
     private static string ReadValue(string text, ref int at, int number)
     {
         do at++;
@@ -70,7 +72,10 @@ internal static class ConnectionString
         return rest[..length].Trim().ToString();
     }
 
-    /// <summary>Text that follows a password may be the rest of a password with an unquoted ';'.</summary>
+    /// <summary>
+    /// Describes an unknown setting. A name that follows a password is not quoted, because it may be the rest of a
+    /// password that contains an unquoted ';'.
+    /// </summary>
     private static string UnknownName(string name, bool mayBeSecret) =>
         $"has {(mayBeSecret ? "an unknown name" : $"the unknown name '{name}'")}. The valid names are "
         + string.Join(", ", ClientSettings.Names);

@@ -10,7 +10,9 @@ namespace KvStore.Client.Internal.Keys;
 /// </summary>
 internal sealed class KeyPrefix
 {
-    /// <summary>Leaves room for a name within the 1,024 bytes of a lock name.</summary>
+    /// <summary>
+    /// The maximum length of a prefix. A lock name includes the prefix and is limited to 1,024 bytes.
+    /// </summary>
     private const int BytesMax = 512;
 
     private readonly byte[] _bytes;
@@ -32,13 +34,20 @@ internal sealed class KeyPrefix
             $"The prefix has {extended._bytes.Length} bytes; the limit is {BytesMax}.");
     }
 
-    /// <summary>An empty key stays empty, so that it is rejected as it is without a prefix.</summary>
+    /// <summary>
+    /// Prepends the prefix. An empty key stays empty, so that it is rejected just as it would be without a prefix.
+    /// </summary>
     public KvBytes Add(KvBytes key) => IsEmpty || key.Length == 0 ? key : (byte[])[.. _bytes, .. key.Span];
 
-    /// <summary>An empty name stays empty, so that it is rejected as it is without a prefix.</summary>
+    /// <summary>
+    /// Prepends the prefix. An empty name stays empty, so that it is rejected just as it would be without a prefix.
+    /// </summary>
     public string AddToName(string name) => string.IsNullOrEmpty(name) ? name : Text + name;
 
-    /// <summary>The stored key that equals the prefix is excluded, because the caller would see an empty key.</summary>
+    /// <summary>
+    /// Prepends the prefix to both bounds. The stored key that equals the prefix is excluded, because the caller would
+    /// see it as an empty key.
+    /// </summary>
     public KvRange Add(KvRange range) => IsEmpty ? range : new KvRange(
         range.Start.Length > 0 ? Add(range.Start) : KvRange.Single(_bytes).End,
         range.End.Length > 0 ? Add(range.End) : KvRange.Prefix(_bytes).End);

@@ -10,7 +10,7 @@ namespace KvStore.Client.Internal.Keys;
 /// </summary>
 internal static class TupleEncoding
 {
-    /// <summary>A letter for the type, and a colon.</summary>
+    /// <summary>The length of an element's tag, which consists of a letter for the type and a colon.</summary>
     public const int TagLength = 2;
 
     /// <summary>This character and all below it are escaped, which keeps their order.</summary>
@@ -61,8 +61,9 @@ internal static class TupleEncoding
     }
 
     /// <summary>
-    /// A letter for the number of digits comes first: 'a' upwards, or 'Z' downwards for negative numbers. The digits of
-    /// a negative number are complemented, so that a greater magnitude sorts earlier.
+    /// Encodes an integer as a letter followed by its digits. The letter encodes the number of digits, counting up from
+    /// 'a', or down from 'Z' for negative numbers. The digits of a negative number are complemented, so that a greater
+    /// magnitude sorts earlier.
     /// </summary>
     private static string EncodeInteger(Int128 value)
     {

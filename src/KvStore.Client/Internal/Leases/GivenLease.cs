@@ -1,6 +1,8 @@
 namespace KvStore.Client.Internal.Leases;
 
-/// <summary>A lease that no cluster knows: it lasts until its maker says that it is lost.</summary>
+/// <summary>
+/// A fake lease that exists in no cluster. It is valid until its creator cancels the token that signals its loss.
+/// </summary>
 internal sealed class GivenLease(KvLeaseId id, TimeSpan timeToLive, CancellationToken lost) : ILeaseTerm
 {
     private bool _ended;

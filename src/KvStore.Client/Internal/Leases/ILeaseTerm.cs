@@ -1,6 +1,6 @@
 namespace KvStore.Client.Internal.Leases;
 
-/// <summary>What stands behind a <see cref="Client.Leases.KvLease"/>.</summary>
+/// <summary>The implementation of a <see cref="Client.Leases.KvLease"/>.</summary>
 internal interface ILeaseTerm : IAsyncDisposable
 {
     KvLeaseId Id { get; }
@@ -13,9 +13,9 @@ internal interface ILeaseTerm : IAsyncDisposable
 
     bool HasEnded { get; }
 
-    /// <summary>It is left to end by itself. <see cref="Lost"/> goes on to tell when.</summary>
+    /// <summary>Stops renewing the lease and lets it expire. <see cref="Lost"/> still signals the expiry.</summary>
     void StopRenewal();
 
-    /// <summary>The cluster says that it has ended.</summary>
+    /// <summary>Marks the lease as lost, because the cluster has reported that it has expired or was revoked.</summary>
     void End();
 }

@@ -3,7 +3,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Leases;
 
-/// <summary>What became of a revocation.</summary>
+/// <summary>The result of revoking a lease.</summary>
 internal enum RevokeOutcome
 {
     Revoked,
@@ -11,12 +11,15 @@ internal enum RevokeOutcome
 }
 
 /// <summary>
-/// Calls about leases. Any node answers; the leader of the lease's group is asked first, and what may be repeated is
-/// repeated until the deadline.
+/// The calls of the lease service. Any node can answer them, but the leader of the lease's group is tried first.
+/// Idempotent calls are retried until the deadline.
 /// </summary>
 internal sealed class LeaseCalls(KvClient client)
 {
-    /// <summary>As in the node's LeaseId: the owner's number stands above these bits.</summary>
+    /// <summary>
+    /// The number of low bits of a lease id that hold its counter. The higher bits hold the id of the owning group.
+    /// This must match the node's LeaseId.
+    /// </summary>
     private const int NumberBits = 43;
 
     private readonly RepeatedCalls _calls = new(client);

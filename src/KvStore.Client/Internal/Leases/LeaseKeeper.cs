@@ -5,14 +5,17 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Client.Internal.Leases;
 
 /// <summary>
-/// Renews the leases of one group over one stream to its leader: all that are due travel in one request, and what
-/// becomes due meanwhile in the next. It runs while there are leases.
+/// Renews the leases of one group over a single stream to its leader. All renewals that are due are sent in one
+/// request, and renewals that become due in the meantime are sent in the next. The loop runs only while there are
+/// leases.
 /// </summary>
 internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls)
 {
-    /// <summary>As the node takes in one request.</summary>
+    /// <summary>The maximum number of leases that a node accepts in one request.</summary>
     private const int LeasesPerRequestMax = 1000;
-    /// <summary>Those that are due so soon go along with the others.</summary>
+    /// <summary>
+    /// Renewals that are due within this time are sent early, in the same request as those that are due now.
+    /// </summary>
     private static readonly TimeSpan Together = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(1);
 
@@ -50,8 +53,8 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
             if (due.Count == 0)
             {
                 var waited = changed.WaitAsync(wait, _time);
-                // When the process stood still between the look at the clock and the timer, the timer is late by as
-                // much.
+                // If the process was paused between reading the clock and starting the timer, the timer is late by the
+                // length of the pause. In that case, skip the wait and check again.
                 if (_time.GetElapsedTime(looked) < Together)
                     await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 continue;
@@ -70,7 +73,10 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
         _stream = null;
     }
 
-    /// <summary>False when there is nothing left to keep, and then nobody runs any more.</summary>
+    /// <summary>
+    /// Collects the leases that are due for renewal. Returns false, and marks the loop as stopped, if there are no
+    /// leases or the client is disposed.
+    /// </summary>
     private bool TakeDue(out long looked, out List<RenewedLease> due, out TimeSpan wait, out Task changed)
     {
         looked = _time.GetTimestamp();

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace KvStore.Client.Internal.Leases;
 
-/// <summary>The renewal of a client's leases, one keeper for each group that owns some.</summary>
+/// <summary>Holds one <see cref="LeaseKeeper"/> for each group that owns leases of this client.</summary>
 internal sealed class LeaseKeepers(KvClient client, LeaseCalls calls)
 {
     private readonly ConcurrentDictionary<ulong, LeaseKeeper> _keepers = new();

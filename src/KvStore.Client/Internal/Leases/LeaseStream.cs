@@ -3,13 +3,13 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Leases;
 
-/// <summary>A stream of keep-alives with one request under way at a time.</summary>
+/// <summary>A keep-alive stream with at most one request in flight.</summary>
 internal sealed class LeaseStream(AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call)
     : IDisposable
 {
     private ulong _lastId;
 
-    /// <exception cref="RpcException">The stream has ended.</exception>
+    /// <exception cref="RpcException">The stream is closed.</exception>
     public async Task<LeaseKeepAliveResponse> RenewAsync(IEnumerable<ulong> leases, CancellationToken cancellationToken)
     {
         var request = new LeaseKeepAliveRequest { Id = ++_lastId, Leases = { leases } };

@@ -2,10 +2,10 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Client.Internal.Leases;
 
-/// <summary>A lease that its keeper renews until it is disposed. Thread-safe.</summary>
+/// <summary>A lease that a <see cref="LeaseKeeper"/> renews until the lease is disposed. Thread-safe.</summary>
 internal sealed class RenewedLease : ILeaseTerm
 {
-    /// <summary>How much the clocks of client and cluster may differ in rate.</summary>
+    /// <summary>The maximum relative difference between the clock rates of the client and the cluster.</summary>
     private const double ClockDriftMax = 0.05;
     private static readonly TimeSpan LookMax = TimeSpan.FromDays(1);
     private const int RenewalsPerTimeToLive = 3;
@@ -18,7 +18,8 @@ internal sealed class RenewedLease : ILeaseTerm
     private readonly ITimer _timer;
     private readonly Lock _gate = new();
     /// <summary>
-    /// Send time of the newest request that was confirmed, in timestamps. The lease lasts at least from then on.
+    /// The timestamp at which the newest confirmed request was sent. The lease is valid for at least its TTL from this
+    /// time.
     /// </summary>
     private long _confirmedSince;
     private bool _ended;
@@ -68,7 +69,7 @@ internal sealed class RenewedLease : ILeaseTerm
     public void StopRenewal() => _keeper.Remove(this);
 
     /// <summary>
-    /// From now on until it has to be renewed: a third of its time to live after the newest confirmation.
+    /// The time until the next renewal, which is due a third of the TTL after the newest confirmed request was sent.
     /// </summary>
     public TimeSpan RenewalDueIn =>
         TimeToLive / RenewalsPerTimeToLive - _time.GetElapsedTime(Volatile.Read(ref _confirmedSince));
@@ -85,7 +86,9 @@ internal sealed class RenewedLease : ILeaseTerm
         }
     }
 
-    /// <summary>The cluster says that it has ended, or it could have.</summary>
+    /// <summary>
+    /// Marks the lease as lost, because the cluster has reported it as gone or because it may have expired.
+    /// </summary>
     public void End()
     {
         lock (_gate)
@@ -97,7 +100,10 @@ internal sealed class RenewedLease : ILeaseTerm
         _keeper.Remove(this);
     }
 
-    /// <summary>The application's registrations run on the thread pool, never on the keeper's loop.</summary>
+    /// <summary>
+    /// Cancels the <see cref="Lost"/> token. The application's callbacks run on the thread pool, never in the renewal
+    /// loop.
+    /// </summary>
     private async Task SignalLostAsync()
     {
         try
@@ -111,7 +117,8 @@ internal sealed class RenewedLease : ILeaseTerm
     }
 
     /// <summary>
-    /// Set again when the process stood still between the look at the clock and the timer: it would be late by as much.
+    /// Sets the expiry timer. If the process was paused between reading the clock and setting the timer, the timer
+    /// would fire late, so it is set again.
     /// </summary>
     private void SetTimer()
     {
@@ -124,7 +131,9 @@ internal sealed class RenewedLease : ILeaseTerm
         while (set - LookIn > LatenessMax);
     }
 
-    /// <summary>A timer takes no more than 49 days.</summary>
+    /// <summary>
+    /// The delay until the next expiry check. It is capped, because a timer cannot wait longer than 49 days.
+    /// </summary>
     private TimeSpan LookIn => SafeFor is var left && left < LookMax ? left : LookMax;
 
     private void Look()

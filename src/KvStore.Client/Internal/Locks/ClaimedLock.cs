@@ -2,7 +2,7 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Client.Internal.Locks;
 
-/// <summary>A lock that the cluster has given to this client.</summary>
+/// <summary>A lock that the cluster has granted to this client.</summary>
 internal sealed class ClaimedLock(KvClient client, LockCalls calls, KvLease lease) : ILockHold
 {
     public KvLease Lease => lease;

@@ -2,7 +2,9 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Client.Internal.Locks;
 
-/// <summary>A lock that no cluster knows: it is held until its maker says that it is lost.</summary>
+/// <summary>
+/// A fake lock that exists in no cluster. It is held until its creator cancels the token that signals its loss.
+/// </summary>
 internal sealed class GivenLock(CancellationToken lost, Action? released) : ILockHold
 {
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(10);

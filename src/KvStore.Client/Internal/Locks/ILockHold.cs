@@ -2,15 +2,17 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Client.Internal.Locks;
 
-/// <summary>What stands behind a <see cref="Client.Locks.KvLock"/>.</summary>
+/// <summary>The implementation of a <see cref="Client.Locks.KvLock"/>.</summary>
 internal interface ILockHold
 {
-    /// <summary>The claim lives by it.</summary>
+    /// <summary>The lease under which the lock is held.</summary>
     KvLease Lease { get; }
 
-    /// <summary>Tells the cluster that the lock is free.</summary>
+    /// <summary>Releases the lock in the cluster.</summary>
     Task ReleaseAsync(KvFence fence, CancellationToken cancellationToken);
 
-    /// <summary>Gives up the lease, with which the lock ends at the latest.</summary>
+    /// <summary>
+    /// Gives up the lease. The lock is released when the lease is revoked or expires, if it is still held then.
+    /// </summary>
     Task LetGoAsync(KvFence fence);
 }

@@ -9,13 +9,14 @@ using Lock = KvStore.Protocol.V1.Locking.Lock;
 namespace KvStore.Client.Internal.Locks;
 
 /// <summary>
-/// Calls about locks and elections. Each may be made more than once: a claim is found again by its lease, a release by
-/// its token, a proclamation by its number.
+/// The calls of the lock and election services. All are idempotent: the node identifies a repeated acquisition by its
+/// lease, a repeated release by its fencing token, and a repeated proclamation by its number.
 /// </summary>
 internal sealed class LockCalls(KvClient client)
 {
     /// <summary>
-    /// The longest that one call waits at a node; a longer wait is made of several, which find their place again.
+    /// The longest time that one call waits at a node. A longer wait consists of several calls, and the caller keeps
+    /// its position in the lock's queue between them.
     /// </summary>
     private static readonly TimeSpan HoldMax = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(3);
@@ -25,11 +26,12 @@ internal sealed class LockCalls(KvClient client)
     private readonly RepeatedCalls _calls = new(client);
     private readonly TimeProvider _time = client.Options.TimeProvider;
 
-    /// <summary>A lease of the lock's own group.</summary>
+    /// <summary>Returns the options for granting a lease in the group that owns the lock.</summary>
     public static KvLeaseOptions Near(string name) =>
         new() { NearKey = KeyOf(name), Keyspace = Keyspace, IgnoresPrefix = true };
 
-    /// <exception cref="KvInvalidArgumentException">A limit is broken.</exception>
+    /// <exception cref="KvInvalidArgumentException">The name is empty or too long, or the value is too
+    /// large.</exception>
     public static void Check(string name, KvBytes value)
     {
         ArgumentNullException.ThrowIfNull(name);
@@ -42,14 +44,15 @@ internal sealed class LockCalls(KvClient client)
     }
 
     /// <summary>
-    /// The token with which the lease's claim holds the lock; 0 when the wait was over before. The claim keeps its
-    /// place until the lease ends.
+    /// Acquires a lock and returns its fencing token, or 0 if the wait timed out. After a timeout, the claim keeps its
+    /// position in the queue until the lease expires or is revoked.
     /// </summary>
-    /// <param name="name">The lock.</param>
-    /// <param name="lease">Whose claim it is.</param>
-    /// <param name="value">Shown by the claim.</param>
-    /// <param name="wait">Null: until it is cancelled; zero: only if it is free, without a place in the queue.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <param name="name">The name of the lock.</param>
+    /// <param name="lease">The lease that owns the claim.</param>
+    /// <param name="value">The value that other clients can read from the claim.</param>
+    /// <param name="wait">The longest wait. Null waits until cancellation. Zero acquires the lock only if it is free,
+    /// and does not join the queue.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public Task<ulong> AcquireAsync(string name, KvLeaseId lease, KvBytes value, TimeSpan? wait,
         CancellationToken cancellationToken) =>
         CallTelemetry.TellAsync("lock.acquire", "",
@@ -113,7 +116,7 @@ internal sealed class LockCalls(KvClient client)
             (elections, options) => elections.LeaderAsync(new LeaderRequest { Name = name }, options).ResponseAsync,
             cancellationToken);
 
-    /// <summary>One attempt to observe, at the node that an attempt of that number asks.</summary>
+    /// <summary>Opens a stream that observes an election. The attempt number selects the node.</summary>
     public AsyncServerStreamingCall<LeaderResponse> Observe(string name, int attempt,
         CancellationToken cancellationToken) =>
         new Election.ElectionClient(_calls.InvokerTo(_calls.AddressFor(GroupOf(name), attempt))).Observe(

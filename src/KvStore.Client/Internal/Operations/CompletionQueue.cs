@@ -5,14 +5,15 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Client.Internal.Operations;
 
 /// <summary>
-/// Operations that have their result and wait for their caller's continuation to run. Continuations run inline, many to
-/// a thread, and whatever operations they start are sent together afterwards. A continuation that blocks delays the
-/// rest only until the client's pulse finds the queue standing still and lets another thread go on with it.
+/// The completed operations whose callers' continuations have yet to run. One thread runs many continuations inline,
+/// and the operations that they start are then sent together. If a continuation blocks, the deadline timer detects the
+/// stalled queue and lets another thread run the remaining continuations.
 /// </summary>
 internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
 {
     /// <summary>
-    /// After so many continuations what they started is sent, so that a long queue does not leave the nodes idle.
+    /// The number of continuations after which their new operations are sent, so that a long queue does not leave the
+    /// nodes idle.
     /// </summary>
     private const int FlushEvery = 256;
 
@@ -25,7 +26,8 @@ internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
     private long _drainedAtLastPulse;
 
     /// <summary>
-    /// True when this thread is running continuations: the sender will be flushed after them, by <see cref="Drain"/>.
+    /// Returns true if this thread is running continuations. In that case, <see cref="Drain"/> flushes the sender
+    /// afterwards.
     /// </summary>
     public static bool FlushesLater(IOperationSender sender)
     {
@@ -36,7 +38,8 @@ internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
     }
 
     /// <summary>
-    /// Until the result is disposed, this thread runs no continuations: it does work that they must not block.
+    /// Prevents this thread from running continuations until the result is disposed. Use it around work that a
+    /// continuation must not block.
     /// </summary>
     public static Deferral Defer()
     {
@@ -46,10 +49,12 @@ internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
 
     public bool IsEmpty => _completed.IsEmpty;
 
-    /// <summary>Takes over the engine's hold.</summary>
+    /// <summary>Queues a completed operation and takes ownership of it.</summary>
     public void Add(Operation operation) => _completed.Enqueue(operation);
 
-    /// <summary>Runs the continuations on this thread, unless it is running some already.</summary>
+    /// <summary>
+    /// Runs the queued continuations on this thread, unless the thread is already running continuations.
+    /// </summary>
     public void Drain()
     {
         if (_draining) return;
@@ -83,7 +88,10 @@ internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
 
     void IThreadPoolWorkItem.Execute() => Drain();
 
-    /// <summary>Called by the pulse.</summary>
+    /// <summary>
+    /// Starts another thread on the queue if it has made no progress since the previous call. The deadline timer calls
+    /// this method.
+    /// </summary>
     public void DrainIfStuck()
     {
         var drained = Interlocked.Read(ref _drained);
@@ -107,7 +115,7 @@ internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
 
     private static void Flush()
     {
-        // What a flush does may leave further senders to be flushed.
+        // Flushing one sender may add further senders to the list.
         while (_unflushed is { Count: > 0 } unflushed)
         {
             var sender = unflushed[^1];

@@ -8,18 +8,19 @@ using KvStore.Protocol.Wire;
 
 namespace KvStore.Client.Internal.Operations;
 
-/// <summary>
-/// One call of the user, from its start to its answer, through all its attempts. Pooled.
-/// Two parties hold it: the caller, until it has taken the result, and the engine, which at any moment keeps it in
-/// exactly one place (a queue, a stream's slot, a waiting list, the completion queue). Whoever claims it decides its
-/// result; the engine's holder lets it go afterwards. It returns to the pool when both have let go.
-/// </summary>
+/// <summary>The pooled state of one API call, from its start through all its attempts to its result.</summary>
+/// <remarks>
+/// An operation has two references. The caller holds one until it has consumed the result. The other belongs to the
+/// operation's current owner inside the client, which is always exactly one of these: a queue, a stream's slot, a
+/// waiting list or the completion queue. The first thread to call <see cref="TryClaim"/> sets the result, and the owner
+/// releases its reference afterwards. The operation returns to the pool when both references are released.
+/// </remarks>
 internal sealed class Operation
     : IValueTaskSource<PutResult>, IValueTaskSource<DeleteResult>, IValueTaskSource<KvEntry?>,
         IValueTaskSource<CompareAndSwapResult>, IValueTaskSource<IncrementResult>,
         IValueTaskSource<KvTransactionResult>, IValueTaskSource<TransactionRead>, IValueTaskSource<int>
 {
-    /// <summary>No version is so large.</summary>
+    /// <summary>Marks a result as consumed. It cannot be mistaken for a version, which has only 16 bits.</summary>
     private const int Taken = int.MaxValue;
 
     private readonly OperationPool _pool;
@@ -27,7 +28,10 @@ internal sealed class Operation
     private CancellationTokenRegistration _cancellation;
     private int _claimed;
     private int _holders;
-    /// <summary>Of which use the result has not been taken, as its version; afterwards <see cref="Taken"/>.</summary>
+    /// <summary>
+    /// The <see cref="Version"/> of the current use until the caller consumes the result, and <see cref="Taken"/>
+    /// afterwards.
+    /// </summary>
     private int _untaken = Taken;
     private int _isAwaited;
 
@@ -48,7 +52,7 @@ internal sealed class Operation
     public bool KeepsTtl;
     /// <summary>Whether the write, or any put of the transaction, sets or keeps a TTL.</summary>
     public bool UsesTtl;
-    /// <summary>UTF-8; null: no fence.</summary>
+    /// <summary>The name of the fence's lock in UTF-8, or null if the write has no fence.</summary>
     public byte[]? FenceLock;
     public ulong FenceToken;
     public KvConsistency Consistency;
@@ -57,14 +61,15 @@ internal sealed class Operation
     public long Deadline;
     public TimeSpan Timeout;
 
-    // The attempts. Touched only by the engine's present holder.
+    // The state of the attempts. Only the operation's current owner accesses these fields.
     public RangeRoute? Route;
-    /// <summary>The node that the present attempt goes to.</summary>
+    /// <summary>The node to which the current attempt is sent.</summary>
     public ulong Node;
     public ClientSession? Session;
     public ulong Sequence;
     /// <summary>
-    /// An attempt ended without saying whether the write was proposed. From then on only the same write id may be sent.
+    /// Whether an attempt has failed with an unknown outcome. If so, the write may only be retried with the same write
+    /// id.
     /// </summary>
     public bool MayBeApplied;
     public int Attempts;
@@ -74,18 +79,22 @@ internal sealed class Operation
     public long DueAt;
     public int WireBytes;
     public Failure? LastFailure;
-    /// <summary>Null while nobody listens.</summary>
+    /// <summary>The telemetry of the call, or null if there is no trace or metrics listener.</summary>
     public CallTelemetry? Telemetry;
 
-    // The result. Written by whoever claimed it, read by the caller after the completion.
+    // The result. The thread that claimed the operation writes these fields, and the caller reads them after
+    // completion.
     public Exception? Error;
-    /// <summary>The result was decided by the caller's token, while the engine keeps the operation elsewhere.</summary>
+    /// <summary>
+    /// Whether the caller's token cancelled the call. The operation's current owner then still has its own reference,
+    /// which it releases separately.
+    /// </summary>
     public bool Cancelled;
     public bool Flag;
     public ulong ResultRevision;
     public long ResultNumber;
     public KvEntry? Entry;
-    /// <summary>Of a transaction, serialized.</summary>
+    /// <summary>The serialized response to a transaction.</summary>
     public byte[]? Response;
 
     public bool IsWrite => Kind != OperationKind.Get;
@@ -100,7 +109,7 @@ internal sealed class Operation
 
     public short Version => _source.Version;
 
-    /// <summary>True once: for the party that decides the result.</summary>
+    /// <summary>Returns true to the first caller only, which must then set the result.</summary>
     public bool TryClaim() => Volatile.Read(ref _claimed) == 0 && Interlocked.Exchange(ref _claimed, 1) == 0;
 
     public void Start()
@@ -111,14 +120,16 @@ internal sealed class Operation
         Volatile.Write(ref _untaken, Version);
     }
 
-    /// <summary>Gives back an operation that was never started.</summary>
+    /// <summary>Returns an operation that was never started to the pool.</summary>
     public void Discard() => Recycle();
 
     public void CancelBy(CancellationToken token) =>
         _cancellation =
             token.UnsafeRegister(static (operation, token) => ((Operation)operation!).OnCancelled(token), this);
 
-    /// <summary>Runs the caller's continuation, here, and lets go.</summary>
+    /// <summary>
+    /// Runs the caller's continuation on this thread, and then releases the completion queue's reference.
+    /// </summary>
     public void Signal()
     {
         Telemetry?.End(Error);
@@ -127,21 +138,26 @@ internal sealed class Operation
         ReleaseAfterSignal();
     }
 
-    /// <summary>Gives up the completion queue's hold, also when the continuation has thrown.</summary>
+    /// <summary>
+    /// Releases the completion queue's reference. This must happen even if the continuation has thrown.
+    /// </summary>
     public void ReleaseAfterSignal()
     {
         if (Cancelled) DropHolder();
         else LetGo();
     }
 
-    /// <summary>The engine no longer has a use for the operation: its sequence is awaited no more.</summary>
+    /// <summary>Releases the current owner's reference and the write's sequence number in its session.</summary>
     public void LetGo()
     {
         DropSession();
         DropHolder();
     }
 
-    /// <summary>The write will get another id. Allowed only when none of its attempts can have been applied.</summary>
+    /// <summary>
+    /// Releases the write id, so that a retry gets a new id. A retry is allowed only if no earlier attempt can have
+    /// been applied.
+    /// </summary>
     public void DropSession()
     {
         if (Sequence != 0) Session!.Release(Sequence);
@@ -158,7 +174,8 @@ internal sealed class Operation
     public void OnCompleted(Action<object?> continuation, object? state, short token,
         ValueTaskSourceOnCompletedFlags flags)
     {
-        // An exception from here would end the process: it has to come from GetResult, which the continuation calls.
+        // Throwing here on a second await would crash the process. The continuation is scheduled instead, so that
+        // GetResult throws the exception.
         if (Volatile.Read(ref _untaken) != token || Interlocked.Exchange(ref _isAwaited, 1) != 0)
             ThreadPool.UnsafeQueueUserWorkItem(continuation, state, preferLocal: false);
         else _source.OnCompleted(continuation, state, token, flags);
@@ -238,7 +255,8 @@ internal sealed class Operation
         }
         finally
         {
-            // Waits for a cancellation callback that is under way, so that none meets the operation's next use.
+            // Dispose waits for a running cancellation callback, so that the callback cannot affect the next use of
+            // this operation.
             _cancellation.Dispose();
             DropHolder();
         }

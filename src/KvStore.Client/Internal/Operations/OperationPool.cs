@@ -11,8 +11,8 @@ internal sealed class OperationPool(CompletionQueue completions, ILogger log)
     private int _count;
 
     /// <summary>
-    /// Takes over a hold of an operation that its caller's token has ended. The thread is the caller's, so its
-    /// continuation runs elsewhere.
+    /// Completes a cancelled operation, and takes over one reference to it. This runs on the application's thread that
+    /// cancelled the token, so the continuation is run on the thread pool.
     /// </summary>
     public void OnCancelled(Operation operation)
     {

@@ -2,7 +2,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Operations;
 
-/// <summary>Operations between two attempts. Thread-safe.</summary>
+/// <summary>The operations that are waiting for their next attempt. Thread-safe.</summary>
 internal sealed class RetryQueue
 {
     private readonly Lock _gate = new();
@@ -16,7 +16,7 @@ internal sealed class RetryQueue
         lock (_gate) _waiting.Add(operation);
     }
 
-    /// <summary>Keeps an operation until the next cluster map has come, however long that takes.</summary>
+    /// <summary>Keeps an operation until the next refresh of the cluster map has finished.</summary>
     public void AddUntilMap(Operation operation)
     {
         lock (_gate) _waitingForMap.Add(operation);
@@ -32,7 +32,7 @@ internal sealed class RetryQueue
         }
     }
 
-    /// <summary>Makes all pauses end now.</summary>
+    /// <summary>Makes all waiting retries due immediately.</summary>
     public void HurryAll()
     {
         lock (_gate)
@@ -52,7 +52,9 @@ internal sealed class RetryQueue
         }
     }
 
-    /// <summary>Whether any operation waits for another leader to be known, or the old one to answer.</summary>
+    /// <summary>
+    /// Whether any operation is waiting for a new leader to be known, or for the current leader to respond again.
+    /// </summary>
     public bool AwaitsLeader
     {
         get

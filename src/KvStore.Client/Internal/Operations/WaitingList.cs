@@ -3,8 +3,8 @@ namespace KvStore.Client.Internal.Operations;
 internal static class WaitingList
 {
     /// <summary>
-    /// Moves operations whose deadline has passed, or that somebody claimed, from one list to another; the rest keeps
-    /// its order.
+    /// Moves the operations that have expired or are already claimed to another list. The remaining operations keep
+    /// their order.
     /// </summary>
     public static void TakeExpired(List<Operation> waiting, long now, List<Operation> expired)
     {

@@ -1,6 +1,6 @@
 namespace KvStore.Client.Internal.Recipes;
 
-/// <summary>Tells of keys that come into being below a prefix. One waits at a time.</summary>
+/// <summary>Notifies a waiter when keys are created under a prefix. Only one caller may wait at a time.</summary>
 internal sealed class ArrivalBell : IDisposable
 {
     private readonly IKvOperations _keyspace;
@@ -19,11 +19,11 @@ internal sealed class ArrivalBell : IDisposable
     }
 
     /// <summary>
-    /// Ends when a key has come since the last wait ended, when the watch has (again) begun so that there may be more
-    /// than is known, or when the time is over. Whoever looks after each wait misses nothing.
+    /// Waits until a key has been created since the previous wait, the watch has started or restarted and may have
+    /// missed keys, or the timeout has elapsed. A caller that reads the keys after each wait misses none of them.
     /// </summary>
-    /// <exception cref="KvException">The watch cannot be had.</exception>
-    /// <exception cref="OperationCanceledException">It was cancelled.</exception>
+    /// <exception cref="KvException">The watch has failed.</exception>
+    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
     public async Task WaitAsync(TimeSpan most)
     {
         var rung = Volatile.Read(ref _rung);
@@ -38,7 +38,7 @@ internal sealed class ArrivalBell : IDisposable
     public void Dispose()
     {
         _stop.Cancel();
-        // Nobody waits any more for what the watch has to say, a failure included.
+        // No caller awaits the watch any more, so any exception is observed and ignored here.
         _ = _listening.ContinueWith(static (ended, stop) =>
         {
             _ = ended.Exception;
@@ -54,7 +54,7 @@ internal sealed class ArrivalBell : IDisposable
                 _keyspace.WatchAsync(KvRange.Prefix(_prefix), WatchSteps.FromNow(KvWatchKinds.Puts), cancellationToken)
                     .GetAsyncEnumerator(cancellationToken);
             while (await watch.MovesAsync().ConfigureAwait(false))
-                // Later versions are attempts at jobs that are known.
+                // Only version 1 is a new key. Higher versions are updates of keys that are already known.
                 if (watch.Current.Events.Count == 0 || watch.Current.Events.Any(put => put.Entry.Version == 1))
                     Volatile.Read(ref _rung).TrySetResult();
         }

@@ -10,8 +10,8 @@ namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>
 /// The keys of one scheduler under <c>scheduler/NAME/</c>: <c>jobs/JOB</c> is the job, <c>due/MILLISECONDS/JOB</c> is
-/// an index by the time of the next attempt, and <c>failed/JOB</c> is the job's last failed occurrence. An index
-/// value is empty unless an attempt has started. That is only a hint, which releases up to 0.3.0 do not write.
+/// an index by the time of the next attempt, and <c>failed/JOB</c> is the job's last failed occurrence. An index value
+/// is empty unless an attempt has started. The value is only a hint, because releases up to 0.3.0 do not write it.
 /// </summary>
 internal sealed partial class JobTable(string name)
 {
@@ -56,7 +56,9 @@ internal sealed partial class JobTable(string name)
         return writes;
     }
 
-    /// <summary>Records the current occurrence as failed, and returns the job without it.</summary>
+    /// <summary>
+    /// Records the current occurrence as failed, and returns the job advanced to its next occurrence, if any.
+    /// </summary>
     public ScheduledJob? GiveUp(JobWrites writes, string job, ScheduledJob state, string reason)
     {
         var failure = new KvJobFailure(job, state.Due, state.Attempts, reason, state.Payload);

@@ -31,8 +31,8 @@ internal sealed record JobTimes(DateTimeOffset? Once = null, string? Cron = null
 
     /// <summary>The last of the occurrences from <paramref name="first"/> through <paramref name="end"/>.</summary>
     /// <remarks>
-    /// This is a binary search with <see cref="After"/>. Cronos can also search backwards, but in the hour that
-    /// daylight saving skips it then returns another time for the same occurrence, which would run twice.
+    /// This is a binary search with <see cref="After"/>. Cronos can also search backwards, but for an occurrence in the
+    /// hour that daylight saving time skips, the two directions return different times, so the job would run twice.
     /// </remarks>
     public DateTimeOffset Latest(DateTimeOffset first, DateTimeOffset end)
     {

@@ -3,17 +3,20 @@ using Microsoft.Extensions.Configuration;
 
 namespace KvStore.Client.Internal.Recipes;
 
-/// <summary>Follows a prefix and shows its newest state as settings.</summary>
+/// <summary>Watches a prefix and exposes its current keys and values as configuration settings.</summary>
 internal sealed class KvConfigurationProvider(IKvClient client, string prefix, KvConfigurationStart start,
     IDisposable? ownedClient) : ConfigurationProvider, IDisposable
 {
     private readonly RecipeEnvironment _environment = new(client);
     private readonly CancellationTokenSource _stop = new();
-    /// <summary>Completed with the first state or failed with the first error.</summary>
+    /// <summary>Completes when the first state has been loaded, or fails with the first error.</summary>
     private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _following;
 
-    /// <summary>Waits for the values at the first call; afterwards they are kept up to date anyway.</summary>
+    /// <summary>
+    /// The first call waits for the initial values. Later calls load nothing, because the watch keeps the values
+    /// current.
+    /// </summary>
     public override void Load()
     {
         using (ExecutionContext.SuppressFlow()) _following ??= Task.Run(FollowAsync);
@@ -39,8 +42,8 @@ internal sealed class KvConfigurationProvider(IKvClient client, string prefix, K
     }
 
     /// <summary>
-    /// The settings that keys make, which do not distinguish case. A key that ends with '/' is a folder, as some tools
-    /// make them, and no setting.
+    /// Converts entries to settings, whose names are case-insensitive. A key that ends with '/' is skipped, because
+    /// some tools create such keys to represent folders.
     /// </summary>
     internal static Dictionary<string, string?> SettingsOf(string prefix, IEnumerable<KvEntry> entries)
     {
@@ -79,7 +82,10 @@ internal sealed class KvConfigurationProvider(IKvClient client, string prefix, K
         _first.TrySetException(new ObjectDisposedException(nameof(KvConfigurationProvider)));
     }
 
-    /// <summary>Readers see the old settings or the new ones, whole: the dictionary is replaced.</summary>
+    /// <summary>
+    /// Publishes new settings. The dictionary is replaced atomically, so readers see either all old or all new
+    /// settings.
+    /// </summary>
     private void Show(Dictionary<string, string?> settings)
     {
         var isChanged = Data.Count != settings.Count

@@ -7,7 +7,7 @@ namespace KvStore.Client.Internal.Recipes;
 /// Serves the requests of one rate limiter in batches, one batch at a time. A transient error also fails the requests
 /// that were waiting for the batch, which would otherwise each wait for a second timeout. Thread-safe.
 /// </summary>
-/// <param name="serve">Answers all requests of a batch that are still awaited, or throws.</param>
+/// <param name="serve">Completes every request of a batch whose caller is still waiting, or throws.</param>
 internal sealed class PermitBatcher(Func<List<PermitRequest>, Task> serve)
 {
     private readonly Lock _gate = new();

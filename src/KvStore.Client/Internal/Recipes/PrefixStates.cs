@@ -9,7 +9,10 @@ internal static class PrefixStates
 {
     private static readonly KvScanOptions OneSnapshot = new() { Isolation = KvScanIsolation.Snapshot };
 
-    /// <summary>For ever. States that were replaced quickly may be left out; one may be given twice.</summary>
+    /// <summary>
+    /// Yields the current state and then a state after each change, until it is cancelled. Short-lived states may be
+    /// skipped, and the same state may be yielded twice.
+    /// </summary>
     public static async IAsyncEnumerable<Dictionary<string, KvEntry>> FollowAsync(IKvOperations keyspace,
         string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -28,7 +31,7 @@ internal static class PrefixStates
         }
     }
 
-    /// <summary>All entries by key.</summary>
+    /// <summary>Reads all entries under the prefix from one snapshot, indexed by key.</summary>
     public static async Task<Dictionary<string, KvEntry>> ReadAsync(IKvOperations keyspace, string prefix,
         CancellationToken cancellationToken)
     {
@@ -40,8 +43,8 @@ internal static class PrefixStates
     }
 
     /// <summary>
-    /// Whether the state was certainly read after the event. Of an old put of a key that has gone since it is not
-    /// certain, and the state has to be read once more.
+    /// Whether the state is known to reflect the event. If the event is a put of a key that the state lacks, their
+    /// order is unknown, so the result is false and the state must be read again.
     /// </summary>
     internal static bool IsIn(Dictionary<string, KvEntry> state, KvWatchEvent happened)
     {

@@ -28,8 +28,8 @@ internal sealed class RecipeEnvironment(IKvClient client)
     public TimeSpan Pause(int attempt) => _client?.Dispatcher.Pause(attempt) ?? DefaultBackoff.After(attempt);
 
     /// <summary>
-    /// The delay before a background task tries again. An error that is not transient, such as a quota or a missing
-    /// permission, returns at once and lasts until an operator acts, so its delay grows to several seconds.
+    /// The delay before a background task retries. A non-transient error, such as an exceeded quota or a missing
+    /// permission, would recur on every retry until an operator acts, so its delay grows to several seconds.
     /// </summary>
     public TimeSpan PauseAfter(Exception error, int attempt) =>
         error is KvException { IsTransient: true } ? Pause(attempt) : RefusalBackoff.After(attempt);

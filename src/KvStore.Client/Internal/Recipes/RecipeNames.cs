@@ -1,11 +1,11 @@
 namespace KvStore.Client.Internal.Recipes;
 
-/// <summary>Checks of the names that recipes make keys and locks of.</summary>
+/// <summary>Validates and formats the names from which recipes build their keys and lock names.</summary>
 internal static class RecipeNames
 {
     private const int PartBytesMax = 500, PrefixBytesMax = 2000;
 
-    /// <summary>A part of a key: 1 to 500 bytes of UTF-8 without '/'.</summary>
+    /// <summary>Validates one segment of a key, which must have 1 to 500 bytes of UTF-8 and no '/'.</summary>
     public static string Part(string name, string what)
     {
         ArgumentNullException.ThrowIfNull(name);
@@ -16,7 +16,9 @@ internal static class RecipeNames
             ? throw new KvInvalidArgumentException($"The {what} '{name}' must not contain '/'.") : name;
     }
 
-    /// <summary>A prefix that ends with '/', so that one transaction can write any keys below it.</summary>
+    /// <summary>
+    /// Validates a prefix. It must end with '/', so that one transaction can write any keys under it.
+    /// </summary>
     public static string Prefix(string prefix)
     {
         ArgumentNullException.ThrowIfNull(prefix);

@@ -3,8 +3,8 @@ using KvStore.Client.Locks;
 namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>
-/// What one semaphore object knows about the slots from its own callers. It only decides in which order the slots are
-/// tried, so that concurrent callers do not race for the same one. Thread-safe.
+/// The state of a semaphore's slots as far as one semaphore object has observed it. It affects only the order in which
+/// the slots are tried, so that concurrent callers do not race for the same slot. Thread-safe.
 /// </summary>
 internal sealed class SlotHints(int slots)
 {
@@ -48,7 +48,10 @@ internal sealed class SlotHints(int slots)
         lock (_gate) _permits[slot] = permit;
     }
 
-    /// <summary>A released slot comes first, then an unknown one, and last one that a local caller uses.</summary>
+    /// <summary>
+    /// Ranks a slot. Slots that this object has released come first, then slots of unknown state, and then slots that a
+    /// local caller uses.
+    /// </summary>
     private int RankOf(int slot) => _claims[slot] > 0 ? 2 : _permits[slot] switch
     {
         { IsReleased: true } => 0,

@@ -2,7 +2,10 @@ using KvStore.Client.Locks;
 
 namespace KvStore.Client.Internal.Recipes;
 
-/// <summary>Counts the waiters at a semaphore's gate. Concurrent callers share one call. Thread-safe.</summary>
+/// <summary>
+/// Counts the waiters at a semaphore's gate, which is the lock that they queue for. Concurrent callers share one call.
+/// Thread-safe.
+/// </summary>
 internal sealed class WaiterCount(IKvClient client, string gateName, TimeProvider time)
 {
     /// <summary>An older call is not shared, because its result may be outdated and its timeout partly spent.</summary>

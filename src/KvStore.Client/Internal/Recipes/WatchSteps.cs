@@ -1,13 +1,17 @@
 namespace KvStore.Client.Internal.Recipes;
 
-/// <summary>Steps of a watch that may begin anew.</summary>
+/// <summary>Operations for a watch that is restarted if its history has been compacted.</summary>
 internal static class WatchSteps
 {
-    /// <summary>One batch as soon as nothing is missed any more, and then what happens.</summary>
+    /// <summary>
+    /// Returns the options for a watch that delivers a bookmark as soon as it is established, followed by all later
+    /// events.
+    /// </summary>
     public static KvWatchOptions FromNow(KvWatchKinds kinds) =>
         new() { Bookmarks = KvWatchBookmarks.Deliver, Kinds = kinds };
 
-    /// <returns>False: history that it had still to tell is gone, so that another watch has to begin.</returns>
+    /// <returns>False if events that the watch had not yet delivered were compacted. The caller must start a new
+    /// watch.</returns>
     public static async Task<bool> MovesAsync(this IAsyncEnumerator<KvWatchBatch> watch)
     {
         try

@@ -3,14 +3,14 @@ using System.Globalization;
 namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>
-/// What a rate limiter stores: the lease that is the window, and the permits given out in it. As text: hexadecimal
-/// digits, a space, decimal digits.
+/// The stored state of a rate limiter: the lease that represents the current window, and the number of permits granted
+/// in that window. It is stored as the hexadecimal lease id, a space and the decimal count.
 /// </summary>
 internal readonly record struct WindowCount(KvLeaseId Window, int Given)
 {
     public KvBytes Value => string.Create(CultureInfo.InvariantCulture, $"{Window} {Given}");
 
-    /// <exception cref="KvPreconditionFailedException">It is something else.</exception>
+    /// <exception cref="KvPreconditionFailedException">The value is not the state of a rate limiter.</exception>
     public static WindowCount Read(KvEntry entry)
     {
         var parts = entry.ValueText.Split(' ');

@@ -37,7 +37,10 @@ internal sealed class ClientNodes(ConnectionTable connections, TopologySource to
         return new Status(code, detail);
     }
 
-    /// <summary>Nodes that have not formed a cluster yet have no map. Then the endpoints are the nodes.</summary>
+    /// <summary>
+    /// Lists the nodes of the cluster map. If the nodes have not formed a cluster yet, there is no map, and the
+    /// client's endpoints are listed instead.
+    /// </summary>
     protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(TimeSpan timeout,
         CancellationToken cancellationToken)
     {
@@ -45,7 +48,7 @@ internal sealed class ClientNodes(ConnectionTable connections, TopologySource to
         var options = new CallOptions(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken);
         var endpoints = await Task.WhenAll(topology.Endpoints.Select(each => IdentifyAsync(each, options)))
             .ConfigureAwait(false);
-        // A refresh waits only briefly, so a slow node may have a map after all.
+        // The first refresh may have timed out on a slow node that does have a map, so the map is requested again.
         if (endpoints.Any(each => each.Id != 0)
             && await ListFromMapAsync(cancellationToken).ConfigureAwait(false) is { } late)
             return late;

@@ -1,11 +1,16 @@
 namespace KvStore.Client.Internal.Routing;
 
-/// <summary>Finds the intervals that a sharding mode or a spread prefix allows the cluster to cut.</summary>
+/// <summary>
+/// Determines whether a sharding mode or a spread prefix allows the cluster to split an interval of keys.
+/// </summary>
 internal static class ColocationUnits
 {
     private const byte Separator = (byte)'/';
 
-    /// <summary>Returns why the cluster may cut an interval, or null if neither cause applies.</summary>
+    /// <summary>
+    /// Returns the reason why the cluster may split the interval, or null if neither the sharding mode nor a spread
+    /// prefix allows it.
+    /// </summary>
     /// <param name="ranges">The ranges of the interval's keyspace.</param>
     /// <param name="interval">An interval that is not empty.</param>
     public static string? WhyDivisible(ReadOnlySpan<RangeRoute> ranges, KvRange interval)

@@ -1,8 +1,8 @@
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
-/// Limits how many new clients dial at once. If hundreds of clients of one process did, every endpoint would seem
-/// slow. Thread-safe.
+/// Limits how many new clients connect at the same time. If hundreds of clients in one process connected at once, every
+/// endpoint would seem slow. Thread-safe.
 /// </summary>
 internal sealed class DialTurns(int count)
 {
@@ -14,11 +14,11 @@ internal sealed class DialTurns(int count)
     public static DialTurns OfProcess { get; } = new(8);
 
     /// <summary>
-    /// Waits for a turn. It gives up after a period in which no other client has connected, because the turns then
-    /// belong to clients of an unreachable cluster, and otherwise after <see cref="PeriodsMax"/> periods.
+    /// Waits for a free slot, for at most <see cref="PeriodsMax"/> periods. It gives up earlier after a period in which
+    /// no other client has connected, because the slots are then held by clients of an unreachable cluster.
     /// </summary>
     /// <param name="period">Returns a task that completes after one period.</param>
-    /// <returns>True if the caller has a turn, which it must release.</returns>
+    /// <returns>True if the caller has acquired a slot, which it must release.</returns>
     public async Task<bool> TryTakeAsync(Func<Task> period)
     {
         using var givingUp = new CancellationTokenSource();

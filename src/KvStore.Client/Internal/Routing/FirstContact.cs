@@ -4,13 +4,13 @@ namespace KvStore.Client.Internal.Routing;
 /// Asks for a client's first cluster map with as few connections as possible, because each costs a TLS handshake on
 /// both sides. It dials one endpoint, and the others only if that one fails or is slow.
 /// </summary>
-/// <param name="timeout">The time that the client has for connecting. A period of waiting is a quarter of it.</param>
+/// <param name="timeout">The client's connect timeout. Each waiting period is a quarter of this time.</param>
 /// <param name="turns">Limits how many clients dial at once.</param>
 internal sealed class FirstContact(TimeSpan timeout, DialTurns turns)
 {
     private static readonly TimeSpan PatienceMax = TimeSpan.FromMilliseconds(500);
 
-    /// <returns>The requests that were started. The result of each is null if it has brought a map.</returns>
+    /// <returns>The requests that were started. The result of a request is null if it returned a map.</returns>
     public async Task<List<Task<Failure?>>> AskAsync(string[] addresses, Func<string, Task<Failure?>> ask)
     {
         if (addresses is [var only]) return [ask(only)];
@@ -34,8 +34,9 @@ internal sealed class FirstContact(TimeSpan timeout, DialTurns turns)
     }
 
     /// <summary>
-    /// Releases the turn when any request completes. If it were released as soon as the client dials its other
-    /// endpoints, a busy process would accumulate handshakes, which would make later clients dial all endpoints too.
+    /// Releases the dial slot when any request completes. If the slot were released as soon as the client dials its
+    /// other endpoints, a busy process would accumulate handshakes, which would make later clients dial all endpoints
+    /// too.
     /// </summary>
     private async Task ReleaseTurnAfterAnyAsync(Task<Failure?>[] requests)
     {

@@ -1,7 +1,8 @@
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
-/// Where a group's replicas are and who is believed to lead it. Lives as long as the client; thread-safe.
+/// The nodes that host a group's replicas, and the group's last known leader. An instance lives as long as the client.
+/// Thread-safe.
 /// </summary>
 internal sealed class GroupRoute(ulong groupId)
 {
@@ -13,7 +14,7 @@ internal sealed class GroupRoute(ulong groupId)
 
     public ulong GroupId => groupId;
 
-    /// <summary>0: unknown.</summary>
+    /// <summary>The node id of the last known leader, or 0 if it is unknown.</summary>
     public ulong Leader => Volatile.Read(ref _leader);
 
     public ulong Term
@@ -39,11 +40,11 @@ internal sealed class GroupRoute(ulong groupId)
     }
 
     /// <summary>
-    /// What a node's map says. An older term than the newest one heard of is ignored; in the same term a map does not
-    /// outdo what the leader itself denied. Term 0 is an unknown one: believed, since a wrong guess costs only a
-    /// denial.
+    /// Records the leader that a cluster map names. A map with an older term is ignored, and so is a map with the same
+    /// term if a leader is already known, because that leader may come from a more recent redirect. Term 0 means that
+    /// the term is unknown. Such a map is accepted, because a wrong leader costs only one redirect.
     /// </summary>
-    /// <returns>Whether another node leads than was believed.</returns>
+    /// <returns>Whether the known leader has changed.</returns>
     public bool Learn(ulong leader, ulong term)
     {
         if (leader == 0) return false;
@@ -57,7 +58,7 @@ internal sealed class GroupRoute(ulong groupId)
         }
     }
 
-    /// <summary>A node said that it does not lead the group, and perhaps who does.</summary>
+    /// <summary>Records that a node is not the leader. The hint is the leader that the node has named, or 0.</summary>
     public void Deny(ulong node, ulong hint)
     {
         lock (_gate)

@@ -1,6 +1,6 @@
 namespace KvStore.Client.Internal.Routing;
 
-/// <summary>Routes the calls that name a range of some cluster map instead of a key.</summary>
+/// <summary>Routes the calls that are addressed to a range id instead of a key.</summary>
 internal static class NamedRanges
 {
     /// <summary>Returns the range with the newest epoch and group that are known.</summary>
@@ -19,7 +19,10 @@ internal static class NamedRanges
             };
     }
 
-    /// <summary>Call it only with a map that is at least as new as the one that had the range.</summary>
+    /// <summary>
+    /// Checks that the range's keyspace still exists. The topology must be at least as new as the map from which the
+    /// range came.
+    /// </summary>
     /// <exception cref="KvNotFoundException">The range's keyspace has been dropped.</exception>
     public static void RequireKeyspace(this Topology topology, KvRangePlace range)
     {

@@ -4,8 +4,8 @@ using KvStore.Client.Internal.Transport;
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
-/// Ranks the replicas of each group for the calls that any replica can serve. Only such calls cause probes, and they
-/// never wait for one, so a client that uses only leaders or is idle sends none. Thread-safe.
+/// Ranks the replicas of each group for the calls that any replica can serve. Only these calls trigger probes, so a
+/// client that is idle or uses only leaders sends no probes. A call never waits for a probe. Thread-safe.
 /// </summary>
 internal sealed class NearestReplicas(ConnectionTable connections, TopologySource topology, TimeProvider time)
 {
@@ -20,7 +20,7 @@ internal sealed class NearestReplicas(ConnectionTable connections, TopologySourc
 
     private sealed record Cached(ReplicaRanking Ranking, int Version, long RankedAt);
 
-    /// <summary>Call it after a probe result or a map has changed.</summary>
+    /// <summary>Invalidates the cached rankings. Call it after a probe result or the cluster map has changed.</summary>
     public void Invalidate() => Interlocked.Increment(ref _version);
 
     /// <summary>Returns the node for one attempt of a read, or the leader if the replicas are not known.</summary>
@@ -38,12 +38,17 @@ internal sealed class NearestReplicas(ConnectionTable connections, TopologySourc
         return cached.Ranking.NodeFor(attempt);
     }
 
-    /// <summary>A watch starts at the leader, which has each event first, unless another replica is better.</summary>
+    /// <summary>
+    /// Returns the node for one attempt of a watch. A watch starts at the leader, which sees each event first, unless
+    /// another replica is healthier or nearer.
+    /// </summary>
     public ulong NodeForWatch(GroupRoute group, int attempt) =>
         attempt == 0 && group.Leader is var leader and not 0
         && !(group.HasSeveralReplicas && Rank(group).PrefersOtherTo(leader)) ? leader : NodeFor(group, attempt);
 
-    /// <summary>Waits for probes of the given age, and returns whether a watch should move from the node.</summary>
+    /// <summary>
+    /// Refreshes the probes that are older than the given age, and returns whether a watch should move to another node.
+    /// </summary>
     public async Task<bool> ShouldLeaveAsync(GroupRoute group, ulong node, TimeSpan probeAgeMax)
     {
         if (!group.HasSeveralReplicas) return false;
@@ -56,7 +61,10 @@ internal sealed class NearestReplicas(ConnectionTable connections, TopologySourc
         ((ulong[])[.. group.Replicas, .. group.Learners]).Select(ConnectionTo).OfType<NodeConnection>()
             .Select(connection => connection.Probe.RefreshAsync(ageMax)));
 
-    /// <summary>A learner may still be empty, so it is left out until its node has reported on it.</summary>
+    /// <summary>
+    /// Ranks the group's replicas. A learner may still be empty, so it is excluded until a probe has reported its
+    /// state.
+    /// </summary>
     private ReplicaRanking Rank(GroupRoute group)
     {
         var candidates = new List<ReplicaRanking.Candidate>();

@@ -11,17 +11,17 @@ namespace KvStore.Client.Internal.Routing;
 /// </summary>
 internal sealed class NodeCalls(ConnectionTable connections, TopologySource topology)
 {
-    /// <summary>How long the direct call runs alone.</summary>
+    /// <summary>How long to wait for the direct call before the forwarded call is also sent.</summary>
     private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(300);
 
     /// <param name="address">The node's client address.</param>
     /// <param name="options">The deadline and cancellation token of the call.</param>
     /// <param name="send">Sends the call.</param>
-    /// <param name="nodeOf">
-    /// Returns the node that gave a response, or null if the response does not name it. A node of an earlier release
-    /// answers itself instead of forwarding.
-    /// </param>
-    /// <exception cref="RpcException">The node refused the call, or neither way reached it.</exception>
+    /// <param name="nodeOf">Returns the id of the node that sent a response, or null if the response does not include
+    /// it. This check is needed because a node of an earlier release answers the call itself instead of forwarding
+    /// it.</param>
+    /// <exception cref="RpcException">The node refused the call, or is unreachable both directly and through an
+    /// endpoint.</exception>
     public async Task<T> CallAsync<T>(string address, CallOptions options,
         Func<NodeConnection, CallOptions, AsyncUnaryCall<T>> send, Func<T, ulong?>? nodeOf = null)
     {
@@ -45,7 +45,7 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
         {
-            // The direct call decides, because its error names the node's address.
+            // The result of the direct call is used instead, because its error names the node's address.
         }
         catch (RpcException e) when (MayConcernEndpoint(e))
         {
@@ -56,8 +56,9 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
     }
 
     /// <summary>
-    /// An endpoint that honors the node header repeats it as a trailer. Without the trailer, the error is the
-    /// endpoint's own answer. Access errors are exempt, because all nodes have the same users.
+    /// Whether an error may come from the endpoint instead of the target node. An endpoint that forwards the call
+    /// echoes the node header as a trailer, so an error without the trailer is the endpoint's own. Authentication and
+    /// authorization errors apply to the target too, because all nodes have the same users.
     /// </summary>
     private static bool MayConcernEndpoint(RpcException error) => error.Trailers.Get(CallHeaders.Node) is null
         && error.StatusCode is not (StatusCode.Unauthenticated or StatusCode.PermissionDenied);

@@ -4,7 +4,7 @@ namespace KvStore.Client.Internal.Routing;
 
 /// <summary>The connection for a request.</summary>
 /// <param name="Connection">Leads to the wanted node, or to one of the client's endpoints.</param>
-/// <param name="IsForwarded">The node that answers may have to forward the request.</param>
+/// <param name="IsForwarded">Whether the node that receives the request may have to forward it.</param>
 internal readonly record struct NodePath(NodeConnection Connection, bool IsForwarded)
 {
     public IOperationSender Sender => IsForwarded ? Connection.ForwardingSender : Connection.Sender;

@@ -4,17 +4,22 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Routing;
 
-/// <summary>Measures the round trip of one connection, and asks which replicas are current. Thread-safe.</summary>
+/// <summary>
+/// Measures the round-trip time to one node, and asks the node which of its replicas are up to date. Thread-safe.
+/// </summary>
 internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher)
 {
-    /// <summary>The first sample includes the dial and the handshake, so it is not used alone.</summary>
+    /// <summary>
+    /// The number of round-trip samples to keep. Several are required, because the first includes the time to connect
+    /// and the TLS handshake.
+    /// </summary>
     private const int SamplesMin = 3, SamplesMax = 8;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private static readonly Report NoAnswer = new(Answer: null, TimeSpan.Zero);
 
     private readonly Lock _gate = new();
-    /// <summary>Only the running probe uses it.</summary>
+    /// <summary>The recent round-trip times. Only the running probe accesses them.</summary>
     private readonly Queue<TimeSpan> _samples = new();
     private Task? _newest;
     private long _beganAt;
@@ -22,13 +27,17 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
 
     private sealed record Report(ProbeResponse? Answer, TimeSpan RoundTrip);
 
-    /// <summary>The round trip is the least recent sample, which load does not raise, or zero if unknown.</summary>
+    /// <summary>
+    /// Returns the health of a replica and the round-trip time, or zero if it is unknown. The time is the minimum of
+    /// the recent samples, so that load does not inflate it.
+    /// </summary>
     public (ReplicaHealth Health, TimeSpan RoundTrip) Describe(ulong node, ulong group, KvReplicaKind kind) =>
         _report switch
         {
             null when kind == KvReplicaKind.Voter =>
                 (connection.Reachability.HasAnswered ? ReplicaHealth.Connected : ReplicaHealth.Unknown, default),
-            // Earlier releases do not report their replicas, and have only learners that are being filled.
+            // Nodes of earlier releases do not report their replicas. Their voters are assumed to be up to date, and
+            // their learners are always still catching up.
             { Answer.NodeId: 0 } report when kind == KvReplicaKind.Voter => (ReplicaHealth.Current, report.RoundTrip),
             // The address of a load balancer may lead to another node.
             { Answer: { } answer } report when answer.NodeId == node =>
@@ -53,7 +62,8 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
 
     private async Task RunAsync()
     {
-        // A dial to this address would delay other calls that wait for their own, shorter dial to fail.
+        // Connecting to this address here would delay other calls, whose own connection attempts have a shorter
+        // timeout.
         if (connection.Reachability.IsUnreachable)
         {
             dispatcher.Topology.Probe(connection);
@@ -76,7 +86,10 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
         }
     }
 
-    /// <summary>Returns an empty response for a node of an earlier release, whose refusal is a sample too.</summary>
+    /// <summary>
+    /// Takes one sample. A node of an earlier release refuses the probe, which still counts as a sample and yields an
+    /// empty response.
+    /// </summary>
     private async Task<ProbeResponse> SampleAsync()
     {
         var sentAt = dispatcher.Now;

@@ -8,23 +8,23 @@ using KvStore.Protocol.Tls;
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
-/// Asks what listens at an address that does not speak gRPC. The other ports of a node say so, and which port clients
-/// use.
+/// Diagnoses an address that does not answer gRPC calls. A node's other ports identify themselves in an HTTP header,
+/// and name the port that clients should use.
 /// </summary>
-/// <param name="scheme">http or https.</param>
-/// <param name="tls">How it speaks TLS.</param>
+/// <param name="scheme">Either http or https.</param>
+/// <param name="tls">The client's TLS settings.</param>
 internal sealed class PortAdvice(string scheme, ClientTls tls)
 {
     private const string PortHeader = "KvStore-Port";
     private const string ClientPortHeader = "KvStore-Client-Port";
     /// <summary>A probe includes a TLS handshake, which can take a second on a busy machine.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
-    /// <summary>How a client of HTTP/2 begins, with settings that are all usual (RFC 9113, 3.4).</summary>
+    /// <summary>The HTTP/2 client connection preface, with an empty SETTINGS frame (RFC 9113, section 3.4).</summary>
     private static readonly byte[] Beginning =
         [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, 4, 0, 0, 0, 0, 0];
 
-    /// <summary>What to tell the user; null: nothing that is known.</summary>
-    /// <param name="address">As <c>host:port</c>.</param>
+    /// <summary>Returns a message for the user if the address is another port of a node, and otherwise null.</summary>
+    /// <param name="address">The address, as <c>host:port</c>.</param>
     public Task<string?> AskAsync(string address) =>
         AskAsync(address, new SocketsHttpHandler
         {
@@ -48,7 +48,7 @@ internal sealed class PortAdvice(string scheme, ClientTls tls)
                 ? $"; clients use {port.First()}" : "";
             return $"{address} is the port {purpose.First()}{clients}";
         }
-        // HttpClient throws the socket's own exception when a connection is reset in the moment it was made.
+        // HttpClient throws an unwrapped SocketException if a connection is reset immediately after it is established.
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException or SocketException)
         {
             return null;
@@ -56,10 +56,10 @@ internal sealed class PortAdvice(string scheme, ClientTls tls)
     }
 
     /// <summary>
-    /// Whether a node ends the connection because of the client's certificate. In TLS 1.3 the client's own handshake
-    /// has succeeded by then: the node says nothing more than that it ends.
+    /// Checks whether the node closes the connection because the client certificate is missing or rejected. In TLS 1.3,
+    /// the handshake has already succeeded on the client by then, so the client sees only a closed connection.
     /// </summary>
-    /// <returns>What to tell the user; null: it is something else.</returns>
+    /// <returns>A message for the user, or null if the certificate is not the cause.</returns>
     public async Task<string?> AskForRefusalAsync(string address)
     {
         if (scheme != "https") return null;
@@ -83,7 +83,7 @@ internal sealed class PortAdvice(string scheme, ClientTls tls)
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException
             or OperationCanceledException)
         {
-            // Not reached, not trusted, or not in time: the call's own failure says so.
+            // The node is unreachable, untrusted or too slow. The error of the original call already reports that.
         }
         return null;
     }

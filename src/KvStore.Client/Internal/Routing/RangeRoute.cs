@@ -1,16 +1,19 @@
 namespace KvStore.Client.Internal.Routing;
 
-/// <summary>One range as the client believes it to be.</summary>
+/// <summary>The client's cached routing information for one range.</summary>
 internal sealed record RangeRoute(ulong RangeId, ulong Epoch, string Keyspace, ReadOnlyMemory<byte> Start,
     ReadOnlyMemory<byte> End, GroupRoute Group)
 {
     /// <summary>A keyspace that has replaced a dropped one of the same name has a greater id.</summary>
     public ulong KeyspaceId { get; init; }
 
-    /// <summary>Whether the keyspace may be cut at any key.</summary>
+    /// <summary>Whether the keyspace may be split at any key.</summary>
     public bool IsShardedAnywhere { get; init; }
 
-    /// <summary>The spread prefixes that overlap the range. Errors omit them, and the next map supplies them.</summary>
+    /// <summary>
+    /// The spread prefixes that overlap the range. A range that was learned from an error has none until the next
+    /// cluster map arrives.
+    /// </summary>
     public IReadOnlyList<KvBytes> SpreadPrefixes { get; init; } = [];
 
     public KvRange Keys => new(new KvBytes(Start), new KvBytes(End));

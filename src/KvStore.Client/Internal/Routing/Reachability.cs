@@ -3,14 +3,18 @@ using KvStore.Protocol;
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>Records whether one address leads to a node of this client's cluster. Thread-safe.</summary>
-/// <param name="isEndpoint">The application gave this address, as opposed to the cluster advertising it.</param>
+/// <param name="isEndpoint">True if the application configured this address, and false if the cluster advertised
+/// it.</param>
 /// <param name="time">The client's clock.</param>
 internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnectionObserver
 {
     private const long Never = long.MinValue;
     private static readonly TimeSpan FirstDialMax = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan RepeatedDialMax = TimeSpan.FromMilliseconds(50);
-    /// <summary>Longer than an election, so that an ordinary failover does not involve forwarding.</summary>
+    /// <summary>
+    /// How long a working address may fail before it counts as unreachable. This is longer than an election, so that an
+    /// ordinary failover does not cause forwarding.
+    /// </summary>
     private static readonly TimeSpan OutageMax = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan FirstReplyMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PatientReplyMax = TimeSpan.FromSeconds(5);
@@ -25,17 +29,18 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
 
     public bool IsOtherCluster => _isOtherCluster;
 
-    /// <summary>The most recent contact failed.</summary>
+    /// <summary>Whether the most recent contact failed.</summary>
     public bool IsFailing => _isOtherCluster || Volatile.Read(ref _failingSince) != Never;
 
-    /// <summary>Requests for this node should go through one of the client's endpoints.</summary>
+    /// <summary>Whether requests for this node should go through one of the client's endpoints.</summary>
     public bool IsUnreachable => _isOtherCluster
         || (Volatile.Read(ref _failingSince) is var since and not Never
             && (!_hasAnswered || time.GetElapsedTime(since) >= OutageMax));
 
     /// <summary>
-    /// An advertised address that has never answered gets little time, because an endpoint can serve instead. Probes,
-    /// and calls that only this node can answer, get the full time.
+    /// Returns a shortened connect timeout, or null for the normal timeout. An advertised address that has never
+    /// answered gets the short timeout, because an endpoint can serve the request instead. Probes, and calls that only
+    /// this node can answer, get the normal timeout.
     /// </summary>
     public TimeSpan? DialLimit(HttpRequestMessage request)
     {
@@ -49,7 +54,10 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
         return !IsFailing ? FirstDialMax : path == "/kvstore.v1.Cluster/GetMap" ? null : RepeatedDialMax;
     }
 
-    /// <summary>An advertised address that accepts a connection and stays silent counts as unreachable.</summary>
+    /// <summary>
+    /// Returns the timeout for the first response from an advertised address, or null for none. An address that accepts
+    /// a connection but never responds counts as unreachable.
+    /// </summary>
     public TimeSpan? FirstReplyLimit(HttpRequestMessage request) =>
         isEndpoint || _hasAnswered ? null : DialLimit(request) is null ? PatientReplyMax : FirstReplyMax;
 

@@ -1,21 +1,24 @@
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
-/// The replicas of one group in the order in which a client tries them: by health, and then by round trip. The
-/// healthiest replicas that are about equally near start at an offset that differs between clients, which spreads the
-/// load and keeps each client at one replica. Immutable.
+/// The replicas of one group in the order in which a client tries them: by health, and then by round-trip time. If
+/// several of the healthiest replicas are about equally near, their order is rotated by an offset that differs between
+/// clients. This spreads the load, while each client keeps using the same replica. Immutable.
 /// </summary>
 internal sealed class ReplicaRanking
 {
     private static readonly TimeSpan NearMargin = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Wider than <see cref="NearMargin"/>, so that noise does not move watches back and forth.</summary>
+    /// <summary>
+    /// How much farther a replica must be before a watch leaves it. This exceeds <see cref="NearMargin"/>, so that
+    /// measurement noise does not move watches back and forth.
+    /// </summary>
     private static readonly TimeSpan FarMargin = TimeSpan.FromMilliseconds(5);
 
     private readonly Candidate[] _order;
     private readonly Candidate _best;
 
-    /// <param name="candidates">At least one, in the order of the cluster map.</param>
+    /// <param name="candidates">One or more replicas, in the order of the cluster map.</param>
     /// <param name="offset">The client's random number.</param>
     public ReplicaRanking(IReadOnlyList<Candidate> candidates, int offset)
     {
@@ -31,7 +34,7 @@ internal sealed class ReplicaRanking
 
     public readonly record struct Candidate(ulong Node, ReplicaHealth Health, TimeSpan RoundTrip);
 
-    /// <summary>Later attempts go to the other replicas in turn.</summary>
+    /// <summary>Returns the node for an attempt. Successive attempts rotate through the replicas.</summary>
     public ulong NodeFor(int attempt) => _order[attempt % _order.Length].Node;
 
     /// <summary>Whether another replica is known to be healthier or nearer.</summary>

@@ -3,7 +3,7 @@ using System.Collections.Frozen;
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
-/// The cluster map as far as routing needs it. Immutable, but for the leaders inside <see cref="GroupRoute"/>.
+/// The parts of the cluster map that routing needs. Immutable, except for the state of each <see cref="GroupRoute"/>.
 /// </summary>
 internal sealed class Topology
 {
@@ -11,10 +11,10 @@ internal sealed class Topology
 
     private readonly FrozenDictionary<string, RangeRoute[]> _keyspaces;
 
-    /// <param name="clusterId">Hex.</param>
-    /// <param name="revision">Of the cluster map.</param>
-    /// <param name="nodes">Client addresses by node id.</param>
-    /// <param name="ranges">In any order.</param>
+    /// <param name="clusterId">The cluster id in hexadecimal.</param>
+    /// <param name="revision">The revision of the cluster map.</param>
+    /// <param name="nodes">The client addresses by node id.</param>
+    /// <param name="ranges">The ranges, in any order.</param>
     public Topology(string clusterId, ulong revision, FrozenDictionary<ulong, string> nodes,
         IEnumerable<RangeRoute> ranges)
     {
@@ -28,7 +28,9 @@ internal sealed class Topology
 
     public ulong Revision { get; }
 
-    /// <summary>Some range is not as the map had it but as a node described it later.</summary>
+    /// <summary>
+    /// Whether a range has been updated from a node's error response since the cluster map was fetched.
+    /// </summary>
     public bool IsPatched { get; private init; }
 
     public FrozenDictionary<ulong, string> Nodes { get; }
@@ -37,7 +39,7 @@ internal sealed class Topology
 
     public bool HasKeyspace(string keyspace) => _keyspaces.ContainsKey(keyspace);
 
-    /// <summary>The ranges of a keyspace in key order; none when it is unknown.</summary>
+    /// <summary>Returns the ranges of a keyspace in key order, or an empty span if the keyspace is unknown.</summary>
     public ReadOnlySpan<RangeRoute> RangesOf(string keyspace) => _keyspaces.GetValueOrDefault(keyspace);
 
     public RangeRoute? Find(string keyspace, ReadOnlySpan<byte> key)
@@ -54,12 +56,13 @@ internal sealed class Topology
     }
 
     /// <summary>
-    /// The map with one range as a node described it. Known ranges that overlap it disappear unless they are newer; a
-    /// gap that this leaves is filled by the next map.
+    /// Returns a topology in which the given range replaces the ranges that it overlaps, unless one of them is newer.
+    /// The next cluster map fills any resulting gap.
     /// </summary>
     public Topology With(RangeRoute range)
     {
-        // The epochs of two keyspaces with the same name do not compare, so only a whole map can replace one.
+        // The epochs of two keyspaces with the same name are not comparable, so only a full cluster map can replace a
+        // keyspace.
         if (RangesOf(range.Keyspace) is [var first, ..] && first.KeyspaceId != range.KeyspaceId) return this;
         var others = new List<RangeRoute>();
         foreach (var known in Ranges)

@@ -9,15 +9,19 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
-/// Keeps the newest cluster map that any node gave. The first map comes from one endpoint (<see cref="FirstContact"/>).
-/// A refresh asks several nodes at once, so that one which hangs or is cut off does not hide the others' knowledge.
+/// Caches the newest cluster map that any node has returned. The first map comes from one endpoint
+/// (<see cref="FirstContact"/>). A refresh asks several nodes concurrently, so that an unresponsive or partitioned node
+/// cannot keep the client from seeing a newer map.
 /// </summary>
 internal sealed class TopologySource(ConnectionTable connections, string[] seeds, PortAdvice advice,
     FirstContact firstContact, TimeProvider time, ILogger log)
 {
     private const int AskedAtOnce = 3;
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
-    /// <summary>The pause has jitter, so that the clients of a failed node do not dial the others in step.</summary>
+    /// <summary>
+    /// The delay between refreshes. Jitter is added, so that the clients of a failed node do not all connect to the
+    /// other nodes at the same time.
+    /// </summary>
     private static readonly TimeSpan PauseBetweenRefreshes = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _gate = new();
@@ -26,7 +30,10 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     private volatile Task? _firstFullRound;
     private bool _refreshing;
     private int _rotation = Random.Shared.Next(1024);
-    /// <summary>A retry also refreshes the map. With one counter for both, it would skip every other node.</summary>
+    /// <summary>
+    /// A separate rotation counter for refreshes. A retry also refreshes the map, so with a shared counter, retries
+    /// would skip every other node.
+    /// </summary>
     private int _refreshRotation = Random.Shared.Next(1024);
     private long _refreshedAt;
     private uint _clusterVersion;
@@ -42,24 +49,28 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     public uint ClusterVersion => Volatile.Read(ref _clusterVersion);
 
     /// <summary>
-    /// False while all maps may have come from the node that was dialled first, which may lag behind the others.
+    /// Whether more nodes than the first have been asked for the map. Until then, all maps may have come from one node,
+    /// which may lag behind the others.
     /// </summary>
     public bool HasAskedOthers => _firstFullRound is { IsCompleted: true };
 
-    /// <summary>When the last refresh ended, in timestamps of the time provider.</summary>
+    /// <summary>The timestamp at which the last refresh finished.</summary>
     public long RefreshedAt => Volatile.Read(ref _refreshedAt);
 
-    /// <summary>Called after every refresh with null or with why no node gave a map.</summary>
+    /// <summary>
+    /// Is called after every refresh, with null on success, or with the failure if no node returned a map.
+    /// </summary>
     public Action<Failure?>? Refreshed { get; set; }
 
-    /// <summary>Called when a map named a new leader.</summary>
+    /// <summary>Is called when a map names a new leader for any group.</summary>
     public Action? LeaderChanged { get; set; }
 
     /// <summary>The size limits of a keyspace, or null if the newest map does not have it.</summary>
     public SizeLimits? LimitsOf(string keyspace) => _limits.GetValueOrDefault(keyspace);
 
     /// <summary>
-    /// Asks for a map unless that is under way already; complete when a node has answered or all asked have failed.
+    /// Starts a refresh of the map, or joins the refresh in progress. The task completes when one node has returned a
+    /// map or all nodes have failed.
     /// </summary>
     public Task<Failure?> RefreshAsync()
     {
@@ -124,7 +135,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         return [.. rotated.OrderBy(each => each.Reachability.IsFailing).Select(each => each.Address)];
     }
 
-    /// <returns>Whether a group has another leader than was believed.</returns>
+    /// <returns>Whether the known leader of any group has changed.</returns>
     private bool TakeIn(ClusterMap map)
     {
         lock (_gate)
@@ -190,7 +201,10 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         return failure;
     }
 
-    /// <summary>Null as soon as one has answered; the others' answers are learned when they come.</summary>
+    /// <summary>
+    /// Asks several nodes for the map. Returns null as soon as one succeeds. Later responses are still applied when
+    /// they arrive.
+    /// </summary>
     private async Task<Failure?> AskAsync(string[] addresses)
     {
         var open = Current.ClusterId.Length > 0
@@ -204,9 +218,9 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             if (await ended.ConfigureAwait(false) is not { } failure) return null;
             failures.Add(failure);
         }
-        // Who is no user is none at any node.
+        // All nodes have the same users, so an authentication failure at one node applies to all of them.
         if (failures.Find(f => f.Code == ErrorCode.Unauthenticated) is { } stranger) return stranger;
-        // One that is only out of reach may come back, and so it decides.
+        // A transient failure takes precedence, because an unreachable node may recover.
         return (failures.Find(f => !f.IsFinal) ?? failures[0]) with
         {
             Message = string.Join("; ", failures.Select(f => f.Message).Order(StringComparer.Ordinal)),
@@ -214,8 +228,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     }
 
     /// <summary>
-    /// Says what is there instead, when something answered that does not speak gRPC, or not with this client. Null:
-    /// nothing that is known.
+    /// Diagnoses an address that does not speak gRPC or that rejects the client's certificate. Returns a more specific
+    /// failure, or null if neither is the cause.
     /// </summary>
     public async Task<Failure?> WrongPortAsync(Failure failure, string address)
     {
@@ -227,8 +241,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     }
 
     /// <summary>
-    /// The first calls stay open when nobody waits for them any more: a connection that is still being made would end
-    /// with them, and the next call can use it.
+    /// Requests the map from one node. Until the client has its first map, a call keeps running after this method times
+    /// out. Cancelling it would abort a connection that is still being established, which the next call can reuse.
     /// </summary>
     private async Task<ClusterMap> MapOfAsync(string address)
     {
@@ -241,7 +255,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         catch (TimeoutException)
         {
             if (connections.To(address).Reachability is { HasAnswered: false } silent) silent.MarkFailing();
-            // Its failure is the one that is told here.
+            // The timeout is reported instead, so a later failure of the call is only marked as observed.
             _ = answer.ContinueWith(static late => late.Exception, TaskScheduler.Default);
             throw new RpcException(new Status(StatusCode.DeadlineExceeded, ""));
         }

@@ -1,7 +1,8 @@
 namespace KvStore.Client.Internal.Sessions;
 
 /// <summary>
-/// A client session of one group: numbers writes so that a repeated one is applied once. Thread-safe.
+/// A client session in one group. It assigns sequence numbers to writes, so that a retried write is applied only once.
+/// Thread-safe.
 /// </summary>
 internal sealed class ClientSession(ulong home, ulong group, ulong index)
 {
@@ -9,8 +10,8 @@ internal sealed class ClientSession(ulong home, ulong group, ulong index)
     private bool[] _released = new bool[64];
     private ulong _next = 1;
     /// <summary>
-    /// No sequence below it is awaited. The state machine forgets the results of smaller ones, so it must never pass
-    /// one whose write may be sent again.
+    /// The lowest sequence number whose result the client still awaits. The state machine discards the results of lower
+    /// numbers, so this value must never advance past a write that may be sent again.
     /// </summary>
     private ulong _lowestAwaited = 1;
 
@@ -40,7 +41,7 @@ internal sealed class ClientSession(ulong home, ulong group, ulong index)
         }
     }
 
-    /// <summary>The result of this sequence is awaited no more.</summary>
+    /// <summary>Records that the client no longer awaits the result of the given sequence number.</summary>
     public void Release(ulong sequence)
     {
         lock (_gate)

@@ -3,7 +3,7 @@ using KvStore.Client.Internal.Operations;
 namespace KvStore.Client.Internal.Sessions;
 
 /// <summary>
-/// The client's present session in each group, and the writes that wait for one to be opened. Thread-safe.
+/// The client's current session in each group, and the writes that are waiting for a session to be opened. Thread-safe.
 /// </summary>
 internal sealed class SessionDirectory
 {
@@ -11,8 +11,7 @@ internal sealed class SessionDirectory
     private readonly Dictionary<ulong, Place> _places = [];
 
     /// <summary>
-    /// Gives a write its group's session if there is one. Otherwise keeps the write, with the engine's hold, until
-    /// there is.
+    /// Assigns the group's session to a write. If there is no session yet, queues the write and takes ownership of it.
     /// </summary>
     public SessionLookup Assign(Operation operation, ulong group)
     {
@@ -32,8 +31,8 @@ internal sealed class SessionDirectory
     }
 
     /// <summary>
-    /// The opening that <see cref="SessionLookup.WaitsForCaller"/> asked for has ended. Gives back the writes that
-    /// waited, which the caller holds from now on.
+    /// Records the result of opening a session after <see cref="SessionLookup.WaitsForCaller"/>. Returns the waiting
+    /// writes, which the caller now owns.
     /// </summary>
     public List<Operation> Opened(ulong group, ClientSession? session)
     {
@@ -48,8 +47,8 @@ internal sealed class SessionDirectory
         }
     }
 
-    /// <summary>No new write uses this session any more.</summary>
-    /// <returns>Whether it was still in use.</returns>
+    /// <summary>Stops assigning the session to new writes.</summary>
+    /// <returns>Whether it was still the group's current session.</returns>
     public bool Forget(ClientSession session)
     {
         lock (_gate)
@@ -62,10 +61,9 @@ internal sealed class SessionDirectory
     }
 
     /// <summary>
-    /// Takes out the waiting writes whose deadline has passed or that were cancelled; the caller holds them from now
-    /// on.
+    /// Removes the waiting writes that have expired or were cancelled. The caller takes ownership of them.
     /// </summary>
-    /// <returns>Whether any still waits.</returns>
+    /// <returns>Whether any write is still waiting, or a session is being opened.</returns>
     public bool TakeExpired(long now, List<Operation> expired)
     {
         var waits = false;
@@ -96,12 +94,13 @@ internal sealed class SessionDirectory
 
 internal enum SessionLookup
 {
-    /// <summary>The write has its session.</summary>
+    /// <summary>A session was assigned to the write.</summary>
     Assigned,
-    /// <summary>The write waits; somebody is opening a session.</summary>
+    /// <summary>The write was queued, and a session is already being opened.</summary>
     Waits,
     /// <summary>
-    /// The write waits; the caller has to open a session and to report by <see cref="SessionDirectory.Opened"/>.
+    /// The write was queued. The caller must open a session and report the result to
+    /// <see cref="SessionDirectory.Opened"/>.
     /// </summary>
     WaitsForCaller,
 }

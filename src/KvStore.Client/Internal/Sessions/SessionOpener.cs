@@ -11,11 +11,12 @@ internal sealed class SessionOpener(Dispatcher dispatcher, SessionDirectory sess
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Only varies the choice of endpoint, so a lost update is harmless.</summary>
+    /// <summary>A counter that only rotates the choice of endpoint, so unsynchronized updates are harmless.</summary>
     private int _opened;
 
     /// <summary>
-    /// Makes one attempt. If it fails, the waiting writes are retried as if it had been their own attempt.
+    /// Makes one attempt to open a session. If it fails, each waiting write treats the failure as a failed attempt of
+    /// its own.
     /// </summary>
     public void Open(RangeRoute route, string keyspace, ReadOnlyMemory<byte> key) =>
         _ = OpenAsync(route, keyspace, key.ToArray());
@@ -36,7 +37,8 @@ internal sealed class SessionOpener(Dispatcher dispatcher, SessionDirectory sess
         {
             failure = FailureReader.Read(e, connection!.Address);
         }
-        // A session that was opened but never heard of harms nobody: its group ends it.
+        // If the session was opened but the response was lost, the unused session is harmless, because its group
+        // expires it.
         foreach (var operation in sessions.Opened(route.Group.GroupId, session))
         {
             operation.Route = route;

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace KvStore.Client.Internal.Snapshots;
 
 /// <summary>
-/// Reads an interval with <see cref="KvScanIsolation.Snapshot"/>. The first page shows whether one range has all keys,
-/// and only an interval over several ranges pays for a snapshot.
+/// Reads an interval with <see cref="KvScanIsolation.Snapshot"/>. The first page shows whether the interval lies in one
+/// range. Only an interval that spans several ranges needs the additional call that takes a snapshot.
 /// </summary>
 /// <param name="keyspace">A keyspace without a key prefix.</param>
 /// <param name="options">The options of the scan.</param>

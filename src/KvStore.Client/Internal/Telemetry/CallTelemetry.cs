@@ -7,20 +7,21 @@ using Grpc.Core;
 namespace KvStore.Client.Internal.Telemetry;
 
 /// <summary>
-/// One call of the user, as OpenTelemetry's names for databases have it: a span whose events are the attempts, and a
-/// duration. Made only while somebody listens. Keys and values are in it only when the client's options say so.
+/// The telemetry of one API call, following OpenTelemetry's semantic conventions for databases: a span with an event
+/// per attempt, and a duration metric. It is created only if there is a listener. Keys and values are recorded only if
+/// the client's options enable that.
 /// </summary>
 internal sealed class CallTelemetry
 {
-    /// <summary>Of the activity source and of the meter.</summary>
+    /// <summary>The name of the activity source and of the meter.</summary>
     public const string Name = "KvStore.Client";
 
-    /// <summary>What a call that its caller gave up has for <c>error.type</c>.</summary>
+    /// <summary>The value of <c>error.type</c> for a call that its caller has cancelled.</summary>
     private const string Cancelled = "cancelled";
 
     private const string System = "kvstore";
 
-    // What OpenTelemetry advises for durations of databases.
+    // These are the bucket boundaries that OpenTelemetry recommends for the duration of database operations.
     private static readonly InstrumentAdvice<double> Buckets = new()
     {
         HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10],
@@ -42,7 +43,8 @@ internal sealed class CallTelemetry
     {
         (_operation, _keyspace) = (operation, keyspace);
         if (!Source.HasListeners()) return;
-        // The span is the call's alone: what the caller does while it waits is not below it.
+        // The current activity is restored afterwards, so that the caller's other work does not become a child of this
+        // span.
         var current = Activity.Current;
         try
         {
@@ -59,12 +61,12 @@ internal sealed class CallTelemetry
         if (keyspace.Length > 0) _span.SetTag("db.namespace", keyspace);
     }
 
-    /// <summary>Of the span, for the node; null: there is none that a node could tell its own from.</summary>
+    /// <summary>The span's W3C traceparent to send to the node, or null if there is no span with a W3C id.</summary>
     public string? TraceParent => _span is { IdFormat: ActivityIdFormat.W3C } span ? span.Id : null;
 
     public string? TraceState => _span?.TraceStateString;
 
-    /// <summary>The same as headers of a gRPC call.</summary>
+    /// <summary>The trace context as gRPC headers, or null if there is none.</summary>
     public Metadata? Headers
     {
         get
@@ -76,18 +78,18 @@ internal sealed class CallTelemetry
         }
     }
 
-    /// <summary>Begins now. Null while nobody listens.</summary>
-    /// <param name="operation">The gRPC method's name in snake case, behind its service's unless that is Kv:
-    /// <c>put</c>, <c>lock.acquire</c>.</param>
-    /// <param name="keyspace">Empty for what is on none.</param>
+    /// <summary>Starts the telemetry of a call. Returns null if there is no listener.</summary>
+    /// <param name="operation">The gRPC method's name in snake case, prefixed with the service's name unless the
+    /// service is Kv, such as <c>put</c> or <c>lock.acquire</c>.</param>
+    /// <param name="keyspace">The keyspace, or an empty string if the call does not concern a keyspace.</param>
     public static CallTelemetry? Begin(string operation, string keyspace) =>
         Source.HasListeners() || Duration.Enabled ? new CallTelemetry(operation, keyspace) : null;
 
-    /// <summary>Makes a call that has no other place for its telemetry.</summary>
+    /// <summary>Runs a call, and starts and ends its telemetry around it.</summary>
     public static Task<T> TellAsync<T>(string operation, string keyspace, Func<CallTelemetry?, Task<T>> call) =>
         Begin(operation, keyspace) is { } telemetry ? telemetry.TellAsync(call) : call(null);
 
-    /// <summary>Shows what the call is about.</summary>
+    /// <summary>Adds the key and the value to the span, as far as <paramref name="content"/> permits.</summary>
     public void Show(KvTraceContent content, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {
         if (content == KvTraceContent.None || _span is not { IsAllDataRequested: true }) return;
@@ -96,7 +98,7 @@ internal sealed class CallTelemetry
             _span.SetTag("kvstore.value", Encoding.UTF8.GetString(value.Span));
     }
 
-    /// <summary>The call is sent to a node.</summary>
+    /// <summary>Records that an attempt is being sent to a node.</summary>
     public void Attempt(string address)
     {
         _address = address;
@@ -111,7 +113,7 @@ internal sealed class CallTelemetry
                 }));
     }
 
-    /// <summary>An attempt has failed. Its message may name keys, and stays out.</summary>
+    /// <summary>Records a failed attempt. The error message is omitted, because it may contain keys.</summary>
     public void Failed(Failure failure)
     {
         if (_span is { IsAllDataRequested: true })
@@ -123,7 +125,7 @@ internal sealed class CallTelemetry
                     }));
     }
 
-    /// <param name="error">Null: it was done.</param>
+    /// <param name="error">The exception of the call, or null if it succeeded.</param>
     public void End(Exception? error)
     {
         var type = error is OperationCanceledException ? Cancelled : error?.GetType().FullName;
@@ -152,7 +154,8 @@ internal sealed class CallTelemetry
     {
         foreach (var (name, value) in tags) _span!.SetTag(name, value);
         if (error is not null and not OperationCanceledException) _span!.SetStatus(ActivityStatusCode.Error);
-        // Ending a span makes its parent the current one, here on a thread that may be at something else.
+        // Ending a span makes its parent the current activity. This thread may be doing unrelated work, so its activity
+        // is restored.
         var current = Activity.Current;
         _span!.Dispose();
         Activity.Current = current;

@@ -2,15 +2,18 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Internal.Transactions;
 
-/// <summary>A put that waits for the commit. It owns its key and its value.</summary>
+/// <summary>A put that is buffered until the commit. It has its own copies of the key and the value.</summary>
 internal sealed record BufferedPut(KvBytes Key, KvBytes Value, KvLeaseId Lease, TimeSpan? TimeToLive, bool KeepsTtl)
 {
-    /// <summary>The amount that a blind increment adds to the stored value, or null for a put of the value.</summary>
+    /// <summary>
+    /// The amount that a blind increment (one that does not read the key) adds to the stored value, or null for an
+    /// ordinary put.
+    /// </summary>
     public long? Delta { get; init; }
 
     public bool IsAddition => Delta is not null;
 
-    /// <summary>The entry that reads of the same transaction return. An addition has no value yet.</summary>
+    /// <summary>The entry that reads in the same transaction return. A blind increment has no value yet.</summary>
     public KvEntry Entry => new(Key, Value, 0, 0, 0, Lease) { TimeToLive = TimeToLive };
 
     /// <exception cref="KvInvalidArgumentException">The key, the value or an option is invalid.</exception>
@@ -30,18 +33,21 @@ internal sealed record BufferedPut(KvBytes Key, KvBytes Value, KvLeaseId Lease, 
             options?.KeepTimeToLive ?? false);
     }
 
-    /// <summary>Returns the put of the sum if this is an addition, and otherwise this put.</summary>
+    /// <summary>Resolves a blind increment to a put of the sum. An ordinary put is returned unchanged.</summary>
     /// <exception cref="KvPreconditionFailedException">The value is not an integer, or the sum overflows.</exception>
     public BufferedPut AppliedTo(KvEntry? stored) =>
         Delta is { } delta ? this with { Value = Counter.ToValue(Counter.Add(stored, delta)), Delta = null } : this;
 
-    /// <summary>Returns the net effect of this put after a write of the same key, where null is a delete.</summary>
+    /// <summary>
+    /// Combines this put with an earlier write of the same key. A null argument means that the earlier write was a
+    /// delete.
+    /// </summary>
     /// <exception cref="KvPreconditionFailedException">The value is not an integer, or the sum overflows.</exception>
     public BufferedPut After(BufferedPut? earlier)
     {
         var put = (earlier?.Delta, Delta) is ({ } first, { } second)
             ? this with { Delta = Counter.Add(Key, first, second) } : AppliedTo(earlier?.Entry);
-        // The TTL to keep is the one that the earlier write left, which need not be the stored one.
+        // Keeping the TTL refers to the TTL after the earlier write, which may differ from the stored TTL.
         return KeepsTtl
             ? put with { TimeToLive = earlier?.TimeToLive ?? TimeToLive, KeepsTtl = earlier?.KeepsTtl ?? false } : put;
     }

@@ -26,7 +26,9 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
         return (await transaction.CommitAsync(commit, cancellationToken).ConfigureAwait(false)).Succeeded;
     }
 
-    /// <summary>Keeps other writers away from the keys. The nodes grant reservations in order of arrival.</summary>
+    /// <summary>
+    /// Reserves the keys, which blocks other writers. The nodes grant reservations in order of arrival.
+    /// </summary>
     /// <param name="intervals">Sorted and disjoint intervals, at least one.</param>
     /// <param name="conflicts">The number of conflicts so far, which sets the pause after a failure.</param>
     /// <returns>The reservation, or an empty string if the next attempt has to run without one.</returns>
@@ -53,7 +55,9 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
         }
     }
 
-    /// <summary>Releases a reservation that no commit has taken over, with a transaction that writes nothing.</summary>
+    /// <summary>
+    /// Releases a reservation that no commit has consumed, by sending a transaction that writes nothing.
+    /// </summary>
     /// <param name="reservation">The reservation.</param>
     /// <param name="key">One of the reserved keys.</param>
     public async Task ReleaseAsync(ByteString reservation, KvBytes key)

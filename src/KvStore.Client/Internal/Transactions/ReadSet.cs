@@ -3,12 +3,13 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Transactions;
 
-/// <summary>What one attempt has read from the cluster. Not thread-safe.</summary>
+/// <summary>The keys and intervals that one attempt has read from the cluster. Not thread-safe.</summary>
 /// <remarks>
 /// The commit requires that every read would return the same result again, so the transaction is equivalent to one that
-/// ran entirely at its commit. For a key, the revision of its last write proves that, even after compaction. For an
-/// interval, only <c>unchanged_since</c> also detects deleted keys. A pending value has no revision yet, and the body
-/// has seen nothing but the value, so the commit requires that value.
+/// ran entirely at its commit. A key is validated by the revision of its last write, which works even after compaction.
+/// An interval is validated by <c>unchanged_since</c>, the only condition that also detects deleted keys. A pending
+/// value from another client's commit has no revision yet. It is validated by comparing the value, which is all that
+/// the body has seen.
 /// </remarks>
 internal sealed class ReadSet
 {
@@ -36,7 +37,7 @@ internal sealed class ReadSet
     /// <summary>Records the read of a value that another client's commit is about to store.</summary>
     public void AddPending(KvEntry entry) => _pending.TryAdd(entry.Key, entry);
 
-    /// <summary>Records a get. The first result for a key stands, so that reads are repeatable.</summary>
+    /// <summary>Records a get. The first result for a key is kept, so that reads are repeatable.</summary>
     public void Add(KvBytes key, KvEntry? entry) => _keys.TryAdd(key, entry);
 
     /// <summary>Records that a scan has read an interval, which adjoins or overlaps what it read last.</summary>

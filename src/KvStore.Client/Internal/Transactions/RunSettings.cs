@@ -1,6 +1,6 @@
 namespace KvStore.Client.Internal.Transactions;
 
-/// <summary>What all attempts of one call of <c>RunAsync</c> have in common.</summary>
+/// <summary>The settings that are shared by all attempts of one call to <c>RunAsync</c>.</summary>
 /// <param name="Keyspace">The keyspace, without a prefix.</param>
 /// <param name="Options">The caller's options.</param>
 /// <param name="Timeout">The timeout of each read, each commit and each wait for a turn.</param>

@@ -13,13 +13,15 @@ namespace KvStore.Client.Internal.Transactions;
 internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? hotKeys, Turn? turn,
     Dictionary<KvBytes, ulong>? updated) : IKvTransactionContext, IValueReader
 {
-    /// <summary>The cluster version from which a transaction's put can increment.</summary>
+    /// <summary>The first cluster version that supports increments inside a transaction.</summary>
     private const uint AdditionsVersion = 4;
 
     private readonly Lock _gate = new();
     private readonly KvKeyspace _keyspace = run.Keyspace;
 
-    /// <summary>The values that the attempt has read from earlier members of its commit.</summary>
+    /// <summary>
+    /// The uncommitted values that the attempt has read from earlier transactions in its shared commit.
+    /// </summary>
     private Dictionary<KvBytes, KvEntry?>? _uncommitted;
     private bool _isClosed;
 
@@ -27,7 +29,9 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
 
     public IKvSerializer Serializer => _keyspace.Serializer;
 
-    /// <summary>An attempt takes at most one turn, so that queues cannot wait for each other.</summary>
+    /// <summary>
+    /// The attempt's turn on a hot key, or null. An attempt takes at most one turn, so that queues cannot deadlock.
+    /// </summary>
     public Turn? Turn { get; private set; } = turn;
 
     public bool HasReadUncommitted => _uncommitted is not null;
@@ -42,13 +46,15 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
     /// <summary>The single keys that the closed attempt has read.</summary>
     public IEnumerable<KvBytes> ReadKeys => Reads.Keys.Concat(_uncommitted?.Keys ?? Enumerable.Empty<KvBytes>());
 
-    /// <summary>The part of the footprint that is read or incremented, which other clients may have reserved.</summary>
+    /// <summary>
+    /// The keys and intervals that the attempt reads or increments. Other clients may have reserved them.
+    /// </summary>
     public IEnumerable<KvRange> ContestableKeys => Reads.Footprint.Concat(Writes.AddedKeys.Select(KvRange.Single));
 
-    /// <summary>Other classes may use it only after <see cref="Close"/>.</summary>
+    /// <summary>The attempt's reads. Other classes may access them only after <see cref="Close"/>.</summary>
     public ReadSet Reads { get; } = new();
 
-    /// <summary>Other classes may use it only after <see cref="Close"/>.</summary>
+    /// <summary>The attempt's buffered writes. Other classes may access them only after <see cref="Close"/>.</summary>
     public WriteBuffer Writes { get; } = new();
 
     /// <summary>Refuses all further use, including the completion of reads that the body did not await.</summary>
@@ -182,7 +188,7 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
         {
             foreach (var entry in Merge(page, own, options))
             {
-                // The body may stop at any entry, and then depends on nothing beyond it.
+                // The body may stop the scan at any entry, so only the keys up to this entry are recorded as read.
                 scanned = Record(scanned, page, ScanPager.Through(page.Covered, entry.Key, options.Order),
                     options.Order);
                 yield return entry;
@@ -230,7 +236,9 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
         lock (_gate) return Find(key);
     }
 
-    /// <summary>Makes a key known to <see cref="Find"/>. If the key is hot, it first waits for a turn.</summary>
+    /// <summary>
+    /// Reads a key, so that <see cref="Find"/> can return it. If the key is hot, the attempt first waits for a turn.
+    /// </summary>
     private async ValueTask FetchAsync(KvBytes key, ReadScope scope, CancellationToken cancellationToken)
     {
         _keyspace.CheckKey(key);

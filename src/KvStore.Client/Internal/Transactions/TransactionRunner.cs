@@ -5,7 +5,9 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Internal.Transactions;
 
-/// <summary>Runs a transaction's body until an attempt commits, or fails although its reads are valid.</summary>
+/// <summary>
+/// Retries a transaction's body until an attempt commits, or until an attempt with valid reads throws an exception.
+/// </summary>
 /// <remarks>
 /// The body runs again only after an attempt that certainly wrote nothing. When the answer to a commit is lost, the
 /// dispatcher repeats the commit under its write id, so the writes apply at most once. An attempt that has taken a
@@ -29,7 +31,8 @@ internal sealed class TransactionRunner(RunSettings run)
         {
             run.Cancellation.ThrowIfCancellationRequested();
             if (_nextTurn is not null) await _nextTurn.WaitAsync(client.HotKeys.Time).ConfigureAwait(false);
-            // A queue's commit would wait for the attempt's own reservation.
+            // An attempt with a reservation must not join a queue, because the queue's commit would wait for that
+            // reservation.
             var hotKeys = _reservation.IsEmpty ? client.HotKeys : null;
             var attempt = new TransactionAttempt(run, number, hotKeys, _nextTurn, updated);
             _nextTurn = null;
@@ -48,7 +51,10 @@ internal sealed class TransactionRunner(RunSettings run)
         }
     }
 
-    /// <summary>An exception is held back, because it may result from reads that show different states.</summary>
+    /// <summary>
+    /// Runs the body and captures any exception. The exception is not thrown until the reads are validated, because it
+    /// may result from inconsistent reads.
+    /// </summary>
     private async Task<(T? Result, ExceptionDispatchInfo? Error)> RunBodyAsync<T>(
         Func<IKvTransactionContext, Task<T>> body, TransactionAttempt attempt)
     {
@@ -93,14 +99,17 @@ internal sealed class TransactionRunner(RunSettings run)
             await turn.WaitAsync(run.Keyspace.Client.HotKeys.Time).ConfigureAwait(false);
             (var outcome, _nextTurn) = await turn.Decided.WaitAsync(run.Cancellation).ConfigureAwait(false);
             if (outcome != TurnOutcome.Dismissed) return outcome == TurnOutcome.Committed;
-            // No condition can validate a value that was never stored.
+            // The attempt has read uncommitted values, which a separate commit cannot validate, so it must be retried.
             if (attempt.HasReadUncommitted) return false;
         }
         return await _calls.CommitAsync(attempt.Reads, writes, writes is null ? null : run.Options.Fence, _reservation)
             .ConfigureAwait(false);
     }
 
-    /// <summary>A node refuses such writes before it evaluates the conditions.</summary>
+    /// <summary>
+    /// Whether stale reads may have produced the refused writes. A node returns these errors before it evaluates the
+    /// conditions, so the reads must be validated separately.
+    /// </summary>
     private static bool MayResultFromStaleReads(KvException refusal) => !refusal.OutcomeUnknown
         && refusal is KvInvalidArgumentException or KvPermissionDeniedException or KvLeaseNotFoundException;
 }

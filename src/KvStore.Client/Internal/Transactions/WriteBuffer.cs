@@ -8,7 +8,7 @@ internal sealed class WriteBuffer
     /// <summary>The last write of each key, where null is a delete. It overrides the deleted intervals.</summary>
     private readonly Dictionary<KvBytes, BufferedPut?> _keys = [];
 
-    /// <summary>Sorted and disjoint.</summary>
+    /// <summary>The deleted intervals, sorted and disjoint.</summary>
     private List<KvRange> _deleted = [];
 
     public int KeyCount => _keys.Count;
@@ -26,12 +26,14 @@ internal sealed class WriteBuffer
 
     public long Bytes => _keys.Sum(write => (long)write.Key.Length + (write.Value?.Value.Length ?? 0));
 
-    /// <exception cref="KvPreconditionFailedException">An addition cannot follow the key's earlier write.</exception>
+    /// <exception cref="KvPreconditionFailedException">The put is an increment, and the key's buffered value is not an
+    /// integer or the sum overflows.</exception>
     public void Put(BufferedPut put) => _keys[put.Key] = TryFind(put.Key, out var earlier) ? put.After(earlier) : put;
 
     /// <summary>
-    /// Adds the writes of a later transaction, or changes nothing and returns false. Only a put without a lease can be
-    /// replaced, and only by a put, so watchers see every creation and deletion, and the nodes check every lease.
+    /// Adds the writes of a later transaction, or changes nothing and returns false if they cannot be combined. A later
+    /// write may overwrite an earlier write only if both are puts and the earlier put has no lease. This ensures that
+    /// watchers see every creation and deletion, and that the nodes check every lease.
     /// </summary>
     public bool TryAppend(WriteBuffer later)
     {
@@ -75,7 +77,7 @@ internal sealed class WriteBuffer
         _keys.Values.OfType<BufferedPut>().Where(put => KeyIntervals.Contains(interval, put.Key));
 
     /// <summary>
-    /// Returns operations that write no key twice, as the nodes require. Deleted intervals are cut around the puts.
+    /// Returns operations that write no key twice, as the nodes require. Deleted intervals are split around the puts.
     /// </summary>
     public IEnumerable<KvOperation> ToOperations(SizeLimits limits)
     {
@@ -93,7 +95,8 @@ internal sealed class WriteBuffer
         }
     }
 
-    /// <returns>Null if an addition would fail, or if its failure on the nodes would be hidden.</returns>
+    /// <returns>The combined put. It is null if an increment would fail, or if a put would overwrite an increment and
+    /// so hide a failure that the nodes would report.</returns>
     private static BufferedPut? TryCombine(BufferedPut earlier, BufferedPut later)
     {
         if (earlier.IsAddition && !later.IsAddition) return null;

@@ -2,7 +2,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Transport;
 
-/// <summary>Name and password of a client, and the token that it has got for them. Thread-safe.</summary>
+/// <summary>A client's user name and password source, and its cached sign-in token. Thread-safe.</summary>
 internal sealed class Account(string name, Func<CancellationToken, ValueTask<string>> source, TimeProvider time)
 {
     /// <summary>The password that the source returned last.</summary>
@@ -10,11 +10,13 @@ internal sealed class Account(string name, Func<CancellationToken, ValueTask<str
     private volatile PasswordChange? _change;
     private volatile Token? _token;
 
-    /// <summary>The value of the header; null: it has to sign in.</summary>
+    /// <summary>The value of the authorization header, or null if the client must sign in first.</summary>
     public string? Authorization =>
         _token is { } token && time.GetElapsedTime(token.Got) < token.Used ? token.Authorization : null;
 
-    /// <summary>Asks the source for the current password. It throws whatever the source throws.</summary>
+    /// <summary>
+    /// Builds a sign-in request with the current password. Exceptions from the password source are propagated.
+    /// </summary>
     public async Task<SignInRequest> RequestAsync(CancellationToken cancellationToken)
     {
         var password = await source(cancellationToken).ConfigureAwait(false);
@@ -23,7 +25,10 @@ internal sealed class Account(string name, Func<CancellationToken, ValueTask<str
         return new SignInRequest { Name = name, Password = _change is { } c && c.Old == password ? c.New : password };
     }
 
-    /// <summary>For half of its life, since the nodes' clocks differ.</summary>
+    /// <summary>
+    /// Caches a token and returns its header value. The token is used for only half of its TTL, because the nodes'
+    /// clocks may differ.
+    /// </summary>
     public string Keep(SignInResponse answer)
     {
         var authorization = $"Bearer {answer.Token}";
@@ -36,7 +41,10 @@ internal sealed class Account(string name, Func<CancellationToken, ValueTask<str
         if (_token?.Authorization == authorization) _token = null;
     }
 
-    /// <summary>A client that has set its own password uses it for as long as the source returns the old one.</summary>
+    /// <summary>
+    /// Records a password change. If the client has changed its own password, it uses the new password for as long as
+    /// the source still returns the old password.
+    /// </summary>
     public void PasswordSet(string user, string newPassword)
     {
         if (user == name) (_change, _token) = (new PasswordChange(_supplied, newPassword), null);

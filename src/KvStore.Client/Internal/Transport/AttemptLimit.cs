@@ -1,19 +1,19 @@
 namespace KvStore.Client.Internal.Transport;
 
 /// <summary>
-/// Cancels attempts that take too long. Those that begin at about the same time share a timer: a deadline for each
-/// costs client and node a timer a call. Thread-safe.
+/// Cancels attempts that take too long. Attempts that start at about the same time share a timer, because a gRPC
+/// deadline would cost one timer per call on both the client and the node. Thread-safe.
 /// </summary>
-/// <param name="limit">No attempt lasts longer; each may last seven eighths of it.</param>
+/// <param name="limit">The timeout. Each attempt is cancelled after between 7/8 of this time and the full time.</param>
 internal sealed class AttemptLimit(TimeSpan limit, TimeProvider time)
 {
     private volatile Shared? _newest;
 
-    /// <summary>For an attempt that begins at this moment.</summary>
+    /// <summary>Returns the cancellation token for an attempt that starts now.</summary>
     public CancellationToken Begin()
     {
         var now = time.GetTimestamp();
-        // Not disposed: its timer ends by firing.
+        // The token source is not disposed, because its timer is released when it fires.
         if (_newest is not { } shared || time.GetElapsedTime(shared.Began, now) >= limit / 8)
             _newest = shared = new Shared(now, new CancellationTokenSource(limit, time).Token);
         return shared.Token;

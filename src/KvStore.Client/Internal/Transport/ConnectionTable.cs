@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace KvStore.Client.Internal.Transport;
 
-/// <summary>The connections of a client, one per node address, made when first wanted. Thread-safe.</summary>
+/// <summary>The connections of a client, one per node address, each created on first use. Thread-safe.</summary>
 internal sealed class ConnectionTable(Func<string, NodeConnection> create)
 {
     private readonly ConcurrentDictionary<string, Lazy<NodeConnection>> _connections = new(StringComparer.Ordinal);

@@ -1,18 +1,24 @@
 namespace KvStore.Client.Internal.Transport;
 
-/// <summary>Brings operations to one node and their answers back.</summary>
+/// <summary>Sends operations to one node and delivers their responses.</summary>
 internal interface IOperationSender
 {
-    /// <summary>Takes over the engine's hold. The operation's route is set, a write's session too.</summary>
+    /// <summary>
+    /// Queues an operation and takes ownership of it. The operation must have a route, and a write must also have a
+    /// session.
+    /// </summary>
     void Enqueue(Operation operation);
 
-    /// <summary>Sends what is queued if nobody is about to.</summary>
+    /// <summary>Sends the queued operations, unless a send is already in progress.</summary>
     void Flush();
 
-    /// <summary>Ends expired operations and takes back those whose range another node leads by now.</summary>
+    /// <summary>
+    /// Fails expired operations. If the node is unresponsive, also retries the operations that are now routed to
+    /// another node.
+    /// </summary>
     /// <returns>Whether any operation is queued or unanswered.</returns>
     bool Sweep(long now);
 
-    /// <summary>Fails what is left; the client is being disposed.</summary>
+    /// <summary>Fails all remaining operations, because the client is being disposed.</summary>
     void Close();
 }

@@ -5,7 +5,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Transport;
 
-/// <summary>Everything that leads to one node. Thread-safe.</summary>
+/// <summary>The gRPC channel to one node, with its senders, watch streams and health state. Thread-safe.</summary>
 internal sealed class NodeConnection
 {
     private readonly ChannelBase _channel;
@@ -42,7 +42,10 @@ internal sealed class NodeConnection
 
     public IOperationSender Sender { get; }
 
-    /// <summary>Sends unary calls, which a node forwards to the leader. It never forwards a session stream.</summary>
+    /// <summary>
+    /// The sender for requests that the node must forward to the leader. It uses unary calls, because a node never
+    /// forwards a session stream.
+    /// </summary>
     public IOperationSender ForwardingSender { get; }
 
     public Reachability Reachability { get; }
@@ -51,19 +54,19 @@ internal sealed class NodeConnection
 
     public NodeProbe Probe { get; }
 
-    /// <summary>Why nothing should be sent there now: it failed a moment ago. Null: it may be tried.</summary>
+    /// <summary>The last failure while the connection is backing off, or null if requests may be sent.</summary>
     public Failure? Resting
     {
         get
         {
-            // The time is not looked at for a node that works.
+            // The clock is not read for a healthy node.
             var until = Volatile.Read(ref _restsUntil);
             if (until == 0 || until <= _backoff.Now) return null;
             lock (_gate) return _lastFailure;
         }
     }
 
-    /// <summary>Connecting or the stream failed: leave the node alone for a while.</summary>
+    /// <summary>Starts a backoff period after a connection attempt or a stream has failed.</summary>
     public void Rest(Failure failure, long now)
     {
         lock (_gate)
@@ -74,7 +77,7 @@ internal sealed class NodeConnection
         Probe.ConnectionLost();
     }
 
-    /// <summary>The node answered.</summary>
+    /// <summary>Resets the backoff after the node has responded.</summary>
     public void Works()
     {
         if (Volatile.Read(ref _failures) == 0) return;

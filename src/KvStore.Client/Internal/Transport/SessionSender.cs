@@ -3,19 +3,25 @@ using KvStore.Client.Internal.Operations;
 namespace KvStore.Client.Internal.Transport;
 
 /// <summary>
-/// Brings operations to a node on a <see cref="SessionStream"/>, which it opens when there is something to send. One
-/// pump sends what is queued, and while it writes, more queues up. Small writes also wait for the results of the
-/// previous batch, because each batch has a fixed cost on every replica (docs/internals/decisions/threads.md).
+/// Sends operations to a node over a <see cref="SessionStream"/>, which is opened on demand. A single loop, the pump,
+/// sends the queued operations, and new operations accumulate while it writes. Small writes also wait for the results
+/// of the previous batch, because each batch has a fixed cost on every replica (docs/internals/decisions/threads.md).
 /// </summary>
 internal sealed class SessionSender : IOperationSender
 {
-    /// <summary>A request stays well below the 4 MiB that a node takes.</summary>
+    /// <summary>The size limit of a request, which is well below the 4 MiB that a node accepts.</summary>
     private const int RequestBytesMax = 1 << 20;
 
-    /// <summary>Other clients' writes may have to wait behind one request of a bulk load.</summary>
+    /// <summary>
+    /// The size limit of a request in a bulk load. It is small, because other clients' writes may have to wait behind a
+    /// request.
+    /// </summary>
     private const int BulkRequestBytesMax = 64 << 10;
 
-    /// <summary>A larger batch or value would save nothing by waiting.</summary>
+    /// <summary>
+    /// The limits up to which writes wait for the previous batch. A larger batch or value would gain nothing by
+    /// waiting.
+    /// </summary>
     private const int HeldWritesMax = 256, HeldValueBytesMax = 4 << 10;
 
     private readonly NodeConnection _connection;
@@ -35,7 +41,10 @@ internal sealed class SessionSender : IOperationSender
     public SessionSender(NodeConnection connection, Dispatcher dispatcher, bool isBulk) =>
         (_connection, _dispatcher, _isBulk) = (connection, dispatcher, isBulk);
 
-    /// <summary>Read it under the lock. The stream's next response or the pulse looks at held writes again.</summary>
+    /// <summary>
+    /// Whether the queue should be sent now. The caller must hold the lock. Delayed writes are checked again on the
+    /// stream's next response or the next tick of the deadline timer.
+    /// </summary>
     private bool HasOperationsDue => _queue.Count > 0
         && (_isUrgent || _queue.Count >= HeldWritesMax || _stream is not { AwaitsBatch: true });
 
@@ -106,7 +115,7 @@ internal sealed class SessionSender : IOperationSender
         foreach (var operation in left) _dispatcher.OnFailure(operation, Dispatcher.Disposed);
     }
 
-    /// <summary>At most one runs at a time.</summary>
+    /// <summary>Sends operations until none are due. At most one pump runs at a time.</summary>
     private async Task PumpAsync()
     {
         while (true)

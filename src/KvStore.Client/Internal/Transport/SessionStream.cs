@@ -8,15 +8,18 @@ using KvStore.Protocol.Wire;
 namespace KvStore.Client.Internal.Transport;
 
 /// <summary>
-/// One incarnation of the `Session` stream to a node: numbers operations, sends them, and gives each answer to its
-/// operation. One party sends at a time.
+/// One gRPC <c>Session</c> stream to a node. It assigns ids to operations, sends them, and matches each response to its
+/// operation. Only one caller may send at a time.
 /// </summary>
 internal sealed class SessionStream
 {
     /// <summary>Fewer writes than this do not count as a batch, so a lightly loaded client never waits.</summary>
     private const int BatchWritesMin = 4;
 
-    /// <summary>A slower batch is not awaited, so that a distant or blocked group delays other writes little.</summary>
+    /// <summary>
+    /// The longest time that new writes wait for the previous batch, which limits the delay that a distant or blocked
+    /// group can cause.
+    /// </summary>
     private static readonly TimeSpan BatchWaitMax = TimeSpan.FromMilliseconds(5);
 
     private readonly NodeConnection _connection;
@@ -57,7 +60,9 @@ internal sealed class SessionStream
         }
     }
 
-    /// <summary>Starts to read. Not in the constructor, because an answer may arrive at once.</summary>
+    /// <summary>
+    /// Starts reading responses. This is separate from the constructor, because a response may arrive immediately.
+    /// </summary>
     public void Start()
     {
         // The caller is the sender's pump, which a blocking continuation would stop.
@@ -67,12 +72,11 @@ internal sealed class SessionStream
     }
 
     /// <summary>
-    /// Takes operations from the list, from an index on, into one request of at most so many bytes, and sends it.
+    /// Sends one request with the operations that start at <paramref name="from"/>, up to about
+    /// <paramref name="bytesMax"/> bytes.
     /// </summary>
-    /// <returns>
-    /// The index behind the last one taken; all of them are this stream's concern now. Nothing is taken when the stream
-    /// has ended.
-    /// </returns>
+    /// <returns>The index after the last operation that was taken. The stream now owns the taken operations. A closed
+    /// stream takes none.</returns>
     public async ValueTask<int> SendAsync(List<Operation> operations, int from, int bytesMax)
     {
         var next = Fill(operations, from, bytesMax);
@@ -83,16 +87,17 @@ internal sealed class SessionStream
         }
         catch (Exception e)
         {
-            // Whatever it was, the stream is not to be trusted; its operations learn why.
+            // Any write error makes the stream unusable, so it is closed and its operations fail with the error.
             End(e);
         }
         return next;
     }
 
     /// <summary>
-    /// Takes away what has expired, was cancelled, or belongs elsewhere by now; the caller holds it from then on.
+    /// Removes the operations that have expired or were cancelled and, if the node is unresponsive, those that are now
+    /// routed to another node. The caller takes ownership of them.
     /// </summary>
-    /// <returns>Whether anything is unanswered.</returns>
+    /// <returns>Whether any operation still awaits a response.</returns>
     public bool Sweep(long now, List<Operation> expired, List<Operation> misplaced)
     {
         lock (_gate)
@@ -142,8 +147,8 @@ internal sealed class SessionStream
     }
 
     /// <summary>
-    /// Reads on as long as answers are there. Before the thread would wait, it leaves the waiting to a continuation and
-    /// runs the callers' continuations itself.
+    /// Processes responses as long as they are available. When none is ready, it registers a callback for the next
+    /// response, and then runs the callers' continuations on this thread.
     /// </summary>
     private void Read()
     {
@@ -166,13 +171,14 @@ internal sealed class SessionStream
             }
             catch (Exception e)
             {
-                // The same as for a failed write, so that no caller waits in vain.
+                // Any read error closes the stream, so that no caller keeps waiting for a response.
                 End(e);
                 break;
             }
         }
         _dispatcher.Completions.Drain();
-        // The writes that the continuations have started join those that were held for this response.
+        // This sends the writes that the continuations have started, together with the writes that were waiting for
+        // this response.
         _connection.Sender.Flush();
     }
 
@@ -223,7 +229,9 @@ internal sealed class SessionStream
         else _dispatcher.Answered(operation, answer);
     }
 
-    /// <summary>The field of kvstore.v1 OperationResult that answers a kind of operation.</summary>
+    /// <summary>
+    /// Returns the number of the kvstore.v1 OperationResult field that holds the result for a kind of operation.
+    /// </summary>
     private static int AnswerField(OperationKind kind) => kind >= OperationKind.Transaction ? (int)kind : (int)kind + 1;
 
     private void End(Exception cause)

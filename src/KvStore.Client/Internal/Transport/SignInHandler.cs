@@ -4,11 +4,11 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Internal.Transport;
 
 /// <summary>
-/// Gives the calls to one node the client's token, and signs in there when it has none. A node that is silent holds up
-/// its own calls only.
+/// Adds the client's token to the calls to one node, and signs in at that node if there is no valid token. An
+/// unresponsive node therefore delays only the calls to that node.
 /// </summary>
-/// <param name="account">Shared by all nodes.</param>
-/// <param name="invoker">To that node, through this handler.</param>
+/// <param name="account">The account, which is shared by the handlers of all nodes.</param>
+/// <param name="invoker">Returns an invoker for the same node, whose calls pass through this handler.</param>
 internal sealed class SignInHandler(Account account, Func<CallInvoker> invoker) : DelegatingHandler
 {
     private const string SignInPath = "/kvstore.v1.Users/SignIn";
@@ -75,5 +75,5 @@ internal sealed class SignInHandler(Account account, Func<CallInvoker> invoker) 
             is ErrorCode.Unauthenticated or ErrorCode.TokenExpired;
 }
 
-/// <summary>A call was not sent, since signing in before it has failed.</summary>
+/// <summary>A call was not sent, because the sign-in that had to precede it failed.</summary>
 internal sealed class SignInException(RpcException refusal) : IOException("signing in failed", refusal);

@@ -1,23 +1,23 @@
 namespace KvStore.Client.Internal.Transport;
 
 /// <summary>
-/// The unanswered operations of one stream by the id that they were sent with. An id is a slot and the slot's use
-/// count, so that it never comes back for as long as the stream lives. A slot whose operation was taken away stays in
-/// use until its answer comes. Not thread-safe.
+/// The pending operations of one stream, indexed by their request ids. An id combines a slot index with the slot's use
+/// count, so it is unique for the lifetime of the stream. If an operation is removed early, its slot stays in use until
+/// the response arrives. Not thread-safe.
 /// </summary>
 internal sealed class SlotTable
 {
     private const int SlotBits = 20;
     private const ulong SlotMask = (1UL << SlotBits) - 1;
 
-    /// <summary>More operations than that are not open on one stream; the rest waits in the queue.</summary>
+    /// <summary>The maximum number of pending operations on one stream.</summary>
     public const int CapacityMax = 1 << SlotBits;
 
     private Slot[] _slots = new Slot[256];
     private readonly Stack<int> _free = new();
     private int _high;
 
-    /// <summary>Slots with an operation.</summary>
+    /// <summary>The number of slots that hold an operation.</summary>
     public int Count { get; private set; }
 
     public bool IsFull => _free.Count == 0 && _high == CapacityMax;
@@ -36,8 +36,10 @@ internal sealed class SlotTable
         return (++slot.Uses << SlotBits) | (uint)index;
     }
 
-    /// <summary>An answer came. Null: its operation was taken away before.</summary>
-    /// <exception cref="FormatException">Nothing with this id is open.</exception>
+    /// <summary>
+    /// Frees the slot of a response and returns its operation, or null if the operation was removed earlier.
+    /// </summary>
+    /// <exception cref="FormatException">No request with this id is pending.</exception>
     public Operation? Answered(ulong id)
     {
         var index = (int)(id & SlotMask);
@@ -52,7 +54,9 @@ internal sealed class SlotTable
         return operation;
     }
 
-    /// <summary>Takes away the operations that a predicate picks; late answers to them are dropped.</summary>
+    /// <summary>
+    /// Removes the operations that match a predicate. Their responses are ignored if they arrive later.
+    /// </summary>
     public void Take(Predicate<Operation> picked, List<Operation> taken)
     {
         for (var i = 0; i < _high && Count > 0; i++)

@@ -8,7 +8,7 @@ using KvStore.Protocol.Wire;
 
 namespace KvStore.Client.Internal.Transport;
 
-/// <summary>Brings each operation to a node by a gRPC call of its own.</summary>
+/// <summary>Sends each operation to a node in a separate unary gRPC call.</summary>
 internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatcher) : IOperationSender
 {
     private readonly AttemptLimit _limit =
@@ -71,13 +71,18 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         dispatcher.Completions.Drain();
     }
 
-    /// <summary>The caller's deadline travels along when it comes before the end of the attempt.</summary>
+    /// <summary>
+    /// Returns the options of an attempt. The caller's deadline is sent to the node only if it is earlier than the
+    /// attempt's timeout.
+    /// </summary>
     private CallOptions OptionsOf(Operation operation, long now) =>
         dispatcher.MillisecondsUntil(operation.Deadline, now) is var left && left <= dispatcher.UnaryAttemptMilliseconds
             ? new CallOptions(operation.Telemetry?.Headers, DateTime.UtcNow.AddMilliseconds(left))
             : new CallOptions(operation.Telemetry?.Headers, cancellationToken: _limit.Begin());
 
-    /// <summary>Starts the call of an operation: a task of its response, which <see cref="Take"/> reads.</summary>
+    /// <summary>
+    /// Starts the call for an operation, and returns the task of its response, which <see cref="Take"/> reads.
+    /// </summary>
     private Task Call(Operation o, CallOptions options) => o.Kind switch
     {
         OperationKind.Get => connection.Kv.GetAsync(Get(o), options).ResponseAsync,

@@ -10,7 +10,8 @@ internal static class TypedValues
     public static KvBytes Serialize<T>(IKvSerializer? serializer, KvBytes key, T value)
     {
         if (value is null) throw new ArgumentNullException(nameof(value), "A value cannot be null. Delete the key.");
-        // The declared type decides, because it is all that the reader knows.
+        // The declared type selects the encoding, because a reader knows only the declared type and not the runtime
+        // type.
         if (typeof(T) == typeof(string)) return (string)(object)value;
         if (typeof(T) == typeof(byte[])) return (byte[])(object)value;
         if (typeof(T) == typeof(KvBytes)) return (KvBytes)(object)value;

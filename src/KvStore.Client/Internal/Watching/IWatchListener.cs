@@ -3,13 +3,13 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Internal.Watching;
 
 /// <summary>
-/// Who hears of one watch of a <see cref="WatchLine"/>. Called from the line's reader, one at a time: must return at
-/// once and not throw.
+/// Receives the updates of one watch on a <see cref="WatchLine"/>. The stream's reader calls the methods one at a time,
+/// and they must neither block nor throw.
 /// </summary>
 internal interface IWatchListener
 {
     void Updated(WatchUpdate update);
 
-    /// <summary>Nothing will come any more: the stream has ended.</summary>
+    /// <summary>Reports that the stream has closed, so no further updates will arrive.</summary>
     void Lost(Failure failure);
 }

@@ -5,11 +5,11 @@ using KvEntryMessage = KvStore.Protocol.V1.KeyValue;
 namespace KvStore.Client.Internal.Watching;
 
 /// <summary>
-/// One watch at one node, as long as it lasts. Hands what it hears to its part of the watch, and ends with the reason.
+/// One registration of a watch at one node. It forwards the node's updates to its <see cref="WatchPart"/>, and
+/// completes with the reason why the registration ended.
 /// </summary>
-/// <param name="predecessor">
-/// The attempt that serves the part until this one is established. At most one of them touches the part at a time.
-/// </param>
+/// <param name="predecessor">The attempt that serves the part until this attempt is established. At most one of the two
+/// accesses the part at a time.</param>
 internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchPlace place,
     WatchAttempt? predecessor = null) : IWatchListener
 {
@@ -30,13 +30,13 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchP
 
     public Task<WatchOutcome> Outcome => _outcome.Task;
 
-    /// <summary>The node has begun the watch.</summary>
+    /// <summary>Whether the node has confirmed the creation of the watch.</summary>
     public bool IsEstablished { get; private set; }
 
-    /// <summary>When the node was last heard, in timestamp ticks.</summary>
+    /// <summary>The timestamp of the last update from the node.</summary>
     public long HeardAt => Volatile.Read(ref _heardAt);
 
-    /// <summary>How often the node promised to be heard; 0 before the watch was established.</summary>
+    /// <summary>The interval at which the node sends bookmarks, or 0 until the watch is established.</summary>
     public uint BookmarkMilliseconds => Volatile.Read(ref _bookmarkMilliseconds);
 
     /// <summary>Sends the request. A failure becomes the outcome.</summary>
@@ -67,8 +67,8 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchP
     }
 
     /// <summary>
-    /// Returns the request with which another replica can take over. Returns null if the attempt is over. One that is
-    /// not established has nothing to lose, so it ends here.
+    /// Returns the request with which another replica can take over, or null if the attempt has ended. An attempt that
+    /// is not yet established has no position to preserve, so this method ends it.
     /// </summary>
     public WatchCreate? PrepareMove()
     {
@@ -148,7 +148,8 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchP
 }
 
 /// <summary>
-/// Why a watch at a node is over. It has no failure if the consumer has fallen behind, or another replica is better.
+/// The reason why a watch attempt ended. The failure is null if the attempt ended because the consumer fell behind or
+/// the watch moved to a better replica.
 /// </summary>
 internal sealed record WatchOutcome(Failure? Failure)
 {

@@ -1,8 +1,8 @@
 namespace KvStore.Client.Internal.Watching;
 
 /// <summary>
-/// Between the parts of a watch, which add and never wait, and its one consumer. Bounded by what the parts do when it
-/// says that it is full.
+/// The queue between the parts of a watch and its single consumer. Adding never blocks. The size is bounded because a
+/// part stops receiving events when the buffer reports that it is full.
 /// </summary>
 internal sealed class WatchBuffer(int bytesMax)
 {
@@ -35,7 +35,9 @@ internal sealed class WatchBuffer(int bytesMax)
         }
     }
 
-    /// <summary>The watch ends with an exception, behind what is in the buffer. The first one counts.</summary>
+    /// <summary>
+    /// Makes the consumer throw an exception after it has read the buffered items. Only the first exception is kept.
+    /// </summary>
     public void Fail(Exception failure)
     {
         lock (_gate)
@@ -45,7 +47,7 @@ internal sealed class WatchBuffer(int bytesMax)
         }
     }
 
-    /// <summary>The next item; one consumer.</summary>
+    /// <summary>Waits for the next item. Only one consumer may call this method.</summary>
     public async ValueTask<WatchItem> TakeAsync(CancellationToken cancellationToken)
     {
         while (true)

@@ -8,8 +8,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Internal.Watching;
 
 /// <summary>
-/// One incarnation of the watch stream to a node, shared by all watches of the client that the node serves. Reading
-/// never waits for a watch's consumer.
+/// One gRPC watch stream to a node, shared by all watches of this client that the node serves. Reading the stream never
+/// waits for a watch's consumer.
 /// </summary>
 internal sealed class WatchLine
 {
@@ -38,7 +38,10 @@ internal sealed class WatchLine
         _ = ReceiveAsync();
     }
 
-    /// <summary>Begins a watch; its id is filled in. 0: the line has ended, take another one.</summary>
+    /// <summary>
+    /// Starts a watch and returns the id assigned to it. Returns 0 if the stream is closed, in which case the caller
+    /// must open a new stream.
+    /// </summary>
     public ulong Add(WatchCreate create, IWatchListener listener)
     {
         lock (_gate)
@@ -51,7 +54,9 @@ internal sealed class WatchLine
         }
     }
 
-    /// <summary>The listener hears no more. A line without listeners ends.</summary>
+    /// <summary>
+    /// Cancels a watch and removes its listener. The stream closes when its last listener is removed.
+    /// </summary>
     public void Remove(ulong id)
     {
         lock (_gate)
@@ -76,7 +81,7 @@ internal sealed class WatchLine
         }
         catch (Exception e)
         {
-            // Whatever it was, the stream is not to be trusted; its watches learn why.
+            // Any write error makes the stream unusable, so it is closed and its watches receive the error.
             End(FailureReader.Read(e, _connection.Address));
         }
     }
@@ -94,7 +99,7 @@ internal sealed class WatchLine
         }
         catch (Exception e)
         {
-            // The same as for a failed write, so that no watch waits in vain.
+            // Any read error closes the stream, so that no watch keeps waiting for updates.
             End(FailureReader.Read(e, _connection.Address));
         }
     }

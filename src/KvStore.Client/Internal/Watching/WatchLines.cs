@@ -3,7 +3,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Watching;
 
-/// <summary>The watch stream to one node, opened when it is wanted. Thread-safe.</summary>
+/// <summary>The watch streams to one node, which are opened on demand. Thread-safe.</summary>
 internal sealed class WatchLines(NodeConnection connection, Dispatcher dispatcher)
 {
     private readonly Lock _gate = new();
@@ -11,7 +11,7 @@ internal sealed class WatchLines(NodeConnection connection, Dispatcher dispatche
     private readonly Dictionary<ulong, WatchLine> _lines = [];
     private bool _isClosed;
 
-    /// <summary>Begins a watch on the present stream or a new one.</summary>
+    /// <summary>Starts a watch on the current stream, or on a new stream if none is open.</summary>
     public (WatchLine Line, ulong Id) Add(WatchCreate create, IWatchListener listener, ulong? relayedGroup)
     {
         lock (_gate)

@@ -5,27 +5,30 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Internal.Watching;
 
 /// <summary>
-/// The part of a watch that lies in one range: finds a node that serves it, and another one when that fails, always
-/// behind the last revision that it was told.
+/// The part of a watch that lies in one range. It finds a node that serves the range and fails over to another node
+/// after an error, always resuming after the last revision that it received.
 /// </summary>
 internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvRange interval, ulong? revision)
 {
-    /// <summary>A node that has not begun the watch by then is left for another one.</summary>
+    /// <summary>How long a node has to establish the watch before another node is tried.</summary>
     private static readonly TimeSpan EstablishTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ProbeAgeMax = TimeSpan.FromSeconds(10);
     private const int SilentIntervalsMax = 3;
     private const uint SilenceMillisecondsMin = 2000;
 
     private KvRange _interval = interval;
-    /// <summary>All events up to here were handed on; null: not begun yet, from now on.</summary>
+    /// <summary>
+    /// The revision up to which all events have been delivered. It is null until a watch without a start revision is
+    /// established.
+    /// </summary>
     private ulong? _revision = revision;
     private bool _wasEstablished;
     private bool _followsFailure;
 
-    /// <summary>For the attempt: all events up to this revision were handed on.</summary>
+    /// <summary>The revision up to which all events have been delivered, or 0 if it is not yet known.</summary>
     public ulong Revision => _revision ?? 0;
 
-    /// <summary>Until the watch is cancelled, or ends with a failure that no other node would change.</summary>
+    /// <summary>Runs until the watch is cancelled or fails with a non-transient error.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         try
@@ -34,7 +37,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The consumer has gone; whoever asked for that knows.
+            // The consumer has stopped the watch, so there is no error to report.
             return;
         }
         catch (Exception e)
@@ -44,7 +47,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         }
     }
 
-    /// <summary>From the attempt: the node has begun.</summary>
+    /// <summary>Is called by the attempt when the node has established the watch.</summary>
     public void Established(ResponseHeader header)
     {
         _revision ??= header.Revision;
@@ -53,7 +56,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         session.Established(new WatchPosition(_interval, header.RangeId, _revision.Value));
     }
 
-    /// <summary>From the attempt.</summary>
+    /// <summary>Is called by the attempt when the node has sent a bookmark.</summary>
     public void Bookmarked(ResponseHeader header)
     {
         if (header.Revision < _revision)
@@ -63,12 +66,15 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
             return;
         }
         _revision = header.Revision;
-        // A consumer that is still busy with events learns of the next one.
+        // The bookmark is skipped while the consumer still has buffered items. It receives a later bookmark instead.
         if (session.Buffer.IsEmpty)
             session.Buffer.Add(new WatchItem(new WatchPosition(_interval, header.RangeId, header.Revision), [], 0));
     }
 
-    /// <summary>From the attempt. False: the consumer has enough for now.</summary>
+    /// <summary>
+    /// Is called by the attempt with new events. Returns false if the attempt must stop, for example because the buffer
+    /// is full.
+    /// </summary>
     public bool Happened(ResponseHeader header, IReadOnlyList<KvWatchEvent> events, int bytes)
     {
         if (events.Count > 0 && events[0].Revision <= _revision)
@@ -123,7 +129,8 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         KvOutcome.NotApplied, last.Cause) { Reason = last.Reason };
 
     /// <summary>
-    /// Chooses the replica for an attempt. The keys beyond the end of the range become a part of their own.
+    /// Chooses the replica for an attempt. If the interval extends beyond the end of the range, a new part is started
+    /// for the remaining keys.
     /// </summary>
     private WatchPlace? Aim(int attempts)
     {
@@ -166,7 +173,8 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
 
     private async Task<WatchOutcome> AwaitOutcomeAsync(WatchAttempt attempt, CancellationToken cancellationToken)
     {
-        // The better replica may be the one that has just failed, so the watch does not return there at once.
+        // After a failure, the first move is delayed, because the preferred replica may be the replica that has just
+        // failed.
         for (var mayMove = !_followsFailure; ; mayMove = true)
         {
             if (mayMove && !attempt.Outcome.IsCompleted) _ = MoveToBetterReplicaAsync(attempt);
@@ -179,7 +187,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
             }
             catch (TimeoutException) when (session.Time.GetElapsedTime(attempt.HeardAt) < limit)
             {
-                // Something came meanwhile.
+                // An update arrived during the wait, so the node is still responsive.
                 continue;
             }
             catch (TimeoutException)
@@ -193,8 +201,8 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
     }
 
     /// <summary>
-    /// The current replica serves the watch until the better one has accepted it, because that one may have compacted
-    /// the position that the current one still holds.
+    /// Moves the watch to a healthier or nearer replica. The current replica keeps serving the watch until the new
+    /// replica has accepted it, because the new replica may already have compacted the watch's position.
     /// </summary>
     private async Task MoveToBetterReplicaAsync(WatchAttempt current)
     {
@@ -208,7 +216,8 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         successor.Open(request);
         await Task.WhenAny(current.Outcome, successor.Outcome, Task.Delay(EstablishTimeout, session.Time))
             .ConfigureAwait(false);
-        // A successor that takes over at this very moment ends as interrupted, and the watch resumes as usual.
+        // If the successor takes over between this check and Close, it ends as interrupted, and the watch resumes as
+        // usual.
         if (!current.Outcome.IsCompleted || (await current.Outcome.ConfigureAwait(false)).Successor != successor)
             successor.Close();
     }

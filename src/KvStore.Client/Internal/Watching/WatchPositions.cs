@@ -5,14 +5,15 @@ using System.Text;
 namespace KvStore.Client.Internal.Watching;
 
 /// <summary>
-/// How far a watch has come, by interval of keys. Immutable: each batch holds the one that was true behind it.
+/// The revision that a watch has reached in each interval of keys. The type is immutable, so each batch can keep the
+/// positions as they were after its events.
 /// </summary>
 internal sealed class WatchPositions
 {
     private const byte Format = 1;
     private const int ChecksumBytes = 4;
 
-    /// <summary>In key order, without overlaps.</summary>
+    /// <summary>The positions, in key order and without overlaps.</summary>
     private readonly WatchPosition[] _entries;
 
     private WatchPositions(string keyspace, WatchPosition[] entries) => (Keyspace, _entries) = (keyspace, entries);
@@ -26,7 +27,7 @@ internal sealed class WatchPositions
     /// <summary>Creates positions from entries that are in key order and do not overlap.</summary>
     public static WatchPositions Of(string keyspace, IEnumerable<WatchPosition> entries) => new(keyspace, [.. entries]);
 
-    /// <summary>The same, but for an interval, whose position this is from now on.</summary>
+    /// <summary>Returns a copy in which the given position replaces the earlier positions of its interval.</summary>
     public WatchPositions With(WatchPosition position)
     {
         var at = Array.FindIndex(_entries, known => known.Interval == position.Interval);
@@ -39,7 +40,7 @@ internal sealed class WatchPositions
         var entries = new List<WatchPosition>();
         foreach (var known in _entries)
         {
-            // A range was split: what lies beside the interval stays where it was.
+            // A range was split. The keys outside the new interval keep their earlier position.
             if (KeyIntervals.Before(known.Interval, position.Interval.Start) is { } left)
                 entries.Add(known with { Interval = left });
             if (KeyIntervals.Behind(known.Interval, position.Interval.End) is { } right)
@@ -50,7 +51,9 @@ internal sealed class WatchPositions
         return new WatchPositions(Keyspace, [.. entries]);
     }
 
-    /// <summary>The positions of an interval's parts; null when some part has none.</summary>
+    /// <summary>
+    /// Returns the positions that cover an interval, or null if a part of the interval has no position.
+    /// </summary>
     public List<WatchPosition>? Within(KvRange interval)
     {
         var parts = new List<WatchPosition>();
@@ -87,7 +90,7 @@ internal sealed class WatchPositions
         return Base64Url.EncodeToString(bytes.GetBuffer().AsSpan(0, (int)bytes.Length));
     }
 
-    /// <summary>Null when the text is not what <see cref="ToText"/> gave.</summary>
+    /// <summary>Parses the result of <see cref="ToText"/>. Returns null if the text is invalid.</summary>
     public static WatchPositions? Parse(string text)
     {
         try
@@ -122,7 +125,10 @@ internal sealed class WatchPositions
 
     private static KvBytes Read(BinaryReader reader) => new(reader.ReadBytes(ReadCount(reader)));
 
-    /// <summary>Reads a number of bytes or entries. The remaining input bounds it, and so the allocation.</summary>
+    /// <summary>
+    /// Reads a count of bytes or entries. The count must not exceed the remaining input, which also bounds the
+    /// allocation.
+    /// </summary>
     private static int ReadCount(BinaryReader reader)
     {
         var count = reader.Read7BitEncodedInt();
@@ -130,7 +136,7 @@ internal sealed class WatchPositions
             ? count : throw new FormatException("the token is truncated");
     }
 
-    /// <summary>FNV-1a: against typing errors, not against anybody.</summary>
+    /// <summary>Computes an FNV-1a checksum, which detects accidental changes but not deliberate tampering.</summary>
     private static uint Checksum(ReadOnlySpan<byte> bytes)
     {
         var hash = 2166136261u;
@@ -139,5 +145,5 @@ internal sealed class WatchPositions
     }
 }
 
-/// <summary>All events of an interval up to a revision of its range were given.</summary>
+/// <summary>The revision of a range up to which all events in an interval have been delivered.</summary>
 internal sealed record WatchPosition(KvRange Interval, ulong RangeId, ulong Revision);

@@ -3,7 +3,9 @@ using KvStore.Client.Internal.Routing;
 
 namespace KvStore.Client.Internal.Watching;
 
-/// <summary>One enumeration of a watch: its parts, one a range, and their events merged.</summary>
+/// <summary>
+/// One enumeration of a watch. It runs one <see cref="WatchPart"/> per range and merges their events.
+/// </summary>
 internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRange range, KvWatchOptions options,
     KvClientOptions client)
 {
@@ -52,9 +54,9 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
         }
     }
 
-    /// <summary>Begins another part, behind a revision or (null) from now.</summary>
-    /// <exception cref="KvInvalidArgumentException">The caller named a revision of one range, and there are
-    /// several.</exception>
+    /// <summary>Starts another part after the given revision, or at the current revision if it is null.</summary>
+    /// <exception cref="KvInvalidArgumentException">The caller specified a start revision, but the interval spans
+    /// several ranges.</exception>
     public void Begin(KvRange interval, ulong? revision)
     {
         lock (_gate)
@@ -68,8 +70,8 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
     }
 
     /// <summary>
-    /// Refuses a start revision for keys that the cluster may divide at any time, even while they are in one range, so
-    /// that a program does not begin to fail at the first split.
+    /// Refuses a start revision for an interval that the cluster may split, even if it is currently in one range.
+    /// Otherwise an application would work at first and start to fail after the first split.
     /// </summary>
     public void CheckStartRevision()
     {
@@ -81,7 +83,7 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
                 + "snapshot.");
     }
 
-    /// <summary>A part has begun for the first time.</summary>
+    /// <summary>Records that a part has been established for the first time.</summary>
     public void Established(WatchPosition start)
     {
         lock (_gate)
@@ -94,7 +96,9 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
         }
     }
 
-    /// <summary>The watch ends with an exception, behind what it has told.</summary>
+    /// <summary>
+    /// Fails the watch. The consumer receives the exception after the events that are already buffered.
+    /// </summary>
     public void Fail(Exception failure)
     {
         Buffer.Fail(failure);
@@ -121,7 +125,7 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
         }
     }
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>Starts a part. The caller must hold the lock.</summary>
     private void Run(KvRange interval, ulong? revision)
     {
         if (!_isEstablished) _unestablished++;

@@ -4,7 +4,7 @@ using Grpc.Core;
 namespace KvStore.Client.Internal.Wire;
 
 /// <summary>
-/// The bytes of one kvstore.v1 SessionResponse, on a pooled array that <see cref="Dispose"/> gives back.
+/// The bytes of one kvstore.v1 SessionResponse, in a pooled array that <see cref="Dispose"/> returns to the pool.
 /// </summary>
 internal sealed class IncomingResponse : IDisposable
 {

@@ -2,15 +2,17 @@ using KvStore.Protocol.Wire;
 
 namespace KvStore.Client.Internal.Wire;
 
-/// <summary>One operation as kvstore.v1 Operation; its answer from kvstore.v1 OperationResult.</summary>
+/// <summary>
+/// Serializes an operation as a kvstore.v1 Operation, and parses its result from a kvstore.v1 OperationResult.
+/// </summary>
 internal static class OperationWire
 {
     private const int SequenceField = 9;
     private const int FenceField = 11;
-    /// <summary>These have the same numbers in the requests of put, compare-and-swap and increment.</summary>
+    /// <summary>These fields have the same numbers in the put, compare-and-swap and increment requests.</summary>
     private const int TtlField = 9, KeepTtlField = 10;
 
-    /// <summary>Of the request message inside the operation.</summary>
+    /// <summary>Returns the serialized size of the request message inside the operation.</summary>
     public static int RequestSize(Operation o)
     {
         var key = WireSize.Delimited(o.Key.Length);
@@ -71,7 +73,9 @@ internal static class OperationWire
         to.Field(2, o.FenceToken);
     }
 
-    /// <summary>Takes an answer that is no error into the operation, which the caller has claimed.</summary>
+    /// <summary>
+    /// Parses a successful response into the operation's result fields. The caller must have claimed the operation.
+    /// </summary>
     public static void ReadAnswer(Operation o, ReadOnlySpan<byte> answer)
     {
         if (o.Kind == OperationKind.Transaction) o.Response = answer.ToArray();

@@ -5,7 +5,8 @@ using KvStore.Protocol.Wire;
 namespace KvStore.Client.Internal.Wire;
 
 /// <summary>
-/// kvstore.v1 Batch before it is written: operations on one range, either reads or writes of one client session.
+/// A kvstore.v1 Batch before serialization. It contains operations on one range, which are either all reads or all
+/// writes of one client session.
 /// </summary>
 internal sealed class OutgoingBatch
 {
@@ -21,7 +22,10 @@ internal sealed class OutgoingBatch
 
     public uint TimeoutMilliseconds { get; private set; }
 
-    /// <summary>The request's previous batch for the same range, such as that of its reads.</summary>
+    /// <summary>
+    /// The previous batch for the same range in this request, or null. For example, reads and writes use separate
+    /// batches.
+    /// </summary>
     public OutgoingBatch? Earlier { get; private set; }
 
     public void Begin(Operation first, OutgoingBatch? earlier)

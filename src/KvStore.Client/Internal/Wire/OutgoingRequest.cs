@@ -7,7 +7,8 @@ using KvStore.Protocol.Wire;
 namespace KvStore.Client.Internal.Wire;
 
 /// <summary>
-/// kvstore.v1 SessionRequest before it is written. Used again and again by one sender; not thread-safe.
+/// A kvstore.v1 SessionRequest before serialization. One sender reuses the instance for all its requests. Not
+/// thread-safe.
 /// </summary>
 internal sealed class OutgoingRequest
 {
@@ -26,7 +27,7 @@ internal sealed class OutgoingRequest
         _traces.Clear();
     }
 
-    /// <summary>Tells the node which span an operation of this request belongs to, if it has one.</summary>
+    /// <summary>Adds the trace context of an operation to the request, if the operation has a span.</summary>
     public void AddTrace(ulong id, CallTelemetry telemetry)
     {
         if (telemetry.TraceParent is { } parent)
@@ -35,7 +36,7 @@ internal sealed class OutgoingRequest
                     Encoding.UTF8.GetBytes(telemetry.TraceState ?? "")));
     }
 
-    /// <summary>The batch to which an operation belongs, made if there is none.</summary>
+    /// <summary>Returns the batch for an operation, and creates the batch if necessary.</summary>
     public OutgoingBatch BatchFor(Operation operation)
     {
         ref var newest = ref CollectionsMarshal.GetValueRefOrAddDefault(_byRange, operation.Route!.RangeId, out _);
@@ -48,7 +49,8 @@ internal sealed class OutgoingRequest
     }
 
     /// <summary>
-    /// Fixes what each batch says about the awaited sequences. Called after all sequences of the request were taken.
+    /// Records the session's lowest awaited sequence number in each batch. Call it after all writes of the request have
+    /// their sequence numbers.
     /// </summary>
     public void Seal()
     {

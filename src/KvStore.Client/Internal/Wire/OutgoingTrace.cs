@@ -2,7 +2,7 @@ using KvStore.Protocol.Wire;
 
 namespace KvStore.Client.Internal.Wire;
 
-/// <summary>kvstore.v1 OperationTrace before it is written.</summary>
+/// <summary>A kvstore.v1 OperationTrace before serialization.</summary>
 internal readonly record struct OutgoingTrace(ulong Id, byte[] Parent, byte[] State)
 {
     private const int TracesField = 2;

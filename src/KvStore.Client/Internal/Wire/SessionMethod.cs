@@ -2,7 +2,9 @@ using Grpc.Core;
 
 namespace KvStore.Client.Internal.Wire;
 
-/// <summary>kvstore.v1.Kv/Session, written and read without message objects.</summary>
+/// <summary>
+/// The gRPC method kvstore.v1.Kv/Session, with custom marshallers that do not allocate protobuf message objects.
+/// </summary>
 internal static class SessionMethod
 {
     public static readonly Method<OutgoingRequest, IncomingResponse> Instance =

@@ -1,7 +1,7 @@
 namespace KvStore.Client.Internal.Wire;
 
 /// <summary>
-/// Reads the protobuf wire format field by field; fields that the caller does not know are passed over.
+/// Reads the protobuf wire format field by field. The caller can ignore fields that it does not know.
 /// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> message)
 {
@@ -10,10 +10,10 @@ internal ref struct WireReader(ReadOnlySpan<byte> message)
 
     public int Number { get; private set; }
 
-    /// <summary>Of a varint or fixed-width field.</summary>
+    /// <summary>The value of the current field if it is a varint or has a fixed width.</summary>
     public ulong Value { get; private set; }
 
-    /// <summary>Of a length-delimited field.</summary>
+    /// <summary>The content of the current field if it is length-delimited.</summary>
     public ReadOnlySpan<byte> Bytes { get; private set; }
 
     /// <exception cref="FormatException">The message is malformed.</exception>

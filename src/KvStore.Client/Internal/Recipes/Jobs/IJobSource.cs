@@ -5,7 +5,9 @@ internal interface IJobSource<TJob> where TJob : class
 {
     IKvClient Client { get; }
 
-    /// <summary>A value that is equal for sources of one client that start the same jobs in the same way.</summary>
+    /// <summary>
+    /// A key that is equal for two sources of one client if they start the same jobs in the same way.
+    /// </summary>
     object Identity { get; }
 
     /// <summary>The clock that decides whether a job is due.</summary>
@@ -26,13 +28,16 @@ internal interface IJobSource<TJob> where TJob : class
     /// <summary>Returns the job that a key of <see cref="Interval"/> lists, or null for any other key.</summary>
     JobCandidate? Parse(KvEntry entry);
 
-    /// <summary>Reads what a start depends on. This must precede the acquisition of the locks.</summary>
+    /// <summary>
+    /// Reads the data that is needed to start the candidates. It must be called before their locks are acquired.
+    /// </summary>
     Task<IEnumerable<JobCandidate>> LoadAsync(IReadOnlyList<JobCandidate> candidates);
 
     /// <summary>
-    /// Counts an attempt at each job in one transaction, unless the job has changed since it was read. That condition
-    /// replaces a fence: a later holder of the lock changes the job before it runs it.
+    /// Records a new attempt of each job in one transaction, on condition that the job has not changed since it was
+    /// read. This condition makes a fence unnecessary, because a later holder of the lock modifies the job before
+    /// running it.
     /// </summary>
-    /// <returns>For each claim the started job, or null.</returns>
+    /// <returns>For each claim, the started job, or null if the job was not started.</returns>
     Task<TJob?[]> StartAsync(IReadOnlyList<(JobCandidate Candidate, JobLock Lock)> claims);
 }

@@ -3,8 +3,8 @@ using System.Runtime.ExceptionServices;
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
 /// <summary>
-/// Watches for the jobs that a listing has missed. A job that another worker starts is forgotten again, so a feed that
-/// reacts late makes no call for it. Thread-safe.
+/// Watches for jobs that were added after the last listing. A job is removed again when another worker starts it, so a
+/// feed that reacts late sends no request for that job. Thread-safe.
 /// </summary>
 internal sealed class JobArrivals<TJob> : IDisposable where TJob : class
 {
@@ -65,7 +65,7 @@ internal sealed class JobArrivals<TJob> : IDisposable where TJob : class
                     .WatchAsync(_source.Interval, WatchSteps.FromNow(KvWatchKinds.All), cancellationToken)
                     .GetAsyncEnumerator(cancellationToken);
                 await using var close = watch.ConfigureAwait(false);
-                // The first bookmark proves that the watch misses nothing from then on.
+                // The first bookmark shows that the watch is established and misses no later change.
                 for (var isEstablished = false; await watch.MovesAsync().ConfigureAwait(false); _changed())
                 {
                     lock (_gate)

@@ -9,9 +9,9 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// other. Thread-safe.
 /// </summary>
 /// <remarks>
-/// One loop runs while callers wait. Each round acquires one lock per caller, starts those jobs in one transaction, and
-/// hands them out. Nothing is taken in advance, so a slow worker holds back no job. A feed that has been idle for a
-/// while removes itself, which is why queues and schedulers need no disposal.
+/// One loop runs while callers are waiting. Each round acquires one lock per caller, starts those jobs in one
+/// transaction, and returns them to the callers. Jobs are not prefetched, so a slow worker does not delay any other
+/// job. A feed that has been idle for a while removes itself, so queues and schedulers need no disposal.
 /// </remarks>
 internal sealed class JobFeed<TJob> where TJob : class
 {
@@ -97,7 +97,8 @@ internal sealed class JobFeed<TJob> where TJob : class
             _search.Sweep();
             Wake();
         }
-        // A lingering lock would delay a new job of the same name, which only a backlog justifies.
+        // Keeping the lock of a deleted job would delay a new job with the same name. That is acceptable only while
+        // there is a backlog.
         return !_source.ReusesLockNames || _search.HasBacklog;
     }
 
@@ -129,7 +130,8 @@ internal sealed class JobFeed<TJob> where TJob : class
             }
             catch (Exception e)
             {
-                // Callers that arrived later would otherwise each wait for a timeout of their own.
+                // All waiting callers fail together, because those that arrived later would otherwise each wait for
+                // their own timeout.
                 StopWatching();
                 _search.Discard();
                 foreach (var request in Waiting()) request.TrySetException(e);
@@ -211,7 +213,8 @@ internal sealed class JobFeed<TJob> where TJob : class
             var isDelivered = false;
             while (!isDelivered && waiting.TryDequeue(out var request)) isDelivered = request.TrySetResult(job);
             if (isDelivered) unused.Remove(held);
-            // A worker that died may have held further jobs, and a cancelled caller leaves a started job behind.
+            // A worker that crashed may have held more jobs, and a cancelled caller leaves a started job without a
+            // worker.
             if (candidate.IsStarted || !isDelivered) _search.Sweep();
         }
     }
@@ -250,7 +253,9 @@ internal sealed class JobFeed<TJob> where TJob : class
 
     private void StopWatching() => Interlocked.Exchange(ref _arrivals, null)?.Dispose();
 
-    /// <summary>Gives up what the feed no longer needs: its leases, its watch, and finally the feed itself.</summary>
+    /// <summary>
+    /// Releases the resources that the feed no longer needs: its leases, its watch, and finally the feed itself.
+    /// </summary>
     private async Task TickAsync()
     {
         for (var isRemoved = false; !isRemoved;)

@@ -5,8 +5,9 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 
 /// <summary>The lock that a worker holds during one attempt at a job. Thread-safe.</summary>
 /// <remarks>
-/// A fenced write costs four further log entries if the lock belongs to another group. The transaction that ends an
-/// attempt therefore compares the job's key instead, which every later attempt changes before its worker runs.
+/// A fenced write costs four additional log entries if the lock belongs to another group. The transaction that finishes
+/// an attempt therefore checks instead that the job's key is unchanged. Every later attempt modifies that key before
+/// its worker runs.
 /// </remarks>
 internal sealed class JobLock
 {
@@ -31,12 +32,16 @@ internal sealed class JobLock
     public bool IsReleased => Volatile.Read(ref _isReleased) != 0;
 
     /// <summary>
-    /// The fence for the transaction that ends the attempt, or null if it needs none. The cluster has to decide if the
-    /// lease may have expired, and a fence that the application uses is probably admitted already.
+    /// The fence for the transaction that finishes the attempt, or null if none is needed. A fence is used if the lease
+    /// may have expired, because only the cluster can then decide whether the lock is held. It is also used if the
+    /// application has obtained it, because it is then probably already registered with the group and costs little.
     /// </summary>
     public KvFence? CommitFence => _isFenceShared || SafeFor == TimeSpan.Zero ? _fence : null;
 
-    /// <summary>Returns the fence. From now on, a release takes effect before it returns.</summary>
+    /// <summary>
+    /// Returns the fence for the application's own writes. After this call, the lock is always released immediately,
+    /// even if the job is deleted.
+    /// </summary>
     public KvFence ShareFence()
     {
         _isFenceShared = true;
@@ -51,7 +56,9 @@ internal sealed class JobLock
                 $"lock '{_fence.Lock}': the attempt has already ended and released the job; nothing changed");
     }
 
-    /// <summary>Releases the lock once. If the cluster is unreachable, the lock ends with its lease.</summary>
+    /// <summary>
+    /// Releases the lock on the first call. If the cluster is unreachable, the lock is released when its lease expires.
+    /// </summary>
     public Task ReleaseAsync(JobLockEnd end) => Interlocked.Exchange(ref _isReleased, 1) != 0 ? Task.CompletedTask
         : _release(end == JobLockEnd.Deleted && _isFenceShared ? JobLockEnd.Kept : end);
 }

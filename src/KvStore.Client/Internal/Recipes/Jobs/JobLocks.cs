@@ -5,13 +5,14 @@ using KvStore.Client.Locks;
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
 /// <summary>
-/// Acquires the locks of jobs under shared leases, so that a lock costs one call instead of three. A lease accepts
-/// locks until the next <see cref="Rotate"/>, and is revoked when its last job has ended. The locks of deleted jobs
-/// linger until then, or at most until the following rotation. Only one acquisition may run at a time.
+/// Acquires the locks of jobs under shared leases, so that a lock costs one call instead of three. A lease accepts new
+/// locks until the next <see cref="Rotate"/>, and is revoked when its last job has finished. The lock of a deleted job
+/// may linger, that is, stay held until the lease is revoked or at most until the following rotation. Only one
+/// acquisition may run at a time.
 /// </summary>
-/// <param name="client">The client. Another implementation than <see cref="KvClient"/> gets a lease per lock.</param>
+/// <param name="client">The client. If it is not a <see cref="KvClient"/>, each lock gets its own lease.</param>
 /// <param name="options">The options of all locks.</param>
-/// <param name="released">Learns of each release, and returns whether the lock may linger.</param>
+/// <param name="released">Is called for each release, and returns whether the lock may linger.</param>
 internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<JobLockEnd, bool> released)
 {
     private const int LocksPerLeaseMax = 1024;
@@ -37,10 +38,9 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         lock (_gate) return _leases.Exists(shared => shared.Held.Contains(name) && !shared.Lease.HasEnded);
     }
 
-    /// <param name="names">
-    /// Distinct names for which <see cref="Holds"/> is false. A lease that acquires its own lock again would succeed.
-    /// </param>
-    /// <returns>For each name the lock, or null if it is not free.</returns>
+    /// <param name="names">Distinct names for which <see cref="Holds"/> is false. The cluster would grant a lock again
+    /// to the lease that already holds it.</param>
+    /// <returns>For each name, the lock, or null if another lease holds it.</returns>
     public async Task<JobLock?[]> TryAcquireAsync(IReadOnlyList<string> names)
     {
         if (client is not KvClient own || options.Renewal == KvLockRenewal.None)
@@ -83,7 +83,10 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         return hasFound;
     }
 
-    /// <summary>Closes the open lease, revokes the unused leases, and releases the older lingering locks.</summary>
+    /// <summary>
+    /// Stops adding locks to the open lease, revokes the unused leases, and releases the lingering locks of older
+    /// leases.
+    /// </summary>
     public void Rotate()
     {
         List<SharedLease> leases;
@@ -164,7 +167,8 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
     {
         lock (_gate) shared.Lingering[name] = token;
         var lingers = end == JobLockEnd.Deleted && released(end);
-        // A release that is still under way could free the same lock after this lease has acquired it again.
+        // After a failed release, the lease accepts no more locks, because the request may still be in flight and could
+        // release the same lock after this lease has acquired it again.
         if (!lingers && !await TryReleaseLingeringAsync(shared, name).ConfigureAwait(false)) Close(shared);
         Forget(shared, name);
         if (end != JobLockEnd.Deleted) released(end);
@@ -226,7 +230,7 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         _ = _environment.LetGoAsync(shared.Lease, shared.FirstName);
     }
 
-    /// <summary>A lease and its locks. The mutable members are guarded by the gate of the owner.</summary>
+    /// <summary>A lease and its locks. The lock of the enclosing class guards the mutable members.</summary>
     private sealed class SharedLease(KvClient client, KvLease lease)
     {
         public KvLease Lease => lease;
@@ -243,7 +247,7 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
 
         public bool IsReleasing { get; set; }
 
-        /// <summary>The lock that stands for the lease in log messages.</summary>
+        /// <summary>The name of the first lock, which identifies the lease in log messages.</summary>
         public string FirstName { get; private set; } = "";
 
         public string FullName(string name) => client.KeyPrefix.AddToName(name);

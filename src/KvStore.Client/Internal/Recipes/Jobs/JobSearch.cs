@@ -3,13 +3,13 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// <summary>Chooses the jobs whose locks a feed tries next. Not thread-safe, except for <see cref="Sweep"/>.</summary>
 /// <remarks>
 /// <para>
-/// One listing supplies many candidates, which are tried in order. A candidate whose lock is taken shows that another
-/// client works on the same part of the list. The search then continues at a random place among the oldest jobs, so
-/// each client walks through a run of its own and loses one race per run.
+/// One listing supplies many candidates, which are tried in order. If a candidate's lock is taken, another client is
+/// working on the same part of the list. The search then continues at a random position among the oldest jobs, so that
+/// each client processes its own run of consecutive jobs and loses only one race per run.
 /// </para>
 /// <para>
-/// A started job is usually still running, so only a sweep tries those. A sweep runs once per TTL, once per second if
-/// there is nothing else to do, and before a caller is told that no job is available.
+/// A started job is usually still running, so started jobs are tried only in a special listing, called a sweep. A sweep
+/// runs once per TTL, once per second while the feed is idle, and before a caller is told that no job is available.
 /// </para>
 /// </remarks>
 internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, TimeSpan timeToLive, TimeProvider time)
@@ -26,7 +26,10 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     private readonly Queue<string> _lists = new(source.Lists);
     private readonly List<JobCandidate> _candidates = [];
 
-    /// <summary>The candidates of the current pass, which its later listings omit, so that the pass ends.</summary>
+    /// <summary>
+    /// The candidates already tried in the current pass. Later listings of the pass omit them, so that the pass
+    /// terminates.
+    /// </summary>
     private readonly HashSet<(KvBytes Key, ulong Revision)> _tried = [];
     private long _listedAt;
     private long? _sweptAt;
@@ -36,10 +39,13 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     /// <summary>Whether the last listing has candidates left.</summary>
     public bool HasBacklog => _hasBacklog;
 
-    /// <summary>When the first job that the last listing found not yet due becomes due.</summary>
+    /// <summary>The earliest due time among the jobs that were not yet due in the last listing.</summary>
     public DateTimeOffset NextDue { get; private set; }
 
-    /// <summary>How long an idle feed may wait. No watch reports that a lock has been released.</summary>
+    /// <summary>
+    /// How long an idle feed may wait before the next sweep. Polling is needed, because a watch does not report
+    /// released locks.
+    /// </summary>
     public TimeSpan NextSweepIn => _isSweepDue || _sweptAt is not { } swept ? TimeSpan.Zero
         : (_hasSkipped || timeToLive < IdleSweepInterval ? IdleSweepInterval : timeToLive)
             - time.GetElapsedTime(swept);

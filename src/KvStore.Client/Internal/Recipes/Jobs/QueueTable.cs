@@ -61,7 +61,7 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
     public KvOperation[] WriteDeadLetter(string id, KvBytes payload, long attempts, string reason) =>
     [
         KvOperation.Put(DeadPayloadKey(id), payload),
-        // The encoder replaces a surrogate that the cut has separated from its pair.
+        // If the truncation splits a surrogate pair, the encoder replaces the remaining half.
         KvOperation.Put(string.Create(CultureInfo.InvariantCulture, $"{FailedPrefix}{id}/reason/{attempts}"),
             System.Text.Encoding.UTF8.GetBytes(reason[..Math.Min(reason.Length, ReasonLengthMax)])),
     ];
@@ -74,7 +74,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     public async Task<KvWorkItem?[]> StartAsync(IReadOnlyList<(JobCandidate Candidate, JobLock Lock)> claims)
     {
-        // Keeping the value spares the log a second copy of the payload.
+        // SetTimeToLive increases the key's version and keeps its value, so the payload is not written to the Raft log
+        // again.
         var starts = claims.Select(claim => claim.Candidate.Entry).Select(seen => KvOperation.Nested(
             [KvCompare.ModRevision(seen.Key).EqualTo(seen.ModRevision)],
             [KvOperation.Get(seen.Key), KvOperation.SetTimeToLive(seen.Key, null)], []));
@@ -89,7 +90,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         CancellationToken cancellationToken)
     {
         var fenced = new KvWriteOptions { Fence = fence };
-        // Another implementation does not reveal the cluster version, so the commit across ranges has to find out.
+        // Other implementations of the client do not expose the cluster version, so they try the cross-range commit
+        // first.
         var own = client as KvClient;
         if (own is null || !new ClusterVersionCheck(own).IsKnownToPass)
         {

@@ -3,7 +3,10 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// <summary>The keys for which the transactions of one client take turns, with their queues. Thread-safe.</summary>
 internal sealed class HotKeys(TimeProvider time)
 {
-    /// <summary>The number of an attempt's incremented keys by which other attempts can find its queue.</summary>
+    /// <summary>
+    /// The maximum number of keys that map to one queue. An attempt registers its incremented keys, so that other
+    /// attempts can find the queue.
+    /// </summary>
     private const int KeysPerQueueMax = 8;
 
     private readonly Dictionary<(string Keyspace, KvBytes Key), TurnQueue> _queues = [];
@@ -29,13 +32,13 @@ internal sealed class HotKeys(TimeProvider time)
 
     /// <summary>Adds a turn to the queue of its key, which is created if necessary.</summary>
     /// <param name="turn">The turn.</param>
-    /// <param name="related">Further keys that lead to a new queue.</param>
+    /// <param name="related">Additional keys to map to the queue if it is newly created.</param>
     public void Enqueue(Turn turn, IEnumerable<KvBytes> related) => Enqueue(turn, related, heats: false);
 
     /// <summary>Adds the turn of an attempt that has found the key contended, and makes the key hot.</summary>
     public void EnqueueContended(Turn turn) => Enqueue(turn, [], heats: true);
 
-    /// <summary>The caller holds <see cref="Gate"/>.</summary>
+    /// <summary>Removes the keys of a closed queue. The caller must hold <see cref="Gate"/>.</summary>
     public void Remove(string keyspace, IEnumerable<KvBytes> keys)
     {
         foreach (var key in keys) _queues.Remove((keyspace, key));

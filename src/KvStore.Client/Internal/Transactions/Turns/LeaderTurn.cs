@@ -2,7 +2,10 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Transactions.Turns;
 
-/// <summary>A turn among all clients that a key's leader has granted. A commit or disposal hands it on.</summary>
+/// <summary>
+/// A turn on a hot key that the key's leader has granted to this client. Committing or disposing passes the turn to the
+/// next client.
+/// </summary>
 /// <param name="key">The key, which the commit's first condition must name.</param>
 /// <param name="grant">The leader's response.</param>
 /// <param name="call">The call that holds the turn.</param>

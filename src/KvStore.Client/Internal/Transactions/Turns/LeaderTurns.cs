@@ -16,7 +16,9 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
     /// <summary>The nodes' limit on the keys whose pending values a request asks for.</summary>
     private const int PendingKeysMax = 16;
 
-    /// <summary>After so many turns in a row without contention, the queue commits without them.</summary>
+    /// <summary>
+    /// The number of consecutive uncontended turns after which the queue commits without taking turns.
+    /// </summary>
     private const int UncontendedTurnsMax = 8;
 
     /// <summary>A node sends a heartbeat every 500 ms while the caller waits.</summary>
@@ -27,7 +29,10 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
     /// <summary>The keys that the last body read, which the next one probably reads too.</summary>
     private List<KvBytes> _usualKeys = [];
 
-    /// <summary>Records a closed attempt. Revisions and scans cannot be predicted from commits in progress.</summary>
+    /// <summary>
+    /// Remembers the keys that a closed attempt has read, to request their pending values. No keys are remembered if it
+    /// read revisions or scanned, because pending values cannot answer such reads.
+    /// </summary>
     public void Observe(TransactionAttempt attempt) =>
         _usualKeys = attempt.HasReadMetadata ? [] : [.. attempt.ReadKeys.Take(PendingKeysMax)];
 
@@ -35,7 +40,7 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
 
     /// <summary>Waits for a turn. A failure is not retried, because the commit is safe without a turn.</summary>
     /// <param name="first">The first turn of the commit.</param>
-    /// <param name="source">What the bodies may read.</param>
+    /// <param name="source">Whether the bodies may read pending values.</param>
     /// <returns>The turn, or null if the commit must run without one.</returns>
     public async Task<LeaderTurn?> TakeAsync(Turn first, ValueSource source)
     {
@@ -67,7 +72,10 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
         }
     }
 
-    /// <summary>Lets the call complete normally. How it completes does not matter once the turn is granted.</summary>
+    /// <summary>
+    /// Reads the stream to its end, so that the call completes normally. Errors are ignored, because the turn is
+    /// already granted.
+    /// </summary>
     private static async Task ReadToEndAsync(IAsyncStreamReader<TakeTurnResponse> responses) =>
         await ((Task)responses.MoveNext(CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 

@@ -6,10 +6,16 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// </summary>
 internal sealed class ReservationPolicy
 {
-    /// <summary>The conflicts in a row that show other writers. One more precedes a queue's creation.</summary>
+    /// <summary>
+    /// The number of consecutive conflicts after which the queue reserves its keys. It is one less than for a single
+    /// transaction, because one conflict precedes the creation of a queue.
+    /// </summary>
     private const int ConflictsMax = CommitCalls.ConflictsBeforeReservation - 1;
 
-    /// <summary>After so many commits, one runs without a reservation to see whether the writers have left.</summary>
+    /// <summary>
+    /// The number of commits with a reservation after which one commit runs without it, to test whether other clients
+    /// still write the keys.
+    /// </summary>
     private const int ReservedCommits = 32;
 
     private int _conflicts;
@@ -29,6 +35,8 @@ internal sealed class ReservationPolicy
         else _conflicts = 0;
     }
 
-    /// <summary>A reservation was refused, or the transactions use keys that cannot be predicted.</summary>
+    /// <summary>
+    /// Stops reserving, because a reservation was refused or the transactions use keys that cannot be predicted.
+    /// </summary>
     public void Suspend() => _reservedCommitsLeft = 0;
 }

@@ -1,11 +1,13 @@
 namespace KvStore.Client.Internal.Transactions.Turns;
 
-/// <summary>Attempts that have run one after another, and that commit as one transaction.</summary>
+/// <summary>
+/// A batch of attempts, called members, that have run one after another and commit as one transaction.
+/// </summary>
 /// <remarks>
-/// The commit has the conditions of all members and the net effect of their writes. No member has read from the cluster
-/// what an earlier member writes. If the conditions hold, every member has therefore seen the stored state plus the
-/// writes of its predecessors, as if the members had run in order at the moment of the commit. That moment lies within
-/// the call of each member, because none returns before the commit.
+/// The commit has the conditions of all members and the net effect of their writes. No member has read a key from the
+/// cluster that an earlier member writes. If the conditions hold, every member has therefore seen the stored state plus
+/// the writes of its predecessors, as if the members had run in order at the moment of the commit. That moment lies
+/// within the call of each member, because no call returns before the commit.
 /// </remarks>
 /// <param name="first">The first turn, whose fence and timeout apply to the commit.</param>
 /// <param name="reserved">The reserved intervals, or null without a reservation.</param>
@@ -17,7 +19,10 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
     /// <summary>The size from which the commit admits no further member.</summary>
     private const int BytesEnough = 256 << 10;
 
-    /// <summary>A body that has lost its turn may still read while the queue adds the next member.</summary>
+    /// <summary>
+    /// Guards the reads and writes, because a body that has lost its turn may still read while the queue adds the next
+    /// member.
+    /// </summary>
     private readonly Lock _gate = new();
     private readonly List<FinishedAttempt> _members = [];
     private long _bytes;
@@ -30,15 +35,22 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
 
     public WriteBuffer Writes { get; } = new();
 
-    /// <summary>An attempt that has thrown is validated without its fence.</summary>
+    /// <summary>
+    /// The fence of the commit. It is null if all bodies have thrown, because their reads are validated without a
+    /// fence.
+    /// </summary>
     public KvFence? Fence => _members.Exists(member => member.Writes is not null) ? first.Run.Options.Fence : null;
 
-    /// <summary>Whether an attempt is likely to fit in. <see cref="TryAdd"/> decides after its body has run.</summary>
+    /// <summary>
+    /// Whether an attempt can probably join this commit. <see cref="TryAdd"/> makes the final decision after the body
+    /// has run.
+    /// </summary>
     public bool Admits(Turn turn)
     {
         if (turn.Run.Options.Fence != first.Run.Options.Fence || turn.Run.Timeout != first.Run.Timeout) return false;
         if (!Covers(turn.Footprint)) return false;
-        // Reads that precede the reservation may be stale, and must not starve a transaction that has lost so often.
+        // After this many conflicts, the commit admits only attempts that have not read anything yet. Reads from before
+        // the reservation may be stale, and could starve the first member.
         if (first.Conflicts >= CommitCalls.ConflictsBeforeReservation && !turn.IsRetry) return false;
         if (!turn.ReadsOnlyValue && leaderTurn?.FindPending(turn.Key) is not null) return false;
         if (_members.Count == 0) return true;
@@ -54,8 +66,8 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
     }
 
     /// <summary>
-    /// Whether the reservation includes the keys. A commit that holds a reservation and waits for another one could
-    /// block both until they expire.
+    /// Whether the commit's reservation, if any, includes the keys. Two commits that each hold a reservation and wait
+    /// for the other's keys would block until the reservations expire.
     /// </summary>
     public bool Covers(IEnumerable<KvRange> keys) =>
         reserved is null || keys.All(each => reserved.Exists(held => KeyIntervals.Overlap(held, each) == each));
@@ -79,7 +91,9 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
         }
     }
 
-    /// <summary>Adds an attempt, unless it cannot follow the members. Then nothing changes.</summary>
+    /// <summary>
+    /// Adds an attempt. Returns false and changes nothing if the attempt is incompatible with the earlier members.
+    /// </summary>
     public bool TryAdd(FinishedAttempt finished)
     {
         var reads = finished.Attempt.Reads;

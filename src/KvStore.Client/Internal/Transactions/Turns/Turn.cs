@@ -2,11 +2,13 @@ using System.Diagnostics;
 
 namespace KvStore.Client.Internal.Transactions.Turns;
 
-/// <summary>The place of one attempt in a <see cref="TurnQueue"/>. The queue and the attempt meet here.</summary>
+/// <summary>
+/// The entry of one attempt in a <see cref="TurnQueue"/>, through which the queue and the attempt signal each other.
+/// </summary>
 /// <param name="run">The call that the attempt belongs to.</param>
 /// <param name="attempt">The attempt's number.</param>
 /// <param name="key">The key for which the attempt queues.</param>
-/// <param name="need">What the attempt requires of its commit.</param>
+/// <param name="need">The attempt's requirement for the commit that it joins.</param>
 /// <param name="footprint">Other keys that the attempt is known to use. They do not change.</param>
 internal sealed class Turn(RunSettings run, int attempt, KvBytes key, TurnNeed need, IEnumerable<KvRange> footprint)
 {
@@ -25,7 +27,10 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, TurnNeed n
 
     public bool IsLastAttempt => attempt == run.Options.MaxAttempts;
 
-    /// <summary>The last attempt commits alone, so that no other transaction can make it fail.</summary>
+    /// <summary>
+    /// The attempt's requirement for its commit. The last permitted attempt commits alone, so that no other transaction
+    /// can make it fail.
+    /// </summary>
     public TurnNeed Need => run.Options.ShareCommit && !IsLastAttempt ? need : TurnNeed.OwnCommit;
 
     /// <summary>Whether the attempt can work with a value of the key that has no revision yet.</summary>
@@ -41,7 +46,9 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, TurnNeed n
 
     public Task<FinishedAttempt> Finished => _finished.Task;
 
-    /// <summary>The outcome, and after a conflict usually the turn of the next attempt.</summary>
+    /// <summary>
+    /// Completes with the outcome. After a conflict, the result usually also contains the turn for the next attempt.
+    /// </summary>
     public Task<(TurnOutcome Outcome, Turn? Next)> Decided => _decided.Task;
 
     /// <summary>Waits for the turn. After a timeout or a cancellation, the attempt has left the queue.</summary>

@@ -1,9 +1,9 @@
 namespace KvStore.Client.Internal.Transactions.Turns;
 
-/// <summary>What an attempt requires of the commit that it joins.</summary>
+/// <summary>An attempt's requirement for the shared commit that it joins.</summary>
 internal enum TurnNeed
 {
-    /// <summary>The attempt only adds to the key.</summary>
+    /// <summary>The attempt only increments the key without reading it, so it can join any commit.</summary>
     Nothing,
 
     /// <summary>The attempt reads the key's value, so the commit must not hold a blind increment of the key.</summary>

@@ -1,9 +1,9 @@
 namespace KvStore.Client.Internal.Transactions.Turns;
 
-/// <summary>What has become of an attempt that had a turn.</summary>
+/// <summary>The outcome of an attempt that had a turn.</summary>
 internal enum TurnOutcome
 {
-    /// <summary>Its reads were valid, and its writes have been applied.</summary>
+    /// <summary>The attempt's reads were valid, and its writes have been applied.</summary>
     Committed,
 
     /// <summary>Nothing has been applied, and the body must run again.</summary>

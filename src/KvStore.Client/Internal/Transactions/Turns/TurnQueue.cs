@@ -4,13 +4,16 @@ using Google.Protobuf;
 namespace KvStore.Client.Internal.Transactions.Turns;
 
 /// <summary>
-/// The attempts of one client that use a hot key. Their bodies run one at a time, in order of arrival, and those that
-/// allow it form one <see cref="SharedCommit"/>. Each commit waits for a <see cref="LeaderTurn"/> if other clients use
-/// the key too. The queue affects only order and speed: the conditions of the commit provide the isolation.
+/// Queues the attempts of one client that use a hot key. Their bodies run one at a time, in order of arrival, and
+/// compatible attempts form one <see cref="SharedCommit"/>. Each commit waits for a <see cref="LeaderTurn"/> if other
+/// clients use the key too. The queue affects only order and performance: the conditions of the commit provide the
+/// isolation.
 /// </summary>
 internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes> keys, TimeProvider time)
 {
-    /// <summary>The reservation for further waiting turns stops growing at this number of intervals.</summary>
+    /// <summary>
+    /// A reservation includes the keys of further waiting turns only until it has this many intervals.
+    /// </summary>
     private const int ReservedIntervalsEnough = 1000;
 
     /// <summary>How long a key stays hot after the last sign of contention.</summary>
@@ -20,8 +23,9 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     private static readonly TimeSpan AdmissionTime = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// How long a body or a call may hold up the queue before the waiting attempts are dismissed. The body may be
-    /// waiting for one of them, and in an outage their timeouts must not add up.
+    /// How long a body or a call may block the queue before the waiting attempts are dismissed and run on their own.
+    /// This prevents a deadlock if the body waits for one of those attempts, and keeps their timeouts from adding up
+    /// during an outage.
     /// </summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(1);
 
@@ -37,15 +41,15 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     private long? _heatedAt;
     private bool _isClosed;
 
-    /// <summary>The caller holds the table's lock.</summary>
+    /// <summary>Whether the key was contended recently. The caller must hold the table's lock.</summary>
     public bool IsHot => TimeUntilCool > TimeSpan.Zero;
 
     private TimeSpan TimeUntilCool => _heatedAt is { } at ? CoolingTime - time.GetElapsedTime(at) : TimeSpan.Zero;
 
-    /// <summary>The caller holds the table's lock.</summary>
+    /// <summary>Marks the key as contended now. The caller must hold the table's lock.</summary>
     public void Heat() => _heatedAt = time.GetTimestamp();
 
-    /// <summary>The caller holds the table's lock.</summary>
+    /// <summary>Appends a turn to the queue. The caller must hold the table's lock.</summary>
     public void Add(Turn turn)
     {
         _waiting.AddLast(turn);
@@ -71,7 +75,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
             }
             catch (Exception e)
             {
-                // The members share the commit's fate, including an unknown outcome.
+                // All members fail with the commit's error, including an unknown outcome.
                 foreach (var member in commit?.Members ?? []) member.Turn.Fail(e);
                 first.Fail(e);
                 Close();
@@ -86,7 +90,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
             // A queue that was never hot has only blind increments, which cannot conflict.
             if (_heatedAt is null) return null;
         }
-        // A repeated attempt takes no risk, because pending values may have caused its conflict.
+        // A retry reads only stored values, because pending values may have caused its conflict.
         var source = first is { ReadsOnlyValue: true, Conflicts: 0 } && !_policy.Reserves(first) && !first.IsLastAttempt
             ? ValueSource.StoredOrPending : ValueSource.Stored;
         return await _leaderTurns.TakeAsync(first, source).ConfigureAwait(false);
@@ -137,7 +141,8 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     {
         var (turn, attempt, _) = finished;
         _leaderTurns.Observe(attempt);
-        // A retry is exempt, because a body may use different keys each time.
+        // An attempt that used keys outside the reservation runs again. A retry is exempt, because a body may use
+        // different keys each time.
         if (!turn.IsRetry && !turn.IsLastAttempt && !commit.Covers(attempt.ContestableKeys))
         {
             _policy.Suspend();
@@ -161,7 +166,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         }
         catch (KvException e) when (e is { OutcomeUnknown: false, IsTransient: false })
         {
-            // Only separate commits can show which member the nodes have refused.
+            // The members are retried in separate commits, to find out which member caused the error.
             if (members is [var only]) only.Turn.Fail(e);
             else foreach (var member in members.Reverse()) Repeat(member, TurnNeed.OwnCommit);
             return false;
@@ -218,7 +223,8 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
             lock (table.Gate)
             {
                 left = TimeUntilCool;
-                // Once a key has cooled, its readers can run at once. Blind increments need no heat to keep a queue.
+                // Once the key is no longer hot, its readers can run without a queue. A queue of blind increments,
+                // which was never hot, stays open until it is empty.
                 if (left <= TimeSpan.Zero && (_heatedAt is not null || _waiting.Count == 0)) Close();
                 if (_isClosed) return null;
                 if (TakeAdmitted(null) is { } turn) return turn;

@@ -1,6 +1,6 @@
 namespace KvStore.Client.Internal.Transactions.Turns;
 
-/// <summary>What the bodies of a commit may read when its <see cref="LeaderTurn"/> starts.</summary>
+/// <summary>The values that the bodies of a commit may read when its <see cref="LeaderTurn"/> starts.</summary>
 internal enum ValueSource
 {
     /// <summary>The turn starts when the commits of all earlier turns have been decided.</summary>
