@@ -6,22 +6,23 @@ using System.Runtime.Intrinsics.X86;
 
 namespace KvStore.Storage;
 
-/// <summary>CRC-32C (Castagnoli, reflected 0x82F63B78), by the processor's instruction where there is one.</summary>
+/// <summary>CRC-32C (Castagnoli, reflected 0x82F63B78). It uses the CPU's CRC instruction where available.</summary>
 public static class Crc32C
 {
     /// <summary>
-    /// The instruction gives its result after three cycles and takes a new one in each, so three lanes cost what one
-    /// does. Two times three of these are the smallest batch of the WAL.
+    /// The length of each of three interleaved lanes. The CRC instruction has a latency of three cycles and a
+    /// throughput of one per cycle, so three lanes take as long as one. The smallest WAL batch has a body of six lanes.
     /// </summary>
     private const int LaneBytes = 672;
     /// <summary>
-    /// x^(8n - 33) modulo the polynomial, reflected, for n = one lane and two: what moves a checksum by so many bytes.
+    /// The factors that shift a checksum by one lane and by two lanes: x^(8n - 33) modulo the polynomial, reflected,
+    /// where n is the number of bytes.
     /// </summary>
     private const uint OneLane = 0xCEC3662E, TwoLanes = 0xC9C8B782;
 
     /// <summary>
-    /// The checksum of what <paramref name="seed"/> is the checksum of, followed by <paramref name="data"/>; seed 0 is
-    /// the empty sequence.
+    /// Extends the checksum <paramref name="seed"/> with <paramref name="data"/>. A seed of 0 is the checksum of the
+    /// empty sequence.
     /// </summary>
     public static uint Append(uint seed, ReadOnlySpan<byte> data)
     {

@@ -5,14 +5,16 @@ using static KvStore.Etcd.Snapshots.BoltFormat;
 namespace KvStore.Etcd.Snapshots;
 
 /// <summary>
-/// Reads the buckets of a bbolt file with one page per level in memory. It trusts no number in the file, and throws
-/// <see cref="InvalidDataException"/> with a message that can follow the file's name.
+/// Reads the buckets of a bbolt file, keeping one page per tree level in memory. It validates every number in the file,
+/// and throws <see cref="InvalidDataException"/> with a message that callers can append to the file's name.
 /// </summary>
 internal sealed class BoltReader
 {
     private const int DepthMax = 32, PageBytesMin = 512, PageBytesMax = 1 << 20;
 
-    /// <summary>Limits what a corrupted header can allocate. A leaf holds only a few large values.</summary>
+    /// <summary>
+    /// Limits the allocation that a corrupt header can cause. A valid leaf holds only a few large values.
+    /// </summary>
     private const int NodeBytesMax = 256 << 20;
 
     private readonly Stream _file;

@@ -4,8 +4,8 @@ using static KvStore.Etcd.Snapshots.BoltFormat;
 namespace KvStore.Etcd.Snapshots;
 
 /// <summary>
-/// Writes the B+trees of a bbolt file from sorted entries, one tree after the other. A page follows its children, so
-/// only one unfinished page per level is in memory.
+/// Writes the B+trees of a bbolt file from sorted entries, one tree after the other. Each page is written after its
+/// children, so only one unfinished page per level is in memory.
 /// </summary>
 /// <param name="output">Receives the pages that follow <see cref="Preamble"/>.</param>
 internal sealed class BoltWriter(Stream output)
@@ -13,7 +13,10 @@ internal sealed class BoltWriter(Stream output)
     public const int PageBytes = 4096;
     private const int FreelistId = 2, PreamblePages = 3;
 
-    /// <summary>A branch with etcd's keys fits into one page. bbolt fails on a branch with only one child.</summary>
+    /// <summary>
+    /// The usual and the minimum number of children per branch. With etcd's keys, the usual number fits into one page.
+    /// bbolt fails on a branch with only one child.
+    /// </summary>
     private const int Children = 100, ChildrenMin = 2;
 
     private readonly List<BoltEntry> _leaf = [];
@@ -58,7 +61,7 @@ internal sealed class BoltWriter(Stream output)
     public void Add(BoltEntry entry)
     {
         var bytes = ElementBytes + entry.Key.Length + entry.Value.Length;
-        // A leaf takes two entries in any case, because values of half a page would otherwise double the file.
+        // A leaf always takes at least two entries, because values of half a page would otherwise double the file size.
         if (_leaf.Count >= 2 && _leafBytes + bytes > PagesFor(_leafBytes) * PageBytes) WriteLeaf();
         _leaf.Add(entry);
         _leafBytes += bytes;
@@ -104,7 +107,7 @@ internal sealed class BoltWriter(Stream output)
         _leafBytes = PageHeaderBytes;
     }
 
-    /// <summary>Writes the parent of the first orphans of a level.</summary>
+    /// <summary>Writes a branch page for the first pages of a level that have no parent yet.</summary>
     private void WriteBranch(int level, int count)
     {
         var children = _orphans[level][..count];

@@ -17,7 +17,8 @@ internal sealed class SnapshotFile
     private readonly long _compaction;
 
     /// <summary>Reads and verifies the whole file, which must stay open while the records are enumerated.</summary>
-    /// <exception cref="InvalidDataException">The message can follow the file's name.</exception>
+    /// <exception cref="InvalidDataException">The file is invalid. Callers can append the message to the file's
+    /// name.</exception>
     public SnapshotFile(Stream file, CancellationToken cancellationToken = default)
     {
         _database = new BoltReader(file);

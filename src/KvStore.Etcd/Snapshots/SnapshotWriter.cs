@@ -9,8 +9,8 @@ using static KvStore.Etcd.Snapshots.SnapshotSchema;
 namespace KvStore.Etcd.Snapshots;
 
 /// <summary>
-/// Streams a snapshot file. Its first page states the root page and the length, so the pages are produced twice: once
-/// to measure them and once to send them. That takes neither memory nor a temporary file.
+/// Streams a snapshot file. The first page contains the root page's number and the file's length, so the pages are
+/// produced twice: once to measure them and once to send them. This avoids buffering the file in memory or on disk.
 /// </summary>
 internal sealed class SnapshotWriter(SnapshotContent content)
 {
@@ -28,7 +28,7 @@ internal sealed class SnapshotWriter(SnapshotContent content)
         foreach (var _ in Pages())
         {
             cancellationToken.ThrowIfCancellationRequested();
-            // Client requests need the same threads.
+            // Yield, because client requests run on the same thread pool.
             await Task.Yield();
         }
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -80,7 +80,8 @@ internal sealed class SnapshotWriter(SnapshotContent content)
             }
         }
 
-        // etcd starts at its last write or its compaction, so only a compaction can state a revision without a write.
+        // etcd resumes at the revision of its last write or its compaction, whichever is higher. If the newest revision
+        // has no write, the file can therefore record it only as the compaction revision.
         IEnumerable<BoltEntry> Limits() =>
             (newest < content.Revision ? content.Revision : content.Compaction) is > 0 and var oldest
                 ? [new(FinishedCompaction, RevisionKey(oldest)), new(ScheduledCompaction, RevisionKey(oldest))] : [];

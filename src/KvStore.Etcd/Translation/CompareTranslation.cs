@@ -15,7 +15,8 @@ internal static class CompareTranslation
             conditions.Add(Constant(On(interval), HoldsForMissingKey(compare)));
             return;
         }
-        // A native condition holds for an interval without keys, whereas etcd then compares a missing key.
+        // A native condition is true for an interval without keys, whereas etcd evaluates the comparison as for a
+        // missing key.
         if (interval.HasEnd && !HoldsForMissingKey(compare))
         {
             var exists = On(interval);
@@ -41,13 +42,14 @@ internal static class CompareTranslation
     {
         if (!Enum.IsDefined(compare.Result))
         {
-            // etcd lets an unknown operator hold, except for the value of a missing key.
+            // In etcd, a comparison with an unknown operator is true, unless it compares the value of a missing key.
             if (compare.Target != CompareTarget.Value) return Constant(condition, holds: true);
             condition.Exists = true;
             return condition;
         }
         var number = NumberOf(compare);
-        // Stored numbers are unsigned, so they all lie above a negative one. Only a lease id can equal it.
+        // Stored numbers are unsigned, so they are all greater than a negative operand. Only a lease id can equal a
+        // negative operand.
         if (!Enum.IsDefined(compare.Target) || (number < 0 && !IsLeaseIdentity(compare)))
             return Constant(condition, HoldsForMissingKey(compare));
         condition.Relation = compare.Result switch
@@ -84,7 +86,10 @@ internal static class CompareTranslation
         _ => true,
     };
 
-    /// <summary>As in etcd, the operand is 0 if the request sets another field than its target names.</summary>
+    /// <summary>
+    /// Returns the numeric operand. As in etcd, it is 0 if the field that is set does not match the comparison's
+    /// target.
+    /// </summary>
     private static long NumberOf(Compare compare) => compare.Target switch
     {
         CompareTarget.Version => compare.Version,
@@ -101,7 +106,7 @@ internal static class CompareTranslation
         return condition;
     }
 
-    /// <summary>A condition with a fixed result for every key. It still needs the permission to read.</summary>
+    /// <summary>Returns a condition with a fixed result for every key. It still requires read permission.</summary>
     private static Native.Compare Constant(Native.Compare condition, bool holds)
     {
         condition.Relation = holds ? Native.CompareRelation.GreaterOrEqual : Native.CompareRelation.Less;

@@ -7,7 +7,9 @@ internal readonly record struct EtcdInterval(ByteString Key, ByteString RangeEnd
 {
     public bool IsSingleKey => RangeEnd.IsEmpty;
 
-    /// <summary>etcd accepts an end that does not lie above the key. The native API refuses it.</summary>
+    /// <summary>
+    /// Whether the end is not greater than the key. etcd accepts such an interval, but the native API refuses it.
+    /// </summary>
     public bool IsEmpty => !IsSingleKey && !IsUnbounded && RangeEnd.Span.SequenceCompareTo(Key.Span) <= 0;
 
     /// <summary>True if the native request needs an end.</summary>

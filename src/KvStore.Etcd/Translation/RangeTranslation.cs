@@ -5,14 +5,17 @@ using Native = KvStore.Protocol.V1;
 namespace KvStore.Etcd.Translation;
 
 /// <summary>
-/// Translates etcd's Range to native reads. Its numbers are signed, and a limit, revision or lower bound below 1 means
-/// none. Keys and values are shared between the messages, never copied.
+/// Translates etcd's Range requests to native reads. etcd's numbers are signed, and a limit, revision or lower bound
+/// below 1 counts as not set. Keys and values are shared between the messages, never copied.
 /// </summary>
 internal static class RangeTranslation
 {
     public static EtcdInterval IntervalOf(RangeRequest request) => new(request.Key, request.RangeEnd);
 
-    /// <summary>Reads the key of a request for one key. For an empty interval it checks the revision.</summary>
+    /// <summary>
+    /// Returns the native get for a single-key request. For an empty interval, the get serves only to validate the
+    /// revision.
+    /// </summary>
     public static Native.GetRequest ToGet(RangeRequest request, string keyspace) => new()
     {
         Keyspace = keyspace, Key = request.Key, Revision = Positive(request.Revision),

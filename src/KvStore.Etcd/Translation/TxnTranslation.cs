@@ -9,7 +9,9 @@ namespace KvStore.Etcd.Translation;
 /// </summary>
 internal static class TxnTranslation
 {
-    /// <summary>Whether a read, put or deletion of either branch matches, at any depth.</summary>
+    /// <summary>
+    /// Whether any read, put or delete in either branch matches the predicate, including those of nested transactions.
+    /// </summary>
     public static bool Contains(TxnRequest request, Func<RequestOp, bool> matches)
     {
         for (var i = 0; i < request.Success.Count + request.Failure.Count; i++)
@@ -30,8 +32,8 @@ internal static class TxnTranslation
     }
 
     /// <summary>
-    /// Returns the response, whose outermost header the caller sets. As in etcd, the header of each result has the
-    /// revision before the transaction until an operation has written, and that of a nested transaction is empty.
+    /// Returns the response, whose outermost header the caller sets. As in etcd, the results before the first write
+    /// report the revision that preceded the transaction, and a nested transaction has an empty header.
     /// </summary>
     public static TxnResponse ToResponse(TxnRequest request, Native.TransactionResponse result)
     {
@@ -58,7 +60,7 @@ internal static class TxnTranslation
     private static Native.TransactionOperation ToNative(DeleteRangeRequest request)
     {
         var interval = new EtcdInterval(request.Key, request.RangeEnd);
-        // A read takes the place of the deletion of an empty interval.
+        // Deleting an empty interval has no effect, so it is translated to a read.
         if (interval.IsEmpty) return new() { Get = new Native.TransactionGet { Key = request.Key, CountOnly = true } };
         var delete = new Native.TransactionDelete { Key = request.Key, ReturnPrevious = request.PrevKv };
         if (interval.HasEnd) delete.End = interval.End;

@@ -3,15 +3,15 @@ using KvStore.Storage.Engine.Index;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Finds out whether an interval had a put or a delete after one revision and up to another. Either of two searches
-/// answers that: one over the interval's keys, and one over the range's writes between the revisions. They take turns,
-/// so the cost is about twice that of the shorter one.
+/// Determines whether a key interval had a put or a delete after one revision and up to another. Either a search over
+/// the interval's keys or a search over the range's writes between the revisions can answer that. The two searches
+/// alternate, so the cost is about twice that of the shorter one.
 /// </summary>
 /// <remarks>
-/// Replicas must count the same steps, because a transaction is refused after too many. A tombstone at or before the
-/// compaction revision is therefore skipped without a step: whether the index still has it depends on local readers.
+/// All replicas must count the same number of steps, because a transaction is refused after too many. A tombstone at or
+/// before the compaction revision is therefore not counted, since its presence in the index depends on local readers.
 /// </remarks>
-/// <param name="index">The range's index. The caller keeps it from dropping anything after <c>since</c>.</param>
+/// <param name="index">The range's index. The caller prevents it from dropping any write after <c>since</c>.</param>
 /// <param name="start">The first key of the interval.</param>
 /// <param name="end">The exclusive end of the interval, or empty for the end of the range.</param>
 /// <param name="since">Writes at or before this revision are not changes.</param>
@@ -19,7 +19,9 @@ namespace KvStore.Storage.Engine;
 internal sealed class ChangeSearch(RangeIndex index, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
     Revision since, Revision through)
 {
-    /// <summary>A short interval is decided without seeking to the revision in the journal.</summary>
+    /// <summary>
+    /// This many keys are searched first, so that a short interval needs no seek to the revision in the journal.
+    /// </summary>
     private const int KeysBeforeFirstWrite = 64;
 
     /// <param name="compacted">The range's compaction revision.</param>

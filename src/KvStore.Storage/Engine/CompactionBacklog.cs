@@ -2,21 +2,24 @@ namespace KvStore.Storage.Engine;
 
 /// <summary>
 /// The ranges of one group whose compacted history has not been freed completely. A compaction takes effect for readers
-/// at once, but it frees memory in short steps between which the group applies entries. The backlog is local to a
-/// replica, as the delay that pinned snapshots cause is. Only the thread that writes the store may use it.
+/// at once, but it frees memory in short steps between which the group applies entries. Each replica has its own
+/// backlog, and its pinned snapshots can delay the work further. Only the thread that writes the store may use this
+/// class.
 /// </summary>
 public sealed class CompactionBacklog
 {
-    /// <summary>The writes that one step frees, which takes about a millisecond.</summary>
+    /// <summary>The number of writes that one step frees. A step takes about a millisecond.</summary>
     public const int StepWrites = 2048;
 
     private readonly Queue<RangeStore> _ranges = new();
-    /// <summary>The ranges that are moving keys without history to pages.</summary>
+    /// <summary>The ranges that are moving their keys without history from memory to index pages.</summary>
     private readonly Queue<RangeStore> _sweeping = new();
 
     public bool IsEmpty => _ranges.Count + _sweeping.Count == 0;
 
-    /// <summary>Takes a step of the compaction and of the sweep that have waited longest.</summary>
+    /// <summary>
+    /// Runs one step of the longest-waiting compaction and one step of the longest-waiting index sweep.
+    /// </summary>
     public void FreeStep()
     {
         if (_ranges.TryDequeue(out var range)) range.ContinueCompaction();

@@ -6,7 +6,8 @@ using KvStore.Storage.Scrubbing;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Which directory of a group holds its store: the file CURRENT names it; without one it is the first.
+/// Reads and writes the file CURRENT, which names the directory of a group's active store. If the file is absent, the
+/// first store is active.
 /// </summary>
 internal static class CurrentStore
 {
@@ -14,13 +15,13 @@ internal static class CurrentStore
     private const string Prefix = "store-";
     private const string First = Prefix + "1";
 
-    /// <exception cref="StoreDamagedException">CURRENT is damaged.</exception>
+    /// <exception cref="StoreDamagedException">CURRENT is corrupt or lost, or it names a missing store.</exception>
     public static string Read(IFileSystem fileSystem, string directory)
     {
         if (SealedFile.Read(fileSystem, directory, FileName) is not { } content)
         {
-            // Without CURRENT only the first store can be the live one; if that is gone, CURRENT was lost, and what is
-            // left must not be deleted as a leftover.
+            // Without CURRENT, only the first store can be active. If only other stores exist, CURRENT was lost, and
+            // those stores must not be deleted as leftovers.
             if (!fileSystem.DirectoryExists($"{directory}/{First}")
                 && fileSystem.List(directory).Any(entry => NumberOf(entry) > 0))
                 throw new StoreDamagedException($"{directory}/{FileName}",
@@ -32,7 +33,7 @@ internal static class CurrentStore
         if (NumberOf(name) == 0)
             throw new StoreDamagedException($"{directory}/{FileName}",
                 $"the file contains '{name}', which is not the name of a store");
-        // It is written only when the store is complete: an empty one must not be made in its place.
+        // CURRENT is written only when the store is complete, so a missing store must not be replaced by an empty one.
         if (!fileSystem.DirectoryExists($"{directory}/{name}"))
             throw new StoreDamagedException($"{directory}/{name}",
                 "the directory is missing, although CURRENT refers to it");
@@ -56,7 +57,7 @@ internal static class CurrentStore
         SealedFile.Write(fileSystem, directory, FileName, Encoding.ASCII.GetBytes(name));
     }
 
-    /// <summary>A name that no store of the group has.</summary>
+    /// <summary>Returns a directory name that no store of the group uses.</summary>
     public static string NameOfNext(IFileSystem fileSystem, string directory)
     {
         var highest = fileSystem.List(directory).Max(name => (long?)NumberOf(name)) ?? 0;
@@ -64,7 +65,9 @@ internal static class CurrentStore
             + (Math.Max(highest, NumberOf(Read(fileSystem, directory))) + 1).ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Deletes what an interrupted or a finished switch left behind.</summary>
+    /// <summary>
+    /// Deletes the inactive stores, which are left over from an interrupted or completed switch of stores.
+    /// </summary>
     public static void DeleteOthers(IFileSystem fileSystem, string directory, string current)
     {
         foreach (var name in fileSystem.List(directory))

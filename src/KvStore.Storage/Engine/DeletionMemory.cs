@@ -3,16 +3,20 @@ using KvStore.Storage.Engine.Index;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Estimates the memory that the deletion of an interval takes until it is compacted. Each key gets a tombstone, and a
-/// paged key is also loaded. Thread-safe.
+/// Estimates the memory that deleting an interval uses until the deletion is compacted. Each key gets a tombstone, and
+/// a key that is stored in index pages is also loaded into memory. Thread-safe.
 /// </summary>
 public static class DeletionMemory
 {
-    /// <summary>This includes the two copies of a paged key of up to <see cref="ShortKeyBytes"/>.</summary>
+    /// <summary>
+    /// The memory per deleted key, including two copies of a paged key of up to <see cref="ShortKeyBytes"/>.
+    /// </summary>
     public const int BytesPerKey = 256;
     public const int ShortKeyBytes = 32;
 
-    /// <summary>An upper bound for one key of the range. It reads nothing.</summary>
+    /// <summary>
+    /// Returns an upper bound on the memory for deleting one key of the range, without reading any keys.
+    /// </summary>
     public static int BytesPerKeyMax(RangeReader range)
     {
         ArgumentNullException.ThrowIfNull(range);

@@ -1,23 +1,23 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The threads of this process that read and write record logs. None is lent by the runtime's pool: all of those may
-/// stand waiting for what is to be read, and the pool adds one or two a second.
+/// Dedicated threads that read and write the record logs of this process. The .NET thread pool is not used, because all
+/// of its threads may be blocked waiting for these reads, and it adds only one or two threads per second.
 /// </summary>
 internal static class DiskThreads
 {
-    /// <summary>What disks are asked for at once.</summary>
+    /// <summary>The number of threads, and therefore the maximum number of concurrent disk requests.</summary>
     private const int Count = 16;
     private const int StackBytes = 256 << 10;
 
     /// <summary>
-    /// Its own lock and monitor. The runtime's blocking collections spin before they wait, which takes a fifth of the
-    /// CPU time of gets that read the disk.
+    /// The queued work. The queue also serves as the lock and monitor. .NET's blocking collections spin before they
+    /// wait, which would take a fifth of the CPU time of gets that read the disk.
     /// </summary>
     private static readonly Queue<Action> Transfers = new();
     private static bool _isStarted;
 
-    /// <summary>Runs it soon. It lets no exception out.</summary>
+    /// <summary>Queues an action for one of the threads. The action must not throw.</summary>
     public static void Queue(Action transfer)
     {
         lock (Transfers)
@@ -35,7 +35,7 @@ internal static class DiskThreads
         while (true) RunNext();
     }
 
-    /// <summary>A method of its own, so that a waiting thread keeps no finished transfer alive.</summary>
+    /// <summary>This is a separate method so that a waiting thread holds no reference to its last action.</summary>
     private static void RunNext()
     {
         Action? transfer;

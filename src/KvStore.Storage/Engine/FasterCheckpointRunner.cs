@@ -6,15 +6,17 @@ using KvStore.Storage.Engine.Pages;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Takes a store's checkpoints from the cut to the commit, one at a time and each on its own thread
-/// (docs/internals/decisions/record-store.md).
+/// Runs a store's checkpoints one at a time, each on its own thread, from fixing the checkpoint's position in the log
+/// (the cut) to the commit (docs/internals/decisions/record-store.md).
 /// </summary>
 internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store, FasterCheckpoints checkpoints,
     FasterDevice device, StorePages pages, FasterLogFiles files, string directory, TimeSpan timeout)
 {
     private volatile Exception? _failure;
     private volatile bool _isRunning;
-    /// <summary>The thread of the newest checkpoint. It can outlast a checkpoint that has timed out.</summary>
+    /// <summary>
+    /// The thread of the newest checkpoint. It can still be running after the checkpoint has timed out.
+    /// </summary>
     private Task _committing = Task.CompletedTask;
 
     /// <summary>The failure of a checkpoint or of a write to the log. The store then refuses all changes.</summary>
@@ -22,7 +24,9 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
 
     public bool IsRunning => _isRunning;
 
-    /// <summary>Cuts the log at its end. The appending thread calls it while no checkpoint is running.</summary>
+    /// <summary>
+    /// Starts a checkpoint at the current end of the log. The appending thread calls it while no checkpoint is running.
+    /// </summary>
     /// <param name="refreshWriter">Lets the appending session take part in FASTER's state machine.</param>
     /// <param name="completed">Receives the failure, or null once the checkpoint is durable.</param>
     public void Begin(Action refreshWriter, Action<Exception?> completed)
@@ -32,7 +36,7 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
         var isStarted =
             SpinWait.SpinUntil(() => store.TryInitiateHybridLogCheckpoint(out _, CheckpointType.FoldOver), timeout);
         Invariant.That(isStarted, "one checkpoint at a time");
-        // The cut is here: the writer passes it before it appends again.
+        // This fixes the checkpoint's position: the writer's session enters the checkpoint before it appends again.
         while (store.SystemState.Phase is not (Phase.WAIT_FLUSH or Phase.PERSISTENCE_CALLBACK or Phase.REST))
             refreshWriter();
         _committing = Task.Factory.StartNew(Commit, CancellationToken.None, TaskCreationOptions.LongRunning,

@@ -21,17 +21,20 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     /// <summary>Set only during <see cref="Recover"/>.</summary>
     private FasterHashImage? _image;
 
-    /// <summary>What the next checkpoint stores. Set by the apply thread while none is running.</summary>
+    /// <summary>
+    /// The state that the next checkpoint stores. The apply thread sets it while no checkpoint is running.
+    /// </summary>
     public ReadOnlyMemory<byte> State { get; set; }
 
-    /// <summary>Makes the files durable to which <see cref="State"/> refers.</summary>
+    /// <summary>Syncs the files that <see cref="State"/> refers to.</summary>
     public Action? SyncFiles { get; set; }
 
-    /// <summary>Buckets of the hash table that the records were written with.</summary>
+    /// <summary>The number of buckets in the hash table with which the records were written.</summary>
     public long HashBuckets { get; set; }
 
     /// <summary>
-    /// How many records the next checkpoint holds, about. Set by the apply thread while none is running.
+    /// The approximate number of records in the next checkpoint. The apply thread sets it while no checkpoint is
+    /// running.
     /// </summary>
     public long Records { get; set; }
 
@@ -75,21 +78,20 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     /// <exception cref="StoreDamagedException">A file is missing or corrupt.</exception>
     public void Recover(FasterKV<RecordId, SpanByte> store, FasterManifest manifest)
     {
-        // FASTER believes what its metadata says, whatever it is.
+        // FASTER does not validate its metadata, so the checksum is verified here.
         if (MetadataChecksum(manifest.Log) != manifest.MetadataChecksum)
             throw new StoreDamagedException(MetadataPath(manifest.Log),
                 "the file does not match the checksum in MANIFEST");
         try
         {
-            // The hash table is filled again, in the size that suits what the log holds now.
+            // The hash table is rebuilt with a size that suits the current number of records.
             var extent = FasterMetadata.ExtentOf(base.GetLogCheckpointMetadata(manifest.Log, null, false, -1));
             _image = index.Recover(manifest.Log, extent, store.IndexSize);
             store.Recover(_image is null ? Guid.Empty : manifest.Log, manifest.Log);
         }
         catch (Exception e) when (e is not StoreDamagedException)
         {
-            // FASTER has no exception of its own for damage: whatever stops it here means that the files are not what
-            // was written.
+            // FASTER has no exception type for corruption, so any failure here is treated as corrupt files.
             throw new StoreDamagedException($"{directory}/{LogFolder}/{manifest.Log}",
                 $"the checkpoint cannot be recovered: {e.Message}");
         }
@@ -106,14 +108,17 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
 
     IDevice ICheckpointManager.GetIndexDevice(Guid indexToken) => _image!;
 
-    /// <summary>What FASTER recovers by: <see cref="FasterMetadata.WithHeadAt"/>.</summary>
+    /// <summary>
+    /// Returns the metadata for FASTER's recovery, with the head address corrected by
+    /// <see cref="FasterMetadata.WithHeadAt"/>.
+    /// </summary>
     public override byte[] GetLogCheckpointMetadata(Guid logToken, DeltaLog deltaLog, bool scanDelta, long recoverTo) =>
         FasterMetadata.WithHeadAt(base.GetLogCheckpointMetadata(logToken, deltaLog, scanDelta, recoverTo),
             index.TailStart);
 
     public string MetadataPath(Guid log) => $"{directory}/{LogFolder}/{log}/info.dat.0";
 
-    /// <summary>CRC-32C of the metadata file; 0 when it is missing.</summary>
+    /// <summary>Returns the CRC-32C of the metadata file, or 0 if the file is missing.</summary>
     public uint MetadataChecksum(Guid log)
     {
         if (!fileSystem.FileExists(MetadataPath(log))) return 0;
@@ -139,7 +144,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
         return metadata.Length + SealedFile.Verify(fileSystem, $"{directory}/{manifest.StateFile}").Length;
     }
 
-    // Only what reads back lets the Raft log be cut.
+    // The Raft log may be truncated only after the checkpoint has been read back successfully.
     private void VerifyRead(FasterManifest manifest)
     {
         if (FasterManifest.Read(fileSystem, directory) != manifest)

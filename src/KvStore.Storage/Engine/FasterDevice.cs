@@ -5,8 +5,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// FASTER's log on the file system of the node: segment n is the file <c>path.n</c>. A write is complete when it is
-/// durable. FASTER's own device goes through the page cache and the runtime's file streams
+/// Stores FASTER's log in the node's file system, with segment n in the file <c>path.n</c>. A write completes only when
+/// it is durable. It replaces FASTER's built-in device, which goes through the page cache and .NET file streams
 /// (docs/internals/decisions/record-store.md).
 /// </summary>
 /// <param name="cachedBytesMax">
@@ -16,22 +16,31 @@ namespace KvStore.Storage.Engine;
 internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePages pages, long cachedBytesMax)
     : StorageDeviceBase(path, SectorBytes, Devices.CAPACITY_UNSPECIFIED)
 {
-    /// <summary>What FASTER aligns memory, place and length of its writes to: direct writes need it.</summary>
+    /// <summary>
+    /// FASTER aligns the buffer, offset and length of its writes to this size, as direct I/O requires.
+    /// </summary>
     private const uint SectorBytes = 4096;
-    /// <summary>A read that is longer is of a page, by a scan, which had better have a thread of its own.</summary>
+    /// <summary>A longer read is a scan's read of a whole page, which always runs on a disk thread.</summary>
     private const int RecordBytesMax = 128 << 10;
     private const uint Failed = uint.MaxValue;
-    /// <summary>The kernel has tried for long already; what may help is another request.</summary>
+    /// <summary>
+    /// Few attempts suffice, because the kernel has already retried a failed read at length. Only a new request may
+    /// still succeed.
+    /// </summary>
     private const int ReadAttempts = 3;
     /// <summary>
-    /// Pages are held back only while this is free: the others on the disk must not find it full because of them.
+    /// Page writes are deferred only while this much disk space is free, so that a backlog of deferred pages cannot
+    /// fill the disk for other writers.
     /// </summary>
     private const long RoomyBytes = 4L << 30;
 
     private volatile Exception? _failure;
     private volatile string? _readFailure;
 
-    /// <summary>Its own lock. Segments that were written or read since the start and not removed.</summary>
+    /// <summary>
+    /// The open segments: those that were written or read since startup and not removed. The dictionary is also the
+    /// lock that guards it.
+    /// </summary>
     private readonly Dictionary<int, LogSegment> _segments = [];
 
     /// <summary>The first segment that is not reclaimed. Written under the lock of <see cref="_segments"/>.</summary>
@@ -40,18 +49,21 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     /// <summary>The last segment that was written.</summary>
     private volatile int _lastSegment;
 
-    /// <summary>Why a write was not made durable: FASTER waits for it for ever. Null while all were; final.</summary>
+    /// <summary>
+    /// The first write failure, or null if all writes succeeded. It is never cleared, because FASTER waits forever for
+    /// a failed write.
+    /// </summary>
     public Exception? Failure => _failure;
 
     /// <summary>
-    /// Which part of the log could not be read, and why; null while all could. FASTER was given zeros in its place,
-    /// since it waits for ever for a page that failed. Final.
+    /// Describes the first read failure and its position, or is null if all reads succeeded. It is never cleared.
+    /// FASTER receives zeros for a failed read, because it would otherwise wait forever for the page.
     /// </summary>
     public string? ReadFailure => _readFailure;
 
     /// <summary>
-    /// Receives the address and the memory behind each write, before FASTER learns of the write and may reuse its page.
-    /// An exception fails the write.
+    /// Called after each write with the log address and the memory pointer at which the write ends, before FASTER is
+    /// notified and may reuse the page. An exception fails the write.
     /// </summary>
     public Action<long, IntPtr>? Written { get; set; }
 
@@ -66,11 +78,14 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
             mayWait: fileSystem.AvailableBytes(Path.GetDirectoryName(FileName)!) >= RoomyBytes);
     }
 
-    /// <summary>Before FASTER's store is closed: from here on no page is read, and nothing is written.</summary>
+    /// <summary>
+    /// Stops all writes and all access to the pages' memory. It must be called before FASTER's store is closed.
+    /// </summary>
     public void StopWriting() => pages.Stop();
 
     /// <summary>
-    /// A record that is in the page cache is read here: another thread would take far longer to wake than to read it.
+    /// A record that is in the page cache is read on the calling thread, because waking another thread would take far
+    /// longer than the read.
     /// </summary>
     public override void ReadAsync(int segmentId, ulong sourceAddress, IntPtr destinationAddress, uint readLength,
         DeviceIOCompletionCallback callback, object context)
@@ -84,7 +99,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
                     context));
     }
 
-    /// <summary>Deletes nothing, because FASTER asks before the checkpoint is durable.</summary>
+    /// <summary>Deletes nothing, because FASTER requests the deletion before the checkpoint is durable.</summary>
     public override void RemoveSegmentAsync(int segment, AsyncCallback callback, IAsyncResult result) =>
         callback(result);
 
@@ -117,7 +132,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            // FASTER takes it as a code; a failed write is Failure, too, for FASTER only waits.
+            // FASTER receives an error code. A failed write also sets Failure, because FASTER would only keep waiting.
             error = Failed;
         }
 
@@ -154,14 +169,14 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
             }
             catch (Exception e) when (e is IOException or ObjectDisposedException)
             {
-                // What lies below was reclaimed while the read was on its way: who wants it asks again (rule 3 of
+                // If the segment was reclaimed during the read, the caller repeats its lookup (rule 3 of
                 // docs/internals/decisions/record-store.md).
                 var isReclaimed = segment < _firstSegment;
                 if (!isReclaimed && attempt < ReadAttempts) continue;
                 if (!isReclaimed)
                     _readFailure ??=
                         $"{e.Message}, at offset {at}, after {ReadAttempts} attempts; the replica must be rebuilt";
-                // Zeros are no record.
+                // FASTER finds no record in a buffer of zeros.
                 buffer.Clear();
                 return length;
             }
@@ -177,7 +192,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            // The other way meets it again, and tells FASTER.
+            // The blocking read that follows encounters the same error and handles it.
             return false;
         }
     }

@@ -3,7 +3,9 @@ using KvStore.Raft;
 
 namespace KvStore.Storage.Engine;
 
-/// <summary>How FASTER copies values in and out: whole, once, never in place.</summary>
+/// <summary>
+/// The callbacks with which FASTER copies values. A value is written once, as a whole, and is never updated in place.
+/// </summary>
 internal sealed class FasterFunctions : FunctionsBase<RecordId, SpanByte, int, byte[]?, int>
 {
     public override bool SingleWriter(ref RecordId key, ref int input, ref SpanByte src, ref SpanByte dst,
@@ -16,7 +18,7 @@ internal sealed class FasterFunctions : FunctionsBase<RecordId, SpanByte, int, b
     public override bool ConcurrentWriter(ref RecordId key, ref int input, ref SpanByte src, ref SpanByte dst,
         ref byte[]? output, ref UpsertInfo upsertInfo)
     {
-        // A replay after a restart may come upon a record that is still in memory: the same bytes, nothing to do.
+        // A replay after a restart may find the record still in memory. The bytes are identical, so nothing is written.
         Invariant.That(src.AsReadOnlySpan().SequenceEqual(dst.AsReadOnlySpan()), "a record is written once");
         return true;
     }
@@ -36,20 +38,22 @@ internal sealed class FasterFunctions : FunctionsBase<RecordId, SpanByte, int, b
     }
 
     /// <summary>
-    /// A value's bytes. A flipped bit may make it claim to be a pointer: then none, which no record has.
+    /// Returns a value's bytes. If a flipped bit marks the value as a pointer, the result is empty, which is never a
+    /// valid record.
     /// </summary>
     public static ReadOnlySpan<byte> Bytes(ref SpanByte value) =>
         value.Serialized && value.MetadataSize == 0 ? value.AsReadOnlySpan() : default;
 
     /// <summary>
-    /// The lower bits choose the bucket: revisions that follow each other lie in one, and then in the next, so that a
-    /// writer works its way through the table instead of missing the cache with every record; stays and subs begin
-    /// anywhere. The upper bits tell the records of a bucket apart, and are mixed. Frozen
+    /// Hashes and compares record ids. The lower bits of the hash select the bucket. Consecutive revisions fill one
+    /// bucket and then the next, so the writer moves through the table sequentially and avoids a cache miss per record.
+    /// Each range incarnation and sub-revision starts at a pseudorandom bucket. The upper bits are mixed, and
+    /// distinguish the records within a bucket. The function is part of the disk format and must not change
     /// (docs/internals/formats/engine.md).
     /// </summary>
     public sealed class Comparer : IFasterEqualityComparer<RecordId>
     {
-        /// <summary>What FASTER keeps of a hash beside the address: its uppermost bits.</summary>
+        /// <summary>The number of upper hash bits that FASTER stores with each address in the hash table.</summary>
         private const int TagBits = 14;
         private const int TagShift = 64 - TagBits;
         private const ulong RevisionsPerBucket = 4;
@@ -67,7 +71,7 @@ internal sealed class FasterFunctions : FunctionsBase<RecordId, SpanByte, int, b
             a.Revision == b.Revision && a.Stay == b.Stay && a.Sub == b.Sub;
     }
 
-    /// <summary>For compaction: a record that nothing leads to is dropped.</summary>
+    /// <summary>Tells FASTER's log compaction to drop the records that are no longer reachable.</summary>
     public readonly struct Liveness(IsLive isLive) : ICompactionFunctions<RecordId, SpanByte>
     {
         public bool IsDeleted(ref RecordId key, ref SpanByte value) => !isLive(in key, Bytes(ref value));

@@ -7,7 +7,7 @@ namespace KvStore.Storage.Engine;
 
 /// <summary>
 /// A hash table in the format of FASTER's index checkpoints, built in memory and served as a read-only device. FASTER
-/// recovers from it, and then reads only the log behind <see cref="EndAddress"/>. The main buckets are followed by the
+/// recovers from it, and then reads only the log after <see cref="EndAddress"/>. The main buckets are followed by the
 /// overflow buckets. A bucket has seven entries, each a tag and an address, and the number of its overflow bucket.
 /// </summary>
 internal sealed unsafe class FasterHashImage : StorageDeviceBase
@@ -66,7 +66,9 @@ internal sealed unsafe class FasterHashImage : StorageDeviceBase
         }
     }
 
-    /// <summary>Lines of text, of which the second is an XOR of the others.</summary>
+    /// <summary>
+    /// Returns FASTER's index metadata: lines of text, of which the second is an XOR checksum of the others.
+    /// </summary>
     public byte[] Metadata(Guid token)
     {
         long[] numbers =

@@ -7,8 +7,8 @@ using KvStore.Storage.Wal;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The files of a FASTER log, read without FASTER, which serves pages from memory and skips what it cannot parse. The
-/// layout is documented in docs/internals/formats/engine.md.
+/// Reads the files of a FASTER log directly, because FASTER serves pages from memory and skips data that it cannot
+/// parse. The layout is documented in docs/internals/formats/engine.md.
 /// </summary>
 internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, FasterOptions options)
 {
@@ -104,7 +104,7 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
     /// <returns>The distance to the next record.</returns>
     private int Check(long address, ReadOnlySpan<byte> bytes, Source source, Visitor visit)
     {
-        // Zeros fill the end of a page, and space that a writer allocated and gave up.
+        // Zeros fill the end of a page, and any space that a writer allocated but did not use.
         var header = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
         if (header == 0) return WordBytes;
         var length = bytes.Length < ValueAt ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[LengthAt..]);

@@ -7,32 +7,38 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The memory that one store's log grows into. FASTER clears a page's memory in the moment in which an append comes to
-/// it, which then waits for up to 10 ms, or all of it when the store opens. So FASTER gets its pages untouched, which
-/// costs nothing, and another thread touches them a step ahead of the log's end
+/// Prepares the memory that one store's log grows into. On its own, FASTER clears either all pages when the store
+/// opens, or each page when an append first reaches it, which stalls that append for up to 10 ms. This class instead
+/// gives FASTER untouched pages, which cost nothing, and another thread touches them one step ahead of the log's end
 /// (docs/internals/decisions/record-store.md).
 /// </summary>
 internal sealed class FasterLogMemory
 {
     public const int PagesMin = 2;
     /// <summary>
-    /// What the processor maps at once where the kernel takes the advice: 0.2 ms to touch instead of 4.6.
+    /// The size of a huge page. If the kernel grants huge pages, touching this much memory takes 0.2 ms instead of 4.6
+    /// ms.
     /// </summary>
     private const int StepBytesMax = 2 << 20;
-    /// <summary>What direct writes need a page's memory to begin at; no processor maps less at once.</summary>
+    /// <summary>
+    /// The memory alignment that direct writes require. It is also the smallest memory page size of any CPU.
+    /// </summary>
     private const int BlockBytes = 4096;
 
     private readonly int _pageBytes;
     private readonly int _stepBytes;
     private readonly int _bufferPages;
     /// <summary>
-    /// The apply thread's, as all below. Held until they are touched, so that the collector leaves them.
+    /// The pages that have not been touched yet. The references keep the garbage collector from freeing them. Only the
+    /// apply thread uses this field and the next two.
     /// </summary>
     private readonly Queue<(byte[] Array, long Start)> _ahead = [];
-    /// <summary>Up to this address of the log memory was asked for.</summary>
+    /// <summary>The log address up to which the memory has been touched or is queued to be touched.</summary>
     private long _taken;
     private long _pageEnd;
-    /// <summary>The pages that the log may take. Only <see cref="Resize"/> changes it, on any thread.</summary>
+    /// <summary>
+    /// The number of pages that the log may keep in memory. Only <see cref="Resize"/> changes it, on any thread.
+    /// </summary>
     private volatile int _pages;
 
     private FasterLogMemory(FasterOptions options, long end)
@@ -44,14 +50,15 @@ internal sealed class FasterLogMemory
     }
 
     /// <summary>
-    /// A page stays in memory until it is written: with more of them under way the log would take more memory than it
-    /// may. A buffer that is used whole is FASTER's own limit.
+    /// The maximum number of pages that may be waiting to be written. A page stays in memory until it is written, so
+    /// more would exceed the log's memory budget. If the budget covers FASTER's whole buffer, FASTER enforces the limit
+    /// itself.
     /// </summary>
     public int UnwrittenMax => _pages == _bufferPages ? int.MaxValue : Math.Max(FullPages - 1, 1);
 
     /// <summary>
-    /// The filled pages that stay in memory. Beside the page that is being filled, the next one is already there, and
-    /// one more is on its way from the oldest place to the newest.
+    /// The number of filled pages that stay in memory. Three more pages are needed: the page that is being filled, the
+    /// next page, and a page that is being recycled from the oldest position of the buffer to the newest.
     /// </summary>
     private int FullPages => FullPagesOf(_pages, _bufferPages);
 
@@ -62,19 +69,19 @@ internal sealed class FasterLogMemory
         pages == bufferPages ? bufferPages - 1 : Math.Max(pages - 3, 1);
 
     /// <summary>
-    /// Whole pages, as many as the setting has room for. With three FASTER would write the page before the newest one
-    /// out of memory at once: no better than two.
+    /// Returns the number of whole pages that fit into the memory budget. Three pages are reduced to two, because
+    /// FASTER would evict the second-newest page immediately in either case.
     /// </summary>
     public static int PagesOf(FasterOptions options) =>
         options.MemoryBytes / options.PageBytes is > PagesMin + 1 and var pages ? (int)pages : PagesMin;
 
-    /// <summary>Pages of FASTER's circular buffer, a power of two.</summary>
+    /// <summary>Returns the number of pages in FASTER's circular buffer, which is a power of two.</summary>
     public static int BufferPagesOf(FasterOptions options) =>
         (int)BitOperations.RoundUpToPowerOf2((uint)PagesOf(options));
 
     /// <summary>
-    /// Holds the store to its memory, and readies the part that the log has not come to yet. Before anything is
-    /// appended.
+    /// Limits the store to its memory budget, and prepares the memory that the log has not reached yet. It must be
+    /// called before the first append.
     /// </summary>
     public static FasterLogMemory Take(FasterKV<RecordId, SpanByte> store, FasterOptions options)
     {
@@ -83,7 +90,7 @@ internal sealed class FasterLogMemory
         var (pages, buffer, full) = (memory._pages, memory._bufferPages, memory.FullPages);
         var faster = new FasterPages(store);
         var (first, oldest) = (end / options.PageBytes, store.Log.HeadAddress / options.PageBytes);
-        // A longer log has its memory already.
+        // A log that already fills its memory budget has allocated all of its pages.
         if (first - oldest <= full) memory.Prepare(faster, first, oldest + pages - 1, end);
         if (full < buffer - 1) store.Log.SetEmptyPageCount(buffer - 1 - full, wait: true);
         faster.KeepUnused(pages);
@@ -92,9 +99,9 @@ internal sealed class FasterLogMemory
     }
 
     /// <summary>
-    /// Changes the memory of an open store. FASTER's buffer cannot grow, so the store takes at most the next power of
-    /// two of its first share until it is opened again. Pages beyond a smaller share are evicted as soon as they are on
-    /// disk, and left to the garbage collector.
+    /// Changes the memory budget of an open store. FASTER's buffer cannot grow, so until the store is reopened it uses
+    /// at most its initial budget, rounded up to a power of two. If the budget shrinks, the excess pages are evicted as
+    /// soon as they are on disk, and left to the garbage collector.
     /// </summary>
     public void Resize(FasterKV<RecordId, SpanByte> store, StorePages writes, FasterOptions options)
     {
@@ -122,7 +129,7 @@ internal sealed class FasterLogMemory
         }
     }
 
-    /// <summary>The log ends there: the memory behind it is made ready.</summary>
+    /// <summary>Reports the log's current end, so that the memory after it is touched in the background.</summary>
     public void Reach(long end)
     {
         while (end + _stepBytes > _taken)
@@ -141,7 +148,7 @@ internal sealed class FasterLogMemory
         }
     }
 
-    /// <summary>Whether the log has come to another page since it was last asked.</summary>
+    /// <summary>Whether the log has advanced to another page since the last call.</summary>
     public bool IsOnNextPage(long end)
     {
         if (end < _pageEnd) return false;
@@ -178,7 +185,9 @@ internal sealed class FasterLogMemory
             _ = Libc.AdviseMemory((nint)from, (nint)(to - from), Libc.AdviseNotNeeded);
     }
 
-    /// <summary>Changes nothing, whatever the apply thread writes there meanwhile.</summary>
+    /// <summary>
+    /// Touches the memory with atomic additions of 0, which cannot disturb concurrent writes by the apply thread.
+    /// </summary>
     private static unsafe void Touch((byte[] Array, long Start) page, int offset, int length)
     {
         for (var at = AlignUp(page.Start + offset); at < page.Start + offset + length;

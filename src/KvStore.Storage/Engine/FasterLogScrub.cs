@@ -43,7 +43,8 @@ internal sealed class FasterLogScrub(FasterRecordStore store, LogAccessor<Record
 
     private void VerifyPage(long from, long to)
     {
-        // The checksum of a record covers neither its flags nor its stay, so these are compared with the open store.
+        // A record's checksum covers neither its flags nor its range incarnation, so these are compared with the open
+        // store.
         Dictionary<Stay, (long Address, RecordId Id)> stays = [];
         List<(long Address, RecordId Id, byte[] Record)> skipped = [];
         using var block = new IndexBlockWriter();
@@ -60,7 +61,8 @@ internal sealed class FasterLogScrub(FasterRecordStore store, LogAccessor<Record
         foreach (var (address, id, record) in skipped)
             if ((store.AddressOf(id) ?? address) == address && isNeeded(id, record))
                 throw files.Corrupt(address, $"the only record of revision {id.Revision} is marked as invalid");
-        // Records that were overwritten with zeros look like unused space, and only the index still knows them.
+        // Records that were overwritten with zeros look like unused space, so only the stored index can reveal the
+        // loss.
         if (files.IsPageStart(from) && to == files.PageEnd(from) && index.Contradicts(from, block))
             throw files.Corrupt(from, "a page has other records than when it was written");
     }

@@ -5,7 +5,7 @@ using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTE
 
 namespace KvStore.Storage.Engine;
 
-/// <summary>Single requests to a FASTER session, which is used by the calling thread alone.</summary>
+/// <summary>Record lookups in a FASTER session. The calling thread must have exclusive use of the session.</summary>
 internal static class FasterLookups
 {
     /// <summary>Reads a record, and waits for the disk if necessary. Null if it was not found.</summary>
@@ -28,7 +28,7 @@ internal static class FasterLookups
         return status.Found ? output ?? [] : null;
     }
 
-    /// <returns>Whether the disk has to be waited for.</returns>
+    /// <returns>Whether any of the reads is pending on the disk.</returns>
     public static bool BeginReads(Session session, ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
     {
         var pending = false;
@@ -43,7 +43,9 @@ internal static class FasterLookups
         return pending;
     }
 
-    /// <summary>Puts the results of the reads that <see cref="BeginReads"/> left pending into their places.</summary>
+    /// <summary>
+    /// Stores the results of the reads that <see cref="BeginReads"/> left pending, each at the position of its id.
+    /// </summary>
     public static void Take(CompletedOutputIterator<RecordId, SpanByte, int, byte[]?, int> outputs,
         Span<byte[]?> records)
     {

@@ -4,20 +4,21 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Which checkpoint of a FASTER store is the last complete one: its token, which names the state file too, the size of
-/// the hash table, about how many records the log holds, and the checksum of the checkpoint's metadata file.
+/// Identifies the last complete checkpoint of a FASTER store. It holds the checkpoint's token, which also names the
+/// state file, the size of the hash table, the approximate number of records in the log, and the checksum of the
+/// metadata file.
 /// </summary>
 internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, uint MetadataChecksum)
 {
     public const string FileName = "MANIFEST";
     /// <summary>
-    /// Says, too, which hash chained the log's records (<see cref="FasterFunctions.Comparer"/>): they are not found by
-    /// another.
+    /// The format version. It also identifies the hash function that chained the log's records
+    /// (<see cref="FasterFunctions.Comparer"/>), because a different function would not find them.
     /// </summary>
     private const byte Format = 2;
     private const int TokenAt = 1, BucketsAt = TokenAt + 16, RecordsAt = BucketsAt + sizeof(long),
         ChecksumAt = RecordsAt + sizeof(long), ContentBytes = ChecksumAt + sizeof(uint);
-    /// <summary>Of the first format, which did not begin with its number.</summary>
+    /// <summary>The length of format 1, which is recognized by its length because it has no version byte.</summary>
     private const int FirstFormatBytes = ContentBytes - 1;
     private const long CountMax = 1L << 36;
 
@@ -25,9 +26,8 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
 
     public static string StateFileOf(Guid log) => $"state-{log:N}";
 
-    /// <summary>Null for a store that was never checkpointed.</summary>
-    /// <exception cref="StoreDamagedException">It is not what was written, or was written by another
-    /// version.</exception>
+    /// <summary>Reads the manifest. Returns null if the store has no checkpoint yet.</summary>
+    /// <exception cref="StoreDamagedException">The file is corrupt or has an unsupported format.</exception>
     public static FasterManifest? Read(IFileSystem fileSystem, string directory)
     {
         if (SealedFile.Read(fileSystem, directory, FileName) is not { } content) return null;
@@ -45,7 +45,7 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
             BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(BucketsAt)),
             BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(RecordsAt)),
             BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(ChecksumAt)));
-        // The hash table is allocated by these two numbers.
+        // These two numbers determine the size of the hash table, so they are validated before it is allocated.
         return manifest is { HashBuckets: > 0 and <= CountMax, Records: >= 0 and <= CountMax }
             && long.IsPow2(manifest.HashBuckets) ? manifest
             : throw new StoreDamagedException(path,

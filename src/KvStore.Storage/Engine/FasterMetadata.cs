@@ -4,8 +4,8 @@ using System.Text;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The metadata of a FASTER checkpoint, its version 5: lines of text. The second is an XOR of what the others hold, the
-/// addresses among it.
+/// Reads and patches the metadata of a FASTER checkpoint (format version 5). It consists of lines of text. The second
+/// line is an XOR checksum of the values in the other lines, including the addresses.
 /// </summary>
 internal static class FasterMetadata
 {
@@ -17,13 +17,15 @@ internal static class FasterMetadata
         return new FasterCheckpointExtent(Number(lines[BeginLine]), Number(lines[CutLine]), Number(lines[EndLine]));
     }
 
-    /// <summary>
-    /// FASTER notes the begin address when a checkpoint begins, and the head address later. When a reclaim pass ends in
-    /// between, it moves both, and the head that was noted lies far above the begin. Recovery reads pages from the
-    /// begin on, takes those below the head for closed, and uses their memory for new pages as it is: what is left of
-    /// the old ones gets into the gap at a new page's end, and a later scan takes it for records. With the head at the
-    /// first address that recovery reads, recovery itself moves it to the first page that memory still holds.
-    /// </summary>
+    /// <summary>Replaces the head address in the metadata, to work around a race in FASTER.</summary>
+    /// <remarks>
+    /// FASTER records the begin address when a checkpoint starts, and the head address later. A reclaim pass that
+    /// finishes in between moves both, so the recorded head lies far above the recorded begin address. Recovery then
+    /// reads pages from the begin address, treats those below the head as closed, and reuses their memory without
+    /// clearing it. Stale bytes end up in the gap at the end of a new page, where a later scan mistakes them for
+    /// records. If the head is set to the first address that recovery reads, recovery itself advances it to the first
+    /// page that is still in memory.
+    /// </remarks>
     public static byte[] WithHeadAt(ReadOnlySpan<byte> metadata, long address)
     {
         var lines = Lines(metadata);

@@ -1,29 +1,31 @@
 namespace KvStore.Storage.Engine;
 
-/// <summary>Settings of one group's FASTER store. FASTER's own defaults take gigabytes.</summary>
+/// <summary>The settings of one group's FASTER store. FASTER's own defaults would use gigabytes of memory.</summary>
 public sealed record FasterOptions
 {
     /// <summary>
-    /// Records kept in memory, in bytes: whole pages, at least two. Taken a step ahead of what is written.
+    /// The memory for records, in bytes. It is rounded to whole pages, with a minimum of two, and is committed
+    /// gradually as the log grows.
     /// </summary>
     public long MemoryBytes { get; init; } = 64 << 20;
-    /// <summary>Bytes of a page, a power of two. A record must fit into one.</summary>
+    /// <summary>The page size in bytes, a power of two. A record must fit into one page.</summary>
     public int PageBytes { get; init; } = 4 << 20;
-    /// <summary>Bytes of a file of the log, a power of two.</summary>
+    /// <summary>The size of a log file in bytes, a power of two.</summary>
     public int SegmentBytes { get; init; } = 64 << 20;
     /// <summary>
-    /// The fewest buckets of 64 bytes in the hash table. It never grows while the store is open; each start chooses a
-    /// size for the records of the last checkpoint (<see cref="FasterSizes.BucketsFor"/>).
+    /// The minimum number of 64-byte buckets in the hash table. The table never grows while the store is open. At
+    /// startup, it is sized for the records of the last checkpoint (<see cref="FasterSizes.BucketsFor"/>).
     /// </summary>
     public long HashBuckets { get; init; } = 64 << 10;
     /// <summary>
-    /// A checkpoint is refused when less than this would stay free: FASTER waits for ever on a full disk.
+    /// A checkpoint is refused if less than this much disk space would remain free, because FASTER hangs on a full
+    /// disk.
     /// </summary>
     public long ReserveBytes { get; init; } = 64 << 20;
     /// <inheritdoc cref="IRecordStoreFactory.Index"/>
     public IndexBudget? Index { get; init; }
-    /// <summary>A checkpoint that takes longer has failed.</summary>
+    /// <summary>The time after which an unfinished checkpoint counts as failed.</summary>
     public TimeSpan CheckpointTimeout { get; init; } = TimeSpan.FromMinutes(2);
-    /// <summary>What a reclaim pass does between two stretches of work.</summary>
+    /// <summary>The pause that a reclaim pass makes between two batches of records.</summary>
     internal Action Rest { get; init; } = static () => Thread.Sleep(1);
 }

@@ -5,9 +5,9 @@ using FASTER.core;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// What FASTER 2.6.5 keeps to itself about the memory of a log: the pages of its circular buffer, and the pool that
-/// takes the pages which the buffer does not need. Only <see cref="FasterLogMemory"/> changes them, before anything is
-/// appended. The package gets no further versions; a test fails if a name is no longer right.
+/// Gives access to private fields of FASTER 2.6.5: the pages of a log's circular buffer, and the pool of pages that the
+/// buffer does not need. Only <see cref="FasterLogMemory"/> changes them, and it adds pages only before the first
+/// append. The package gets no further releases, and a test verifies the field names.
 /// </summary>
 internal sealed class FasterPages
 {
@@ -27,11 +27,12 @@ internal sealed class FasterPages
     }
 
     /// <summary>
-    /// By number of the page modulo their count: what a page's memory is a part of. Null: it has none yet.
+    /// The array that contains each page's memory, indexed by page number modulo the number of pages. An element is
+    /// null until its page is allocated.
     /// </summary>
     public byte[]?[] Arrays { get; }
 
-    /// <summary>Where its memory begins.</summary>
+    /// <summary>The address at which each page's memory begins.</summary>
     public long[] Starts { get; }
 
     public void Add(int place, byte[] array, long start)
@@ -41,8 +42,8 @@ internal sealed class FasterPages
     }
 
     /// <summary>
-    /// How many pages wait for their next use. Beyond it they are left to the collector, which takes its time, and the
-    /// next ones are made anew.
+    /// Sets the number of unused pages that are pooled for reuse. Further pages are left to the garbage collector,
+    /// which frees them late, and later pages must be allocated again.
     /// </summary>
     public void KeepUnused(int count) =>
         SizeOf(Type.GetType(LogType)!.GetField("overflowPagePool", Hidden)!.GetValue(_log)!) = count;

@@ -17,9 +17,9 @@ namespace KvStore.Storage.Engine;
 internal sealed class FasterRecordStore : IRecordStore
 {
     /// <summary>
-    /// A reclaim pass rests after so many records, which take about a tenth of a millisecond: whatever serves a write
-    /// waits for no longer. Without rests, the passes of three nodes on two processors hold up every change of threads,
-    /// and writes fall to an eighth. A pass that the log outruns goes on without rest.
+    /// A reclaim pass pauses after this many records, which take about 0.1 ms, so threads that serve writes wait no
+    /// longer than that for a CPU. Without pauses, the passes of three nodes on two CPUs delay every thread switch, and
+    /// write throughput falls to an eighth. A pass stops pausing if the log grows too fast.
     /// </summary>
     internal const int ReclaimStretch = 512;
     private readonly IFileSystem _fileSystem;
@@ -34,19 +34,22 @@ internal sealed class FasterRecordStore : IRecordStore
     private readonly FasterKV<RecordId, SpanByte> _store;
     private readonly FasterCheckpointRunner _checkpointRunner;
     private readonly FasterLogMemory _memory;
-    /// <summary>Reading sessions that nobody uses at the moment.</summary>
+    /// <summary>The pool of idle reader sessions.</summary>
     private readonly ConcurrentBag<Session> _readers = [];
     private readonly Lock _closing = new();
     /// <summary>
-    /// Reading sessions that exist; guarded by <see cref="_closing"/>. The store is closed only when all are back in
-    /// <see cref="_readers"/>: a read beyond that would touch freed memory.
+    /// The number of reader sessions, guarded by <see cref="_closing"/>. The store is closed only when all of them are
+    /// back in <see cref="_readers"/>, because a later read would access freed memory.
     /// </summary>
     private int _readerCount;
     private readonly Session _writer;
 
-    /// <summary>The records found or appended, and those reclaimed. They choose the next hash table's size.</summary>
+    /// <summary>
+    /// The number of records recovered or appended, and the number reclaimed. They determine the size of the hash table
+    /// at the next startup.
+    /// </summary>
     private long _recordCount, _reclaimedCount;
-    /// <summary>1 while a reclaim pass runs; <see cref="Dispose"/> waits for its end.</summary>
+    /// <summary>1 while a reclaim pass is running. <see cref="Dispose"/> waits for the pass to finish.</summary>
     private int _reclaiming;
     private volatile bool _disposed;
 
@@ -58,7 +61,7 @@ internal sealed class FasterRecordStore : IRecordStore
         if (manifest is not null)
             RecoveredState = SealedFile.Read(fileSystem, directory, manifest.StateFile)
                 ?? throw new StoreDamagedException($"{directory}/{manifest.StateFile}", "the file is missing");
-        // Recovery waits for pages that it writes.
+        // Recovery waits for its own page writes, so they must not be deferred.
         _pages = new StorePages(pages, FasterSizes.HeldPagesMax(options)) { IsHurrying = true };
         _device = new FasterDevice(fileSystem, $"{directory}/{FasterLogFiles.LogName}", _pages,
             FasterSizes.CachedLogBytesMax(options));
@@ -73,9 +76,9 @@ internal sealed class FasterRecordStore : IRecordStore
                     BitOperations.Log2((ulong)FasterLogMemory.BufferPagesOf(options) * (ulong)options.PageBytes),
                 PageSizeBits = BitOperations.Log2((uint)options.PageBytes),
                 SegmentSizeBits = BitOperations.Log2((uint)options.SegmentBytes),
-                // Nothing is written in place: what is filled is written out page by page, and a checkpoint finds
-                // little left. With half the memory written at once, by three nodes to one disk, the slowest hundredth
-                // of puts takes 2.0 to 2.8 ms instead of 1.2 to 2.0.
+                // No record is updated in place, so each page is written as soon as it is full, and little is left for
+                // a checkpoint. If three nodes write half of their memory at once to one disk, the 99th percentile
+                // latency of puts is 2.0 to 2.8 ms instead of 1.2 to 2.0 ms.
                 MutableFraction = 1.0 / 16,
             },
             new CheckpointSettings { CheckpointManager = _checkpoints, RemoveOutdated = false },
@@ -109,13 +112,13 @@ internal sealed class FasterRecordStore : IRecordStore
 
     public long OldestFileEnd => (_store.Log.BeginAddress / _options.SegmentBytes + 1) * _options.SegmentBytes;
 
-    /// <summary>What the log takes of memory, or has as soon as it grows there.</summary>
+    /// <summary>The memory allocated for the log, including pages that the log has not reached yet.</summary>
     internal long MemoryBytes => _store.Log.MemorySizeBytes;
 
     /// <summary>The part of the log that is in memory.</summary>
     internal long ResidentBytes => Math.Max(0, _store.Log.TailAddress - _store.Log.HeadAddress);
 
-    /// <summary>Buckets of the hash table.</summary>
+    /// <summary>The number of buckets in the hash table.</summary>
     internal long HashBuckets => _store.IndexSize;
 
     public long IndexBytes => _disposed ? 0 : (HashBuckets + _store.OverflowBucketCount) * FasterHashImage.BucketBytes;
@@ -160,7 +163,7 @@ internal sealed class FasterRecordStore : IRecordStore
     {
         _skipped.Clear();
         _recordCount = _index.Scan(onRecord, canSkip, _skipped);
-        // Up to the tail is safe only while nobody appends.
+        // Scanning up to the tail is safe only because nothing is being appended yet.
         var (next, tail) = (Math.Max(_index.TailStart, _store.Log.BeginAddress), _store.Log.TailAddress);
         using var records = _store.Log.Scan(next, tail);
         for (; records.GetNext(out _); _recordCount++, next = records.NextAddress)
@@ -195,7 +198,7 @@ internal sealed class FasterRecordStore : IRecordStore
         if (_memory.IsOnNextPage(end)) _pages.WaitUntilUnderWay(_memory.UnwrittenMax);
     }
 
-    /// <summary>Changes the store's share of the record memory. Any thread may call it.</summary>
+    /// <summary>Changes the store's record memory budget. Any thread may call it.</summary>
     public void Resize(FasterOptions options)
     {
         lock (_closing)
@@ -234,14 +237,14 @@ internal sealed class FasterRecordStore : IRecordStore
         }
     }
 
-    /// <summary>Ends the session's pending read, and gives the session back.</summary>
+    /// <summary>Completes the session's pending read, and returns the session to the pool.</summary>
     private async ValueTask<byte[]?> ReadFromDiskAsync(Session session, RecordId id)
     {
         try
         {
             using var outputs = await session.CompletePendingWithOutputsAsync().ConfigureAwait(false);
             if (outputs.Next() && outputs.Current.Status.Found) return outputs.Current.Output;
-            // Rule 3 again.
+            // A reclaim pass may have moved the record during the read, so the lookup is repeated.
             return TryRead(session, id, out var record) ? record : null;
         }
         finally
@@ -302,7 +305,9 @@ internal sealed class FasterRecordStore : IRecordStore
         }
     }
 
-    /// <summary>What reclaim moved while the read was under way is found by asking again (rule 3).</summary>
+    /// <summary>
+    /// Repeats the lookups that found nothing, because a reclaim pass may have moved those records during the read.
+    /// </summary>
     private void ReadMissing(Session session, ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
     {
         for (var i = 0; i < ids.Length; i++)
@@ -325,7 +330,8 @@ internal sealed class FasterRecordStore : IRecordStore
             + (long)_pages.UnderWay * _options.PageBytes;
         if (_fileSystem.AvailableBytes(_directory) < needed)
         {
-            // Not fatal: nothing was begun. The caller keeps its log and tries again later.
+            // This failure is not fatal, because the checkpoint has not started. The caller keeps its Raft log and
+            // retries later.
             completed(
                 new DiskFullException(
                     $"{_directory}: less than {needed} bytes are free, so the checkpoint was not started"));
@@ -355,10 +361,10 @@ internal sealed class FasterRecordStore : IRecordStore
                     if (isLive(in records.GetKey(), FasterFunctions.Bytes(ref records.GetValue()))) live += bytes;
                     else dead += bytes;
                 }
-            // Large records leave up to half of a page empty, and the next checkpoint needs a little room of its own.
+            // Large records leave up to half of a page empty, and the next checkpoint also needs a little space.
             var needed = Math.Min(2 * live, _options.SegmentBytes) + _options.PageBytes;
             if (!TryCompact(until, needed, isLive)) return false;
-            // The pass ends behind the last record, which may lie before the end of the file.
+            // The pass ends after the last record, which may lie before the end of the file.
             _store.Log.ShiftBeginAddress(until, truncateLog: false);
             return true;
         }) ? dead : null;
@@ -390,7 +396,9 @@ internal sealed class FasterRecordStore : IRecordStore
     private RecordDamagedException? Unread =>
         _device.ReadFailure is { } failure ? new RecordDamagedException(failure) : null;
 
-    /// <summary>What was not found, or is not there, may only not have been read.</summary>
+    /// <summary>
+    /// Throws if a disk read has failed, because a record that seems to be missing may then only be unreadable.
+    /// </summary>
     private void RequireRead()
     {
         if (Unread is { } failure) throw failure;
@@ -415,7 +423,7 @@ internal sealed class FasterRecordStore : IRecordStore
 
     private bool TryCompact(long until, long neededBytes, IsLive isLive)
     {
-        // FASTER waits for ever on a full disk.
+        // FASTER hangs on a full disk.
         if (_fileSystem.AvailableBytes(_directory) < _options.ReserveBytes + neededBytes) return false;
         using var session = NewSession();
         var (records, copied, copiedBytes, growthMax) = (0L, 0L, 0, LogBytes + LogBytes / 2);
@@ -428,7 +436,8 @@ internal sealed class FasterRecordStore : IRecordStore
             if (!isLive(id, record)) return false;
             copied++;
             if ((copiedBytes += record.Length) < _options.PageBytes) return true;
-            // Copies that outran the disk would fill the log's memory, and appends would wait for the whole pass.
+            // If the pass copied faster than the disk writes, it would fill the log's memory and block appends until it
+            // ends.
             _pages.WaitForEarlierPages();
             copiedBytes -= _options.PageBytes;
             return true;
@@ -448,7 +457,7 @@ internal sealed class FasterRecordStore : IRecordStore
             var found = FasterLookups.Read(session, id, out address);
             record = found ?? [];
             if (found is not null) return true;
-            // Rule 3: reclaim moved the record while the read was under way.
+            // If the begin address has changed, a reclaim pass may have moved the record during the read.
             if (begin != _store.Log.BeginAddress) continue;
             RequireRead();
             return false;

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Storage.Engine;
 
-/// <summary>Record stores on FASTER, in real directories.</summary>
+/// <summary>Opens record stores that use FASTER and the real file system.</summary>
 public sealed class FasterRecordStoreFactory : IRecordStoreFactory
 {
     /// <summary>Compacting this much of the oldest generation stops the process for about 40 ms.</summary>
@@ -39,7 +39,7 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
         {
             _opened.RemoveAll(static opened => !opened.TryGetTarget(out _));
             _opened.Add(new WeakReference<FasterRecordStore>(store));
-            // The share may have changed while the store was loading.
+            // The memory budget may have changed while the store was loading.
             store.Resize(_options);
         }
         return store;
@@ -59,14 +59,15 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
     public Action? WhenLogIsWritten => _pages.Pace.LogWritten;
 
     /// <summary>
-    /// What all stores may keep in memory, one for few records included; null: each keeps what the options say.
+    /// The total record memory of all stores, including one store opened through <see cref="ForFewRecords"/>. If it is
+    /// null, each store uses the amount given in the options.
     /// </summary>
     public long? MemoryBytes { get; init; }
 
     /// <summary>
-    /// Collects the replaced store's index, which an idle node would otherwise keep. Only a blocking collection returns
-    /// all of that memory. It stops the calls of all groups, so it waits until the log is quiet, and a large heap is
-    /// collected only in the background.
+    /// Garbage-collects the replaced store's index, which an idle node would otherwise keep. Only a blocking collection
+    /// returns all of that memory. Such a collection pauses the requests of all groups, so it is deferred until the WAL
+    /// is idle, and a large heap gets a background collection instead.
     /// </summary>
     public void Replaced()
     {
@@ -78,7 +79,10 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
     private static bool HasSmallHeap =>
         GC.GetGCMemoryInfo().GenerationInfo[GC.MaxGeneration].SizeAfterBytes <= CompactedHeapBytesMax;
 
-    /// <summary>Installing a snapshot ends with a write to the log, so an idle node comes here soon after.</summary>
+    /// <summary>
+    /// Runs deferred work when the WAL is idle. Installing a snapshot ends with a WAL write, so an idle node calls this
+    /// method soon afterwards.
+    /// </summary>
     private void UseQuiet()
     {
         _pages.WriteHeld();
@@ -104,7 +108,9 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
             return _opened.Sum(opened => opened.TryGetTarget(out var store) && !store.IsDisposed ? bytesOf(store) : 0);
     }
 
-    /// <summary>Gives each open store the current share. Evicting pages can take tens of milliseconds.</summary>
+    /// <summary>
+    /// Applies the current memory budget to each open store. Evicting pages can take tens of milliseconds.
+    /// </summary>
     internal void ResizeOpened()
     {
         lock (_lock)

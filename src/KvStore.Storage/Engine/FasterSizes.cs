@@ -2,28 +2,30 @@ using System.Numerics;
 
 namespace KvStore.Storage.Engine;
 
-/// <summary>What a store takes of memory besides its records.</summary>
+/// <summary>Calculates the sizes of a store's hash table and buffers.</summary>
 internal static class FasterSizes
 {
-    /// <summary>The memory of a record in a hash table with <see cref="RecordsPerBucket"/>.</summary>
+    /// <summary>The hash table memory per record at a load of <see cref="RecordsPerBucket"/>.</summary>
     public const int HashBytesPerRecord = FasterHashImage.BucketBytes / RecordsPerBucket;
 
     /// <summary>
-    /// Entries of the hash table that share a bucket (a cache line) at best; more chain buckets, and reads slow down.
+    /// The ideal number of records per bucket, which is one cache line. With more records, overflow buckets are chained
+    /// and reads slow down.
     /// </summary>
     private const int RecordsPerBucket = 4;
     /// <summary>
-    /// A table of more than 16 MiB is filled this densely instead. Its chains of up to four buckets take about 11 bytes
-    /// per record, where single buckets would take 16 to 32.
+    /// A table of more than 16 MiB holds this many records per bucket chain instead. Chains of up to four buckets take
+    /// about 11 bytes per record, whereas single buckets would take 16 to 32.
     /// </summary>
     private const int RecordsPerChain = 28, RoomyBucketsMax = 256 << 10;
-    /// <summary>Memory for pages that are filled while held ones are written.</summary>
+    /// <summary>The number of pages reserved for appends while the deferred pages are being written.</summary>
     private const int PagesLeft = 8;
     private const long HeldBytesMax = 32 << 20;
 
     /// <summary>
-    /// Never fewer than the records were written with: each points to the one before it in the same bucket, so the
-    /// chains of a table that was filled anew are whole only when its buckets are parts of the old ones.
+    /// Returns the number of buckets, which is never lower than when the records were written. Each record points to
+    /// the previous record in its bucket, so the chains of a rebuilt table are complete only if each new bucket is a
+    /// subset of an old one.
     /// </summary>
     public static long BucketsFor(FasterOptions options, FasterManifest? last)
     {
@@ -43,7 +45,7 @@ internal static class FasterSizes
     /// <summary>By default, the index gets half of the memory, and four stores share the rest as page cache.</summary>
     public static long CachedLogBytesMax(FasterOptions options) => (options.Index?.LimitBytes ?? long.MaxValue) / 4;
 
-    /// <summary>Pages that may wait for the disk at once.</summary>
+    /// <summary>Returns the maximum number of pages whose writes may be deferred at the same time.</summary>
     public static int HeldPagesMax(FasterOptions options) =>
         (int)Math.Clamp(FasterLogMemory.PagesOf(options) - PagesLeft, 0, HeldBytesMax / options.PageBytes);
 }

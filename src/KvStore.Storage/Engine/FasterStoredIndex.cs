@@ -14,15 +14,19 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
 
     private readonly StoredIndex _index = new(fileSystem, directory, options.SegmentBytes / options.PageBytes,
         ReserveFactor * options.ReserveBytes, logger);
-    /// <summary>The checkpoint that the store was opened from. The log before its begin may hold anything.</summary>
+    /// <summary>
+    /// The checkpoint that the store was opened from. The log before its begin address may contain garbage.
+    /// </summary>
     private FasterCheckpointExtent _recovered;
     private Guid _recoveredToken;
-    /// <summary>What the pages before the tail contain. It is kept only during the start.</summary>
+    /// <summary>A summary of the log pages before the tail. It is kept only during startup.</summary>
     private readonly BlockOutlines _outline = new();
 
     public bool HasRebuiltBlocks => _index.HasRebuiltBlocks;
 
-    /// <summary>The start reads the log from this address on, and the stored index for everything before it.</summary>
+    /// <summary>
+    /// Startup reads the log itself from this address on (the tail), and the stored index for all earlier records.
+    /// </summary>
     public long TailStart { get; private set; }
 
     /// <summary>Returns the hash table of the log before the tail, or null if the tail is the whole log.</summary>
@@ -31,7 +35,8 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     {
         (_recoveredToken, _recovered) = (checkpoint, extent);
         _index.Load(NameOf(checkpoint));
-        // The tail fills the record memory, as it did before the restart, and includes all that recovery may undo.
+        // The tail fills the record memory, as it did before the restart, and includes every record that recovery may
+        // undo.
         var tailPage = Math.Min(PageOf(extent.Cut), PageOf(extent.End) - FasterLogMemory.FullPagesOf(options));
         TailStart = Math.Max(extent.Begin, tailPage * options.PageBytes);
         if (TailStart == extent.Begin) return null;
@@ -85,8 +90,8 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     }
 
     /// <summary>Indexes the page that a write has finished, from the memory that it was written from.</summary>
-    /// <param name="endAddress">The address behind the write.</param>
-    /// <param name="end">The memory behind the write.</param>
+    /// <param name="endAddress">The log address at which the write ends.</param>
+    /// <param name="end">The memory address at which the write's buffer ends.</param>
     /// <param name="readOnlyAddress">
     /// The log no longer changes before this address. Writes are rounded up to sectors, so a write can reach the end of
     /// an unfinished page.
@@ -103,7 +108,7 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
         }
         catch (CorruptFileException corruption)
         {
-            // The start has read a part of this page from the disk, where the scrubber will find the corruption.
+            // Part of this page was read from the disk at startup, so the scrubber will find the corruption there.
             StoreLog.PageNotIndexed(logger, corruption.Message);
             return;
         }
@@ -111,14 +116,17 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
         _index.Add(page, block.Block);
     }
 
-    /// <summary>Stores the catalog of a checkpoint. A recovery may still change the pages from its cut on.</summary>
+    /// <summary>
+    /// Stores the catalog of a checkpoint. It omits the pages from the checkpoint's cut on, because recovery may still
+    /// change them.
+    /// </summary>
     public void Commit(Guid checkpoint, FasterCheckpointExtent extent) =>
         _index.Commit(NameOf(checkpoint), PageOf(extent.Begin), PageOf(extent.Cut));
 
     public void DeleteOutdated(Guid? checkpoint, long begin) =>
         _index.DeleteOutdated(checkpoint is { } token ? NameOf(token) : null, PageOf(begin));
 
-    /// <summary>Whether the whole page at this address had other records when it was indexed.</summary>
+    /// <summary>Whether the complete page at this address had different records when it was indexed.</summary>
     public bool Contradicts(long address, IndexBlockWriter block) => _index.Contradicts(PageOf(address), block.Block);
 
     /// <summary>Returns a visitor that adds the records of one page to its block.</summary>

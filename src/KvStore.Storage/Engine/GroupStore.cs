@@ -8,18 +8,21 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// All stored data of one group replica: a record store and one <see cref="RangeStore"/> a stay
+/// All stored data of one replica: a record store, and one <see cref="RangeStore"/> per range incarnation
 /// (docs/internals/decisions/record-store.md).
 /// </summary>
 public sealed class GroupStore : IDisposable
 {
-    /// <summary>A pass copies what is live; below this size it is not worth its while.</summary>
+    /// <summary>
+    /// The minimum log size for a reclaim pass. A pass copies all live records, which is not worthwhile for a smaller
+    /// log.
+    /// </summary>
     private const long ReclaimBytesMin = 4 << 20;
 
     private readonly PiecewiseRecordStore _records;
     private readonly IndexSpace _space;
     private readonly ILogger _logger;
-    /// <summary>Replaced whole by the apply thread; read by any thread.</summary>
+    /// <summary>The apply thread replaces the dictionary instead of changing it, so any thread may read it.</summary>
     private volatile SortedDictionary<Stay, RangeStore> _ranges;
     private readonly LogMarks _marks = new();
     private readonly LogSweep _sweep = new();
@@ -45,7 +48,7 @@ public sealed class GroupStore : IDisposable
     /// <summary>The tombstones that the apply thread still has to write.</summary>
     public TombstoneBacklog TombstoneBacklog { get; }
 
-    /// <summary>Verifies the file CURRENT, which selects this store at a start.</summary>
+    /// <summary>Verifies the file CURRENT, which selects this store at startup.</summary>
     public IScrubTarget CurrentScrub { get; }
 
     /// <inheritdoc cref="IRecordStore.ScrubCheckpoint"/>
@@ -58,14 +61,15 @@ public sealed class GroupStore : IDisposable
     public IScrubTarget PageScrub { get; }
 
     /// <summary>
-    /// Opens what the directory's CURRENT names, or creates an empty store, and loads the index.
+    /// Opens the store that the directory's CURRENT file names, or creates an empty store, and loads the index.
     /// </summary>
-    /// <exception cref="IOException">Damage: names file and remedy; only this replica stops.</exception>
+    /// <exception cref="IOException">The store is corrupt. The message names the file and the remedy, and only this
+    /// replica stops.</exception>
     public static GroupStore Open(IFileSystem fileSystem, string directory, IRecordStoreFactory factory, ILogger logger)
     {
         fileSystem.CreateDirectory(directory);
-        // What is read here must stay: a process before this one may have renamed CURRENT or MANIFEST into place and
-        // failed to sync the directory.
+        // The files must be durable before they are relied on. An earlier process may have renamed CURRENT or MANIFEST
+        // into place and then failed to sync the directory.
         fileSystem.SyncDirectory(directory);
         var current = CurrentStore.Read(fileSystem, directory);
         if (fileSystem.DirectoryExists($"{directory}/{current}")) fileSystem.SyncDirectory($"{directory}/{current}");
@@ -73,23 +77,21 @@ public sealed class GroupStore : IDisposable
         return OpenAt($"{directory}/{current}", fileSystem, factory, logger);
     }
 
-    /// <summary>
-    /// The state that was stored with the last checkpoint (the node's own bytes); null for a new store.
-    /// </summary>
+    /// <summary>The caller's opaque state that was stored with the last checkpoint, or null for a new store.</summary>
     public ReadOnlyMemory<byte>? RecoveredState { get; }
 
-    /// <summary>Apply thread: the number of records that were written since the store was opened.</summary>
+    /// <summary>The number of records written since the store was opened. Only the apply thread may read it.</summary>
     public long WrittenRecords => _records.Appended;
 
-    /// <summary>The stays that the store holds, in order.</summary>
+    /// <summary>The store's ranges, ordered by range incarnation.</summary>
     public IReadOnlyCollection<RangeStore> Ranges => _ranges.Values;
 
-    /// <summary>A new, empty range.</summary>
+    /// <summary>Creates a new, empty range.</summary>
     public RangeStore CreateRange(Stay stay) => CreateRange(RangeDescription.New(stay));
 
     /// <summary>
-    /// A range as a RaftSnapshot describes it, to be filled by <see cref="RangeStore.Restore"/>; its revision is
-    /// published when all is there.
+    /// Creates a range from its description in a Raft snapshot. The caller fills it with
+    /// <see cref="RangeStore.Restore"/>, and its revision is published when all records have been restored.
     /// </summary>
     public RangeStore CreateRange(RangeDescription description)
     {
@@ -108,7 +110,7 @@ public sealed class GroupStore : IDisposable
     /// Restricts a range to the keys [start, end) after a split. The other records become garbage. Every later read of
     /// the former store throws <see cref="SnapshotEndedException"/>.
     /// </summary>
-    /// <returns>The store that replaces it, with the same stay.</returns>
+    /// <returns>The store that replaces the former one, with the same range incarnation.</returns>
     public RangeStore NarrowRange(Stay stay, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
     {
         var narrowed = _ranges[stay].Narrow(start, end);
@@ -116,7 +118,7 @@ public sealed class GroupStore : IDisposable
         return narrowed;
     }
 
-    /// <summary>Its snapshots end; its records become garbage.</summary>
+    /// <summary>Removes a range. Its snapshots become invalid, and its records become garbage.</summary>
     public void DropRange(Stay stay)
     {
         if (FindRange(stay) is not { } range) return;
@@ -128,8 +130,9 @@ public sealed class GroupStore : IDisposable
     }
 
     /// <summary>
-    /// Apply thread: writes the rest of the <see cref="TombstoneBacklog"/> and cuts here. The result and
-    /// the callback are those of the record store's checkpoint.
+    /// Writes the rest of the <see cref="TombstoneBacklog"/> and starts a checkpoint of the current state. Only the
+    /// apply thread may call it. The result and the callback have the same meaning as for the record store's
+    /// checkpoint.
     /// </summary>
     public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)
     {
@@ -151,10 +154,12 @@ public sealed class GroupStore : IDisposable
         return hasBegun;
     }
 
-    /// <summary>Whether the start has rebuilt index pages, which a checkpoint should save for the next one.</summary>
+    /// <summary>
+    /// Whether index pages were rebuilt at startup. A checkpoint should then save them for the next startup.
+    /// </summary>
     public bool HasRebuiltPages => _space.HasRebuiltPages;
 
-    /// <summary>Whether garbage has made the log at least twice as large as what is live.</summary>
+    /// <summary>Whether garbage has made the log at least twice as large as its live records.</summary>
     public bool NeedsReclaim
     {
         get
@@ -164,8 +169,8 @@ public sealed class GroupStore : IDisposable
     }
 
     /// <summary>
-    /// One pass, on a background worker. False: nothing was given back; the next checkpoint brings another chance
-    /// (<see cref="IRecordStore.Reclaim"/>).
+    /// Runs one reclaim pass, on a background worker. Returns false if no space was freed, in which case the caller may
+    /// retry after the next checkpoint (<see cref="IRecordStore.Reclaim"/>).
     /// </summary>
     public bool Reclaim() => Reclaim(memoryBytes: long.MaxValue);
 
@@ -178,10 +183,10 @@ public sealed class GroupStore : IDisposable
         return until;
     });
 
-    /// <summary>Whether a sweep has begun and has not reached its end. Only the background worker may ask.</summary>
+    /// <summary>Whether a <see cref="LogSweep"/> is in progress. Only the background worker may read it.</summary>
     public bool IsSweeping => _sweep.Covers(_records.OldestFileEnd);
 
-    /// <summary>Whether a sweep would free enough space to be worth its I/O on a disk that is running out.</summary>
+    /// <summary>Whether a sweep would free enough space to justify its I/O on a nearly full disk.</summary>
     public bool IsWorthSweeping => _records.OldestFileEnd <= _records.LogEnd
         && _sweep.Gain(SlackBytes) >= Math.Max(ReclaimBytesMin, _records.LogBytes / 16);
 
@@ -212,8 +217,8 @@ public sealed class GroupStore : IDisposable
     private bool RunPass(Tombstones tombstones, long memoryBytes,
         Func<(RangeStore Range, Revision Dropped)[], IsLive, long?> pass)
     {
-        // Each stay's compaction revision is read once, before the pass: what a later compaction drops stays live for
-        // this pass, and no copy of a dead record outlives its tombstone.
+        // Each range's compaction revision is read once, before the pass. Records that a later compaction drops
+        // therefore stay live for this pass, and no copy of a dead record outlives its tombstone.
         var ranges = _ranges;
         var owners = ranges.Values.Select(range => (Range: range, Dropped: range.DroppedThrough)).ToArray();
         // A single file of the log has too few records to be worth a pass over the index.
@@ -249,18 +254,20 @@ public sealed class GroupStore : IDisposable
         bool IsLive(in RecordId id, ReadOnlySpan<byte> record)
         {
             var isKept = tombstones == Tombstones.Keep && StoredRecord.Parse(record, id).IsTombstone;
-            // A stay's records may belong to several ranges: its own and those that were split off it.
+            // The records of a range incarnation may belong to several ranges: the original range and those split off
+            // it.
             for (var i = 0; i < owners.Length; i++)
                 if (owners[i].Range.MayReach(id, record, isKept ? Revision.Zero : owners[i].Dropped, collected[i]))
                     return hasCopied = true;
-            // A range that was created since may hold the record. Nothing was shifted yet, so the pass is given up.
+            // A range that was created during the pass may need the record. The log's begin address has not moved yet,
+            // so the pass can be aborted.
             return ReferenceEquals(ranges, _ranges) ? false : throw new RangesChangedException();
         }
     }
 
     /// <summary>
-    /// Starts an empty store in a new directory beside the current one, to be filled by a RaftSnapshot;
-    /// <see cref="SnapshotInstall.Commit"/> switches CURRENT to it.
+    /// Creates an empty store in a new directory next to the current store, to be filled from a Raft snapshot.
+    /// <see cref="SnapshotInstall.Commit"/> switches CURRENT to the new store.
     /// </summary>
     public static SnapshotInstall BeginInstall(IFileSystem fileSystem, string directory, IRecordStoreFactory factory,
         ILogger logger)
@@ -295,7 +302,9 @@ public sealed class GroupStore : IDisposable
         }
     }
 
-    /// <summary>What can be read takes about so much of the log: a header and padding beside its own bytes.</summary>
+    /// <summary>
+    /// The estimated log space of all readable records, with a quarter added for FASTER's headers and padding.
+    /// </summary>
     private long LiveLogBytes => _ranges.Values.Sum(range => range.RecordBytes) * 5 / 4;
 
     /// <summary>The part of the log that is garbage, headers or padding.</summary>

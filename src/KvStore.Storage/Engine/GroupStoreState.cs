@@ -1,7 +1,8 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// What a checkpoint stores beside the records: the stays, and the node's own bytes (docs/internals/formats/engine.md).
+/// The state that a checkpoint stores in addition to the records: the ranges, and the node's opaque state
+/// (docs/internals/formats/engine.md).
 /// </summary>
 internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOnlyMemory<byte> NodeState)
 {
@@ -38,8 +39,8 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
         return stream.ToArray();
     }
 
-    /// <exception cref="InvalidDataException">Not such a state, though its checksum was right: written by a newer
-    /// version.</exception>
+    /// <exception cref="InvalidDataException">The format is unknown although the checksum was correct, so a newer
+    /// release wrote the state.</exception>
     /// <exception cref="EndOfStreamException">A length or count exceeds the content.</exception>
     public static GroupStoreState Decode(byte[] bytes)
     {
@@ -84,7 +85,7 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
 }
 
 /// <summary>
-/// A stay and what it held at the cut (keys that exist, bytes of them and their values): recovery has to come to the
-/// same.
+/// A range at a checkpoint, with the number of its existing keys and the total size of those keys and their values.
+/// Recovery must arrive at the same totals.
 /// </summary>
 internal readonly record struct StoredRange(RangeDescription Description, long Keys, long Bytes);

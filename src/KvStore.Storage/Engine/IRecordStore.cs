@@ -4,28 +4,28 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Write-once records by id: FASTER, or the in-memory twin of simulation. <see cref="Append"/> and
-/// checkpoints belong to the apply thread; reads may come from any thread; one reclaim pass at a time
-/// on a background worker.
+/// Stores write-once records by id, in FASTER or, for simulation, in memory. Only the apply thread may call
+/// <see cref="Append"/> and start checkpoints. Any thread may read. Reclaim passes run one at a time on a background
+/// worker.
 /// </summary>
 public interface IRecordStore : IDisposable
 {
-    /// <summary>What the recovered checkpoint was given; null for a new store.</summary>
+    /// <summary>The state that was stored with the recovered checkpoint, or null for a new store.</summary>
     byte[]? RecoveredState { get; }
 
     /// <summary>
-    /// Gives every physical record in log order, dead ones and copies too, from the stored index where it can.
-    /// Called before the first append.
+    /// Visits every physical record in log order, including dead records and copies. It reads the stored index instead
+    /// of the log where possible. It must be called before the first append.
     /// </summary>
     void ScanRecovered(RecordScan onRecord);
 
-    /// <summary>The same, but the store may leave out the records that the caller does not need.</summary>
+    /// <summary>Like the other overload, but the store may omit the records that the caller does not need.</summary>
     void ScanRecovered(RecordScan onRecord, CanSkip canSkip) => ScanRecovered(onRecord);
 
-    /// <summary>Whether this start has had to index a part of the log again.</summary>
+    /// <summary>Whether a part of the log had to be indexed again when the store was opened.</summary>
     bool HasRebuiltIndex => false;
 
-    /// <summary>The memory with which the store finds records by their ids. Any thread may ask.</summary>
+    /// <summary>The memory of the index that finds records by id, in bytes. Thread-safe.</summary>
     long IndexBytes => 0;
 
     /// <summary>
@@ -44,40 +44,46 @@ public interface IRecordStore : IDisposable
     void Append(in RecordId id, ReadOnlySpan<byte> record);
 
     /// <summary>
-    /// True and the record's bytes (a copy) when it is in memory or was found; false when reclaim has dropped it. May
-    /// wait for the disk.
+    /// Returns true and a copy of the record's bytes, or false if a reclaim pass has dropped the record. It may block
+    /// on the disk.
     /// </summary>
     bool TryRead(in RecordId id, out byte[] record);
 
     /// <summary>
-    /// As <see cref="TryRead"/>, but no thread is held while the disk reads. Null: reclaim has dropped it.
+    /// Like <see cref="TryRead"/>, but does not block a thread during the disk read. Returns null if a reclaim pass has
+    /// dropped the record.
     /// </summary>
     ValueTask<byte[]?> ReadAsync(RecordId id);
 
-    /// <summary>Many records together; a missing one is null. 64 at a time is best.</summary>
+    /// <summary>
+    /// Reads several records at once. A missing record is returned as null. Batches of 64 perform best.
+    /// </summary>
     void ReadMany(ReadOnlySpan<RecordId> ids, Span<byte[]?> records);
 
     /// <summary>
-    /// As <see cref="ReadMany"/>, but a record that is stored in pieces may be left null. The caller reads those with
-    /// <see cref="TryRead"/> as it needs them, because many of them would take too much memory.
+    /// Like <see cref="ReadMany"/>, but may return null for a large record that is stored in pieces. The caller reads
+    /// such records one at a time with <see cref="TryRead"/>, because many of them would take too much memory.
     /// </summary>
     void ReadManySmall(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => ReadMany(ids, records);
 
-    /// <summary>As <see cref="ReadMany"/>, but no thread is held while the disk reads.</summary>
+    /// <summary>Like <see cref="ReadMany"/>, but does not block a thread during the disk reads.</summary>
     ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records);
 
     /// <summary>
-    /// Cuts here; <paramref name="state"/> is stored with the cut. <paramref name="completed"/> is called once, from
-    /// any thread, with null when the checkpoint was made durable and read back, else with the failure, after which the
-    /// store takes no more writes; a <see cref="FileSystem.DiskFullException"/> alone is none of these: the store goes
-    /// on with its last checkpoint, and another one may be tried. After a <see cref="RecordDamagedException"/> only
-    /// this replica stops. False: one is running already.
+    /// Starts a checkpoint of the records appended so far and of <paramref name="state"/>. Returns false if a
+    /// checkpoint is already running.
     /// </summary>
+    /// <remarks>
+    /// <paramref name="completed"/> is called once, on any thread. It receives null when the checkpoint is durable and
+    /// has been read back, and otherwise the failure. After a <see cref="FileSystem.DiskFullException"/>, the store
+    /// keeps its last checkpoint and the caller may retry. After any other failure, the store accepts no more writes. A
+    /// <see cref="RecordDamagedException"/> stops only this replica.
+    /// </remarks>
     bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed);
 
     /// <summary>
-    /// The same for a state that refers to other files. <paramref name="syncFiles"/> is called on any thread before the
-    /// checkpoint is committed, and its <see cref="IOException"/> fails the checkpoint.
+    /// Starts a checkpoint whose state refers to other files. <paramref name="syncFiles"/> is called on any thread
+    /// before the checkpoint is committed. If it throws an <see cref="IOException"/>, the checkpoint fails.
     /// </summary>
     bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action syncFiles, Action<Exception?> completed)
     {
@@ -94,13 +100,15 @@ public interface IRecordStore : IDisposable
     }
 
     /// <summary>
-    /// Copies what is live before <paramref name="until"/>, an earlier <see cref="LogEnd"/>, behind the newest record
-    /// and begins the log there; the space is given back by the next checkpoint. False: nothing was given back (a
-    /// checkpoint has to come first, the disk has no room for the copies, or the store is being closed). To abort,
-    /// throw from <paramref name="isLive"/>.
+    /// Copies the live records before <paramref name="until"/>, which is an earlier <see cref="LogEnd"/>, to the end of
+    /// the log, and moves the log's begin address to <paramref name="until"/>. The next checkpoint frees the space. To
+    /// abort the pass, throw from <paramref name="isLive"/>.
     /// </summary>
-    /// <exception cref="RecordDamagedException">The log could not be read: file, offset and error.</exception>
-    /// <param name="liveBytes">About how much of the log is live: the copies take no more.</param>
+    /// <param name="liveBytes">The approximate size of the live records, which bounds the space for the copies.</param>
+    /// <returns>False if nothing was reclaimed, because a checkpoint is needed first, the disk is too full for the
+    /// copies, or the store is closing.</returns>
+    /// <exception cref="RecordDamagedException">The log could not be read. The message gives the file, the offset and
+    /// the error.</exception>
     bool Reclaim(long until, long liveBytes, IsLive isLive);
 
     /// <summary>The address at which the log's oldest file ends.</summary>
@@ -113,10 +121,10 @@ public interface IRecordStore : IDisposable
     /// <exception cref="RecordDamagedException">The log could not be read.</exception>
     long? ReclaimOldestFile(IsLive isLive);
 
-    /// <summary>The address behind the newest record; it only grows. The apply thread's.</summary>
+    /// <summary>The address at which the newest record ends. It never decreases. The apply thread owns it.</summary>
     long LogEnd { get; }
 
-    /// <summary>Bytes of the log between its begin and its tail.</summary>
+    /// <summary>The size of the log in bytes, from its begin address to its tail.</summary>
     long LogBytes { get; }
 
     /// <summary>
@@ -133,19 +141,24 @@ public interface IRecordStore : IDisposable
     IScrubTarget? ScrubRecords(IsLive isNeeded) => null;
 }
 
-/// <summary>Whether a record is still reachable: by the index, or newer than its stay's compaction revision.</summary>
+/// <summary>
+/// Whether a record is still reachable, either through the index or because it is newer than its range's compaction
+/// revision.
+/// </summary>
 public delegate bool IsLive(in RecordId id, ReadOnlySpan<byte> record);
 
 public delegate void RecordScan(in RecordId id, in RecordHead record);
 
-/// <summary>Whether a scan can leave out the records of a stay up to this revision and key length.</summary>
+/// <summary>Whether a scan can omit the records of a range incarnation up to this revision and key length.</summary>
 public delegate bool CanSkip(Stay stay, Revision newest, int keyBytesMax);
 
-/// <summary>Opens a group's record store. Kept apart so that simulation can put its twin in.</summary>
+/// <summary>Opens a group's record store. The simulator substitutes an in-memory implementation.</summary>
 public interface IRecordStoreFactory
 {
-    /// <summary>Opens what the directory's MANIFEST names, or an empty store when there is none.</summary>
-    /// <exception cref="StoreDamagedException">A file is missing or damaged.</exception>
+    /// <summary>
+    /// Opens the checkpoint that the directory's MANIFEST names, or an empty store if there is no manifest.
+    /// </summary>
+    /// <exception cref="StoreDamagedException">A file is missing or corrupt.</exception>
     IRecordStore Open(string directory);
 
     /// <summary>Opens a store that logs when it has to rebuild its index.</summary>
@@ -154,7 +167,7 @@ public interface IRecordStoreFactory
     /// <summary>The node's budget for indexes. If it is null, no index page is evicted.</summary>
     IndexBudget? Index => null;
 
-    /// <summary>For stores that hold little: they take the least memory.</summary>
+    /// <summary>A factory for stores with little data, which get the minimum amount of memory.</summary>
     IRecordStoreFactory ForFewRecords => this;
 
     /// <summary>
@@ -168,20 +181,26 @@ public interface IRecordStoreFactory
     /// <summary>The records that all open stores hold in their record memory, in bytes. Thread-safe.</summary>
     long RecordBytes => 0;
 
-    /// <summary>The memory of the open stores' own indexes that reclaimed records have left. Thread-safe.</summary>
+    /// <summary>
+    /// The unused memory that reclaimed records have left in the hash tables of the open stores. Thread-safe.
+    /// </summary>
     long SpareIndexBytes => 0;
 
-    /// <summary>Another store has taken the place of one that held much, to which nobody refers any more.</summary>
+    /// <summary>
+    /// Reports that a large store was replaced and is no longer referenced, so its memory can be collected.
+    /// </summary>
     void Replaced()
     {
     }
 
     /// <summary>
-    /// What the stores do when nobody has written to the node's log for a while; null: nothing. From any thread, and
-    /// quick.
+    /// The action to call when the node's WAL has been idle for a while, or null if there is none. It returns quickly,
+    /// and any thread may call it.
     /// </summary>
     Action? WhenLogIsQuiet => null;
 
-    /// <summary>What the stores do after each write to the node's log, or null. It is quick.</summary>
+    /// <summary>
+    /// The action to call after each write to the node's WAL, or null if there is none. It returns quickly.
+    /// </summary>
     Action? WhenLogIsWritten => null;
 }

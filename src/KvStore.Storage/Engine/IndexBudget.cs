@@ -4,8 +4,9 @@ using KvStore.Storage.Engine.Index.Paging;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The memory for the indexes of all stores of a node (docs/internals/decisions/paged-index.md). History may take a
-/// quarter. Cached pages get what the parts that cannot be evicted leave, but at least a sixteenth. Thread-safe.
+/// The memory budget for the indexes of all stores of a node (docs/internals/decisions/paged-index.md). History may use
+/// a quarter of it. The page cache gets the remainder after the memory that cannot be evicted, but at least a
+/// sixteenth. Thread-safe.
 /// </summary>
 public sealed class IndexBudget(long limitBytes)
 {
@@ -15,7 +16,7 @@ public sealed class IndexBudget(long limitBytes)
     private const int HistoryShare = 4, CacheShareMin = 16, SettledShare = 16;
     private const long SettledBytesPerRangeMax = 8 << 20;
 
-    /// <summary>Its own lock.</summary>
+    /// <summary>The consumers of the budget. The list is also the lock that guards it.</summary>
     private readonly List<IIndexMemory> _users = [];
     private long _historyBytesMax = long.MaxValue, _settledBytesMax = SettledBytesPerRangeMax;
 
@@ -44,13 +45,16 @@ public sealed class IndexBudget(long limitBytes)
 
     internal PageCache Cache { get; } = new();
 
-    /// <summary>From 128 to 4,096. Tests use small pages and partitions, so that few keys fill many of them.</summary>
+    /// <summary>
+    /// The page size, from 128 to 4,096 bytes. Tests use small pages and partitions, so that a few keys fill many of
+    /// them.
+    /// </summary>
     internal int PageBytes { get; init; } = 4096;
 
     /// <summary>The size at which a partition is split.</summary>
     internal int PartitionPages { get; init; } = 128;
 
-    /// <summary>The keys that one step of a sweep moves, which takes about a millisecond.</summary>
+    /// <summary>The number of keys that one step of a sweep moves. A step takes about a millisecond.</summary>
     internal int StepKeys { get; init; } = 2048;
 
     /// <summary>Each range may retain this much history, however small the budget is.</summary>
@@ -96,7 +100,9 @@ public sealed class IndexBudget(long limitBytes)
         }
     }
 
-    /// <summary>Ranges with little history leave their share to the others.</summary>
+    /// <summary>
+    /// Returns the history quota per range. Ranges with little history leave their unused quota to the others.
+    /// </summary>
     private long FairShareOfHistory()
     {
         var (bytes, left) = (limitBytes / HistoryShare, _users.Count);

@@ -1,9 +1,9 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Remembers recent counts of large intervals of one range. A paged list counts its remaining keys with every page,
-/// always at one revision and up to one end. With an earlier count, only the keys between the two starts are visited,
-/// so the whole list takes linear instead of quadratic time. Thread-safe.
+/// Caches recent key counts of large intervals of one range. A paginated list counts its remaining keys for every page,
+/// always at the same revision and up to the same end key. With a cached count, only the keys between the two start
+/// keys are visited, so the whole list takes linear instead of quadratic time. Thread-safe.
 /// </summary>
 internal sealed class IntervalCounts
 {
@@ -19,7 +19,7 @@ internal sealed class IntervalCounts
     /// <summary>How many keys have been visited so far. It is not exact under concurrent calls.</summary>
     internal long KeysVisited { get; private set; }
 
-    /// <param name="snapshot">Of a published revision, whose keys never change.</param>
+    /// <param name="snapshot">A snapshot of a published revision, whose keys never change.</param>
     public long Count(RangeSnapshot snapshot, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
     {
         if (!KeyBounds.IsBefore(start, end)) return 0;

@@ -6,16 +6,23 @@ namespace KvStore.Storage.Engine;
 /// <summary>Estimates how a range's bytes are distributed over its keys, from the index alone. Thread-safe.</summary>
 public static class KeyHistogram
 {
-    /// <summary>The most index leaves that one histogram reads, and about the number of its buckets.</summary>
+    /// <summary>
+    /// The maximum number of index leaves that one histogram reads. It is also the approximate number of buckets.
+    /// </summary>
     private const int Samples = 256;
 
-    /// <summary>With more partitions, their sizes are exact enough, and samples would wait for the disk.</summary>
+    /// <summary>
+    /// With more partitions than this, their sizes are accurate enough, and sampling would have to wait for the disk.
+    /// </summary>
     private const int SampledPartitionsMax = 16;
 
-    /// <summary>The most keys in memory that one histogram reads. It also reads as many pages as leaves.</summary>
+    /// <summary>
+    /// The maximum number of in-memory keys that one histogram reads. It also reads up to as many index pages as
+    /// leaves.
+    /// </summary>
     public const int KeysReadMax = Samples * Leaf.Capacity;
 
-    /// <summary>A small range is read whole. In a larger one, evenly spaced leaves stand for the rest.</summary>
+    /// <summary>A small range is read completely. A larger range is estimated from evenly spaced leaves.</summary>
     /// <exception cref="SnapshotEndedException">The range was split or dropped, or its store is closed.</exception>
     public static List<KeyBucket> Of(RangeReader range)
     {
@@ -42,7 +49,10 @@ public static class KeyHistogram
         return range.Index.Paged is null ? buckets : WithPagedKeys(range.Index, buckets, bucketBytes);
     }
 
-    /// <summary>The keys in memory lie between the paged ones, so each bucket of the result is a single key.</summary>
+    /// <summary>
+    /// Adds the paged keys to a histogram. They interleave with the in-memory keys, so each bucket of the result has a
+    /// single key.
+    /// </summary>
     private static List<KeyBucket> WithPagedKeys(RangeIndex index, List<KeyBucket> resident, long bucketBytes)
     {
         var (points, gathered) = (resident.ConvertAll(bucket => bucket with { Last = bucket.First }), 0.0);

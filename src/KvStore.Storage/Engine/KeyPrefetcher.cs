@@ -5,9 +5,10 @@ using KvStore.Storage.Engine.Index;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Loads into the CPU's cache what writes to keys of any number of ranges will use. A put follows a chain of references
-/// from its range to its newest version, and in a group with many ranges most of them are cache misses. Each pass
-/// follows one link for all keys, so that the misses overlap. Only the apply thread may use it.
+/// Prefetches the memory that a batch of writes will use, across any number of ranges. A put follows a chain of
+/// references from its range to the key's newest version, and in a group with many ranges most of them cause cache
+/// misses. Each pass follows one reference for all keys, so that the misses overlap. Only the apply thread may use this
+/// class.
 /// </summary>
 public static class KeyPrefetcher
 {
@@ -46,7 +47,7 @@ public static class KeyPrefetcher
         }
     }
 
-    /// <summary>Fetches the keys with which <see cref="KeyBounds.Contains"/> compares.</summary>
+    /// <summary>Prefetches the start and end keys that <see cref="KeyBounds.Contains"/> reads.</summary>
     public static void Fetch(KeyBounds bounds)
     {
         if (!bounds.Start.IsEmpty) CacheLine.Fetch(ref MemoryMarshal.GetReference(bounds.Start.Span));

@@ -7,8 +7,8 @@ namespace KvStore.Storage.Engine;
 public static class KeySizes
 {
     /// <summary>
-    /// Visits the keys of evenly spaced index leaves and pages, or all keys if they are few. Each key comes with its
-    /// size and the number of keys that it stands for.
+    /// Visits the keys of evenly spaced index leaves and pages, or all keys if there are few. Each key is reported with
+    /// its size and the number of keys that it represents.
     /// </summary>
     /// <exception cref="SnapshotEndedException">The range was split or dropped, or its store is closed.</exception>
     /// <exception cref="RecordDamagedException">An index page is corrupt.</exception>

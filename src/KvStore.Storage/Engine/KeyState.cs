@@ -1,6 +1,8 @@
 namespace KvStore.Storage.Engine;
 
-/// <summary>What the index knows of a key's newest record without reading it. A deleted key is not found.</summary>
+/// <summary>
+/// The metadata of a key's newest record, which the index provides without reading the record. A deleted key has none.
+/// </summary>
 public readonly record struct KeyState(Revision Create, Revision Modified, ulong Version, ulong Lease)
 {
     /// <inheritdoc cref="StoredRecord.Deadline"/>

@@ -1,32 +1,34 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Where a store's log ended at its checkpoints, so that a reclaim pass goes no further than what can be dead: records
-/// are appended in the order of their revisions, and only those superseded at a revision that was dropped are. What is
-/// newer would be copied for nothing (docs/internals/decisions/record-store.md).
+/// Records where a store's log ended at each checkpoint, so that a reclaim pass covers only the part that can contain
+/// dead records. Records are appended in revision order, and a record is dead only if it was superseded at a revision
+/// that has been dropped. A pass over the newer log would only copy live records
+/// (docs/internals/decisions/record-store.md).
 /// </summary>
 internal sealed class LogMarks
 {
     /// <summary>
-    /// Oldest first. Guarded by itself. None lies before a copy that a pass has made: the next pass would end between a
-    /// tombstone and a copy of what it deletes, and bring the key back (docs/internals/decisions/record-store.md, rule
-    /// 2).
+    /// The marks, oldest first. The list is also the lock that guards it. No mark may precede a copy that a pass has
+    /// made. Otherwise, the next pass could end between a tombstone and a copy of the deleted record, and the key would
+    /// reappear (docs/internals/decisions/record-store.md, rule 2).
     /// </summary>
     private readonly List<Mark> _marks = [];
 
     public sealed record Mark(long End, Dictionary<Stay, Revision> Revisions)
     {
-        /// <summary>Whether its checkpoint has completed. Only then can a pass end here.</summary>
+        /// <summary>Whether the mark's checkpoint has completed. A pass may end only at a durable mark.</summary>
         public bool IsDurable { get; set; }
     }
 
-    /// <summary>Marks the end of the log. The apply thread calls it at the cut of a checkpoint.</summary>
+    /// <summary>Marks the end of the log. The apply thread calls it when it starts a checkpoint.</summary>
     public Mark Add(IRecordStore records, IEnumerable<RangeStore> ranges)
     {
         var revisions = ranges.ToDictionary(range => range.Stay, range => range.Revision);
         lock (_marks)
         {
-            // Otherwise, a pass could copy records and clear the marks between reading the end and adding the mark.
+            // The log's end is read under the lock. Otherwise, a pass could copy records and clear the marks before
+            // this mark is added.
             _marks.Add(new Mark(records.LogEnd, revisions));
             return _marks[^1];
         }
@@ -51,13 +53,15 @@ internal sealed class LogMarks
                     range => Distance(mark.Revisions.GetValueOrDefault(range.Range.Stay), range.Dropped)))?.End;
     }
 
-    /// <summary>The log begins there now.</summary>
+    /// <summary>Removes the marks up to the log's new begin address.</summary>
     public void ForgetThrough(long begin)
     {
         lock (_marks) _marks.RemoveAll(mark => mark.End <= begin);
     }
 
-    /// <summary>A pass has made copies: only marks behind them count.</summary>
+    /// <summary>
+    /// Removes all marks after a pass has copied records, because only marks after the copies are valid.
+    /// </summary>
     public void Clear()
     {
         lock (_marks) _marks.Clear();

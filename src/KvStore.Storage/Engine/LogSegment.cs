@@ -5,18 +5,21 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// One file of a record log. What is written goes past the page cache, since its records stay in memory for now and
-/// most are never read from here; the first read of a block can bring all of it into the page cache, so that what
-/// has left memory is soon read from there (docs/internals/decisions/files.md).
+/// One file of a record log. Writes bypass the page cache, because new records are still in memory and most are never
+/// read from the file. The first read of a block can load the whole block into the page cache, which then serves the
+/// records that were evicted from memory (docs/internals/decisions/files.md).
 /// </summary>
 internal sealed class LogSegment(IFile file) : IDisposable
 {
     private const int BlockBytes = 128 << 10;
 
-    /// <summary>Its own lock. By number of the block: written and not read since.</summary>
+    /// <summary>
+    /// One bit per block, set if the block was written and has not been read since. The array is also the lock that
+    /// guards it.
+    /// </summary>
     private readonly BitArray _unread = new(0);
 
-    /// <summary>Durable when it returns.</summary>
+    /// <summary>Writes the data at the given pace, and syncs the file.</summary>
     public void Write(ReadOnlySpan<byte> data, long at, PagePace pace)
     {
         lock (file)
@@ -39,7 +42,7 @@ internal sealed class LogSegment(IFile file) : IDisposable
         }
     }
 
-    /// <summary>Starts to bring those blocks of a span into the page cache that nobody has read yet.</summary>
+    /// <summary>Starts to load the blocks of a span into the page cache, unless they have been read before.</summary>
     public void CacheBlocks(long at, int length)
     {
         for (var block = BlockOf(at); block <= BlockOf(at + length - 1); block++)
@@ -48,7 +51,7 @@ internal sealed class LogSegment(IFile file) : IDisposable
 
     public int Read(Span<byte> buffer, long at) => file.ReadAt(buffer, at);
 
-    /// <summary>As <see cref="IFile.TryReadWithoutWaiting"/>.</summary>
+    /// <inheritdoc cref="IFile.TryReadWithoutWaiting"/>
     public bool TryReadWithoutWaiting(Span<byte> buffer, long at) => file.TryReadWithoutWaiting(buffer, at);
 
     public void Dispose() => file.Dispose();

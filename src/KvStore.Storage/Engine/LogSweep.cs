@@ -7,10 +7,13 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 internal sealed class LogSweep
 {
-    /// <summary>Where the log ended when the sweep began. The records behind it are copies or newer.</summary>
+    /// <summary>The end of the log when the sweep began. Later records are either copies or new writes.</summary>
     private long _end;
 
-    /// <summary>The slack that the last sweep could not remove. Without it, sweeps would repeat forever.</summary>
+    /// <summary>
+    /// The overhead in bytes that the last sweep could not free. If it were not subtracted from the expected gain,
+    /// sweeps would repeat forever.
+    /// </summary>
     private long _slackLeft;
 
     /// <summary>Whether the file that ends at this address is part of the sweep.</summary>

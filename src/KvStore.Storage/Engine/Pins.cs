@@ -1,20 +1,23 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The revisions that snapshots of one range still read at. Whoever takes a pin gives it back in time: after 60 s at
-/// the latest, but for a RaftSnapshot, which a follower takes as long as it needs. Short critical sections under one
-/// lock: taking a pin and choosing how far to drop exclude each other.
+/// Tracks the revisions that the open snapshots of one range still read. The owner of a pin must release it within 60
+/// s, except for a Raft snapshot, which stays pinned for as long as the follower needs. One briefly held lock makes
+/// taking a pin and choosing how much history to drop mutually exclusive.
 /// </summary>
 internal sealed class Pins
 {
     private readonly Lock _lock = new();
     private readonly HashSet<Pin> _pins = [];
-    /// <summary>Changes whenever a pin went away or moved, so that the apply thread knows when to look again.</summary>
+    /// <summary>
+    /// Incremented whenever a pin is released or moved, which tells the apply thread that more history may be
+    /// droppable.
+    /// </summary>
     private int _ended;
 
     public int Ended => Volatile.Read(ref _ended);
 
-    /// <param name="choose">Runs under the lock: the lowest revision to keep.</param>
+    /// <param name="choose">Returns the lowest revision to keep. It runs under the lock.</param>
     public Pin Take(Func<Revision> choose)
     {
         lock (_lock)
@@ -26,8 +29,8 @@ internal sealed class Pins
     }
 
     /// <summary>
-    /// Another hold on what a pin holds, even if history below that was given up for new readers; null when the pin has
-    /// ended.
+    /// Creates a second pin at the same revision, even if that revision is already compacted for new readers. Returns
+    /// null if the pin has been released.
     /// </summary>
     public Pin? Fork(Pin pin)
     {
@@ -50,7 +53,9 @@ internal sealed class Pins
         }
     }
 
-    /// <summary>The lower of a limit and the lowest pin; <paramref name="announce"/> runs under the lock.</summary>
+    /// <summary>
+    /// Returns the minimum of the limit and all pinned revisions. <paramref name="announce"/> runs under the lock.
+    /// </summary>
     public Revision Limit(Revision limit, Action announce)
     {
         lock (_lock)
@@ -83,12 +88,14 @@ internal sealed class Pins
     }
 }
 
-/// <summary>One snapshot's hold on history.</summary>
+/// <summary>Prevents the history that one snapshot reads from being dropped.</summary>
 internal sealed class Pin(Pins pins, Revision revision)
 {
     private bool _hasEnded;
 
-    /// <summary>Changed only under the lock of its <see cref="Pins"/>, and only upwards.</summary>
+    /// <summary>
+    /// The pinned revision. It only increases, and changes only under the lock of its <see cref="Pins"/>.
+    /// </summary>
     public Revision Revision { get; set; } = revision;
     public bool HasEnded => Volatile.Read(ref _hasEnded);
     public void MarkEnded() => Volatile.Write(ref _hasEnded, true);

@@ -3,16 +3,16 @@ using KvStore.Storage.Engine.Index;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// What the store itself keeps of a stay beside its records. It travels in a RaftSnapshot so that the receiver creates
-/// the same range.
+/// The store's metadata about a range incarnation. A Raft snapshot includes it, so that the receiver can create the
+/// same range.
 /// </summary>
-/// <param name="Stay">The stay.</param>
+/// <param name="Stay">The range incarnation.</param>
 /// <param name="Revision">The newest published revision.</param>
-/// <param name="CompactRevision">History below it is gone.</param>
-/// <param name="Start">The first key that may lie in it; empty: no bound.</param>
-/// <param name="End">The first key behind it; empty: no bound.</param>
-/// <param name="Lineage">The stays that it was split from, nearest first: records up to the named revision carry their
-/// ids.</param>
+/// <param name="CompactRevision">The oldest readable revision.</param>
+/// <param name="Start">The inclusive start key, or empty for no bound.</param>
+/// <param name="End">The exclusive end key, or empty for no bound.</param>
+/// <param name="Lineage">The range incarnations that this range was split from, nearest first. Records up to an
+/// ancestor's revision have that ancestor in their ids.</param>
 public sealed record RangeDescription(Stay Stay, Revision Revision, Revision CompactRevision,
     ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, IReadOnlyList<RangeAncestor> Lineage)
 {
@@ -21,7 +21,10 @@ public sealed record RangeDescription(Stay Stay, Revision Revision, Revision Com
 
     internal bool Holds(ReadOnlySpan<byte> key) => new KeyBounds(Start, End).Contains(key);
 
-    /// <summary>0 for the own stay, 1… for an ancestor, -1 when a record with this id cannot be the range's.</summary>
+    /// <summary>
+    /// Returns 0 if this range incarnation wrote the record, the ancestor's position from 1 if it was inherited, or -1
+    /// if the record cannot belong to this range.
+    /// </summary>
     internal int LineageOf(in RecordId id)
     {
         if (id.Stay == Stay) return 0;
@@ -37,5 +40,5 @@ public sealed record RangeDescription(Stay Stay, Revision Revision, Revision Com
     private Stay StayOf(int lineage) => lineage == 0 ? Stay : Lineage[lineage - 1].Stay;
 }
 
-/// <summary>A stay that a range was split from, and the newest revision that came from it.</summary>
+/// <summary>A range incarnation that a range was split from, and the newest revision inherited from it.</summary>
 public readonly record struct RangeAncestor(Stay Stay, Revision UpTo);

@@ -3,8 +3,8 @@ using KvStore.Storage.Engine.Index;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// What readers see of the multi-version data of one stay: published revisions alone, from any thread, lock-free
-/// against the apply thread, which writes by <see cref="RangeStore"/>.
+/// Read access to the multi-version data of one range incarnation. Readers see only published revisions, may run on any
+/// thread, and do not block the apply thread, which writes through <see cref="RangeStore"/>.
 /// </summary>
 public abstract class RangeReader
 {
@@ -13,25 +13,27 @@ public abstract class RangeReader
     private protected readonly RangeIndex _index;
     private protected readonly RangeDescription _description;
 
-    /// <summary>Readers filter by it; it is written after everything that it makes visible.</summary>
+    /// <summary>The newest revision that readers may see. It is written after all data that it makes visible.</summary>
     private protected ulong _published;
     /// <summary>
-    /// Written before anything below it is dropped, so that a reader who missed a version sees why. Never above
-    /// <see cref="_published"/>.
+    /// The compaction revision. It is written before older history is dropped, so a reader that misses a version can
+    /// detect the compaction. It never exceeds <see cref="_published"/>.
     /// </summary>
     private protected ulong _compacted;
     /// <summary>
-    /// How far the index was really dropped: at most <see cref="_compacted"/>, held back by pins. Written after the
-    /// drop was done (rule 2 of reclaim depends on it).
+    /// The revision up to which the index has actually dropped history. It is at most <see cref="_compacted"/>, and
+    /// pins can keep it lower. It is written after the drop, which reclaim passes rely on (rule 2 of
+    /// docs/internals/decisions/record-store.md).
     /// </summary>
     private protected ulong _dropped;
     /// <summary>
-    /// Set before anything of a dropped range is reclaimed, so that a reader who misses a record sees why.
+    /// Set before any record of a dropped range is reclaimed, so a reader that misses a record can detect that the
+    /// range was dropped.
     /// </summary>
     private protected volatile bool _hasEnded;
     /// <summary>
-    /// Set before a split hides keys in the index. A reader looks at it after each lookup, so that it never takes a
-    /// hidden key for a missing one.
+    /// Set before a split hides keys in the index. A reader checks it after each lookup, so that it never mistakes a
+    /// hidden key for a missing key.
     /// </summary>
     private protected volatile bool _wasSplit;
     /// <summary>Set from the end of a compaction's first step until its last step is done.</summary>
@@ -47,26 +49,26 @@ public abstract class RangeReader
     public Stay Stay => _description.Stay;
     /// <summary>The newest published revision.</summary>
     public Revision Revision => new(Volatile.Read(ref _published));
-    /// <summary>History below this is gone.</summary>
+    /// <summary>The oldest readable revision.</summary>
     public Revision CompactRevision => new(Volatile.Read(ref _compacted));
-    /// <summary>Keys that exist (newest version, deleted ones not counted).</summary>
+    /// <summary>The number of keys that currently exist, which excludes deleted keys.</summary>
     public long Keys => Index.Tables.LiveKeys;
-    /// <summary>Live bytes of keys and values (newest versions).</summary>
+    /// <summary>The total size of the existing keys and their newest values.</summary>
     public long Bytes => Index.Tables.LiveBytes;
-    /// <summary>Bytes of all records that can be read, older versions and tombstones included.</summary>
+    /// <summary>The total size of all readable records, including older versions and tombstones.</summary>
     public long RecordBytes => Index.Tables.RecordBytes;
-    /// <summary>Bytes of older versions and tombstones alone: what compaction could drop.</summary>
+    /// <summary>The total size of older versions and tombstones, which a compaction could free.</summary>
     public long HistoryBytes => Math.Max(0, RecordBytes - Bytes - Keys * StoredRecord.HeaderBytes);
     /// <summary>Whether <see cref="HistoryBytes"/> includes compacted history that the next steps will free.</summary>
     public bool IsFreeingHistory => _isInBacklog;
     /// <summary>Whether the index still has keys that a split has given to another range.</summary>
     public bool HasHiddenKeys => Index.Resident.HasHiddenKeys;
-    /// <summary>What a RaftSnapshot's receiver needs to create the same range.</summary>
+    /// <summary>The metadata that the receiver of a Raft snapshot needs to create the same range.</summary>
     public RangeDescription Description => _description with { Revision = Revision, CompactRevision = CompactRevision };
 
     /// <summary>
-    /// The compaction that would bring the history within the range's share of the <see cref="IndexBudget"/>, with an
-    /// eighth to spare. Null if the history fits, or if such a compaction has just been applied.
+    /// The compaction revision that would bring the history within the range's quota of the <see cref="IndexBudget"/>,
+    /// with an eighth to spare. Null if the history fits, or if such a compaction has just been applied.
     /// </summary>
     public Revision? CompactionForMemory
     {
@@ -85,17 +87,17 @@ public abstract class RangeReader
     internal IntervalCounts Counts { get; } = new();
 
     /// <summary>
-    /// As <see cref="RangeSnapshot.Count"/> on a snapshot from <see cref="Snapshot"/>, but cheap for the rest of an
+    /// Like <see cref="RangeSnapshot.Count"/> on a snapshot from <see cref="Snapshot"/>, but cheap for the rest of an
     /// interval that was recently counted at the same revision.
     /// </summary>
     public long Count(RangeSnapshot snapshot, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
         Counts.Count(snapshot, start, end);
 
-    /// <summary>The newest published version (null revision) or the one at a revision.</summary>
-    /// <exception cref="CompactedException">at &lt; CompactRevision.</exception>
-    /// <exception cref="FutureRevisionException">at &gt; Revision.</exception>
+    /// <summary>Gets a key's value at a revision, or its newest published value if the revision is null.</summary>
+    /// <exception cref="CompactedException">The revision has been compacted.</exception>
+    /// <exception cref="FutureRevisionException">The revision has not been published yet.</exception>
     /// <exception cref="SnapshotEndedException">The range was dropped and its records are reclaimed.</exception>
-    /// <exception cref="RecordDamagedException">The record is not what was written.</exception>
+    /// <exception cref="RecordDamagedException">The record is corrupt.</exception>
     public bool TryGet(ReadOnlySpan<byte> key, Revision? at, out KeyValue value)
     {
         while (TryFind(key, at, out var found))
@@ -112,7 +114,8 @@ public abstract class RangeReader
     }
 
     /// <summary>
-    /// As <see cref="TryGet"/>, but no thread is held while the disk reads. Null: there is no such key.
+    /// Like <see cref="TryGet"/>, but does not block a thread during disk reads. Returns null if the key does not
+    /// exist.
     /// </summary>
     /// <inheritdoc cref="TryGet"/>
     public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, Revision? at) =>
@@ -145,7 +148,7 @@ public abstract class RangeReader
         }
     }
 
-    /// <summary>A version that a reader saw, and the index that it saw it in.</summary>
+    /// <summary>A version that a reader has found, and the index in which it was found.</summary>
     private readonly record struct Found(RangeIndex Index, RecordId Id, int Lineage, Revision At);
 
     private bool TryFind(ReadOnlySpan<byte> key, Revision? at, out Found found)
@@ -168,7 +171,9 @@ public abstract class RangeReader
         }
     }
 
-    /// <summary>A record that is not there has to have been reclaimed meanwhile: then the reader asks again.</summary>
+    /// <summary>
+    /// Throws unless a missing record was reclaimed after the index lookup, in which case the reader retries.
+    /// </summary>
     private void RequireReclaimed(ReadOnlySpan<byte> key, in Found found)
     {
         if (_hasEnded) throw new SnapshotEndedException(found.At);
@@ -178,19 +183,18 @@ public abstract class RangeReader
     }
 
     /// <summary>
-    /// The values of many keys. Those that are not in memory are read from the disk together, and no thread is held
-    /// meanwhile.
+    /// Gets the values of several keys. Values that are not in memory are read from the disk together, without blocking
+    /// a thread.
     /// </summary>
-    /// <param name="keys">At most 64 are best.</param>
-    /// <param name="values">Null: the key does not exist. As long as <paramref name="keys"/>.</param>
-    /// <param name="bytesMax">So many bytes of values are read, but for the last one.</param>
+    /// <param name="keys">The keys. Batches of up to 64 perform best.</param>
+    /// <param name="values">Receives one value per key, or null if the key does not exist.</param>
+    /// <param name="bytesMax">The read stops after the value that reaches this total size.</param>
     /// <param name="at">A published revision, or null for the newest value of each key.</param>
-    /// <returns>
-    /// How many of the keys were read: all, or as many as <paramref name="bytesMax"/> allowed, at least one.
-    /// </returns>
-    /// <exception cref="CompactedException">at &lt; CompactRevision.</exception>
+    /// <returns>The number of keys that were read. It is at least one, and less than all only because of
+    /// <paramref name="bytesMax"/>.</returns>
+    /// <exception cref="CompactedException">The revision has been compacted.</exception>
     /// <exception cref="SnapshotEndedException">The range was dropped and its records are reclaimed.</exception>
-    /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
+    /// <exception cref="RecordDamagedException">A record is corrupt.</exception>
     public ValueTask<int> GetManyAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
         int bytesMax, Revision? at = null)
     {
@@ -226,9 +230,9 @@ public abstract class RangeReader
         return asked;
     }
 
-    /// <param name="Ids">Of the keys that exist.</param>
-    /// <param name="Places">Which keys these are.</param>
-    /// <param name="Records">Their records, once they were read.</param>
+    /// <param name="Ids">The record ids of the keys that exist.</param>
+    /// <param name="Places">The position of each of these keys in the request.</param>
+    /// <param name="Records">The records of these keys, once they have been read.</param>
     /// <param name="At">The revision that the caller asked for, if any.</param>
     private readonly record struct FoundRecords(int Count, RecordId[] Ids, int[] Places, byte[]?[] Records,
         Revision? At);
@@ -271,20 +275,21 @@ public abstract class RangeReader
         {
             var place = found.Places[i];
             var key = keys[place].Span;
-            // Reclaimed meanwhile: there is a newer version, or the range has ended.
+            // A missing record was reclaimed after the lookup, because the key has a newer version or the range was
+            // dropped.
             values[place] = found.Records[i] is { } record ? Read(record, found.Ids[i], key)
                 : TryGet(key, found.At, out var newer) ? newer : null;
         }
     }
 
     /// <summary>
-    /// A consistent view, O(1) to take. It pins history against compaction until it is disposed. Its owner sees to that
-    /// within 60 s, or as long as a follower takes a RaftSnapshot from it.
+    /// Creates a consistent view in constant time. It pins history against compaction until it is disposed. The owner
+    /// must dispose it within 60 s, unless a follower is still receiving a Raft snapshot from it.
     /// </summary>
-    /// <param name="at">The revision; null: the newest published.</param>
-    /// <param name="history">What it keeps from being dropped.</param>
-    /// <exception cref="CompactedException">at &lt; CompactRevision.</exception>
-    /// <exception cref="FutureRevisionException">at &gt; Revision.</exception>
+    /// <param name="at">The revision, or null for the newest published revision.</param>
+    /// <param name="history">How much history the snapshot pins.</param>
+    /// <exception cref="CompactedException">The revision has been compacted.</exception>
+    /// <exception cref="FutureRevisionException">The revision has not been published yet.</exception>
     /// <exception cref="SnapshotEndedException">The range was split or dropped, or its store is closed.</exception>
     public RangeSnapshot Snapshot(Revision? at = null, SnapshotHistory history = SnapshotHistory.None)
     {
@@ -306,8 +311,9 @@ public abstract class RangeReader
     }
 
     /// <summary>
-    /// A view of the newest published revision that has every record since an earlier one
-    /// (<see cref="RangeSnapshot.RecordsAfter"/>), whatever was compacted meanwhile. Null: the earlier one has ended.
+    /// Creates a snapshot of the newest published revision that can read every record written since an earlier snapshot
+    /// (<see cref="RangeSnapshot.RecordsAfter"/>), regardless of compactions in between. Returns null if the earlier
+    /// snapshot has been released.
     /// </summary>
     public RangeSnapshot? SnapshotAfter(RangeSnapshot earlier)
     {
@@ -317,12 +323,12 @@ public abstract class RangeReader
     }
 
     /// <summary>
-    /// Reads all writes after a revision, in order, now and as they come. What lies behind its position stays until it
-    /// is disposed, which its owner sees to within 60 s (docs/guide/watches.md).
+    /// Creates a cursor over all existing and future writes after a revision, in order. The cursor pins the writes
+    /// after its position until it is disposed, which the owner must do within 60 s (docs/guide/watches.md).
     /// </summary>
-    /// <param name="after">The revision before the first that is wanted.</param>
-    /// <exception cref="CompactedException">after &lt; CompactRevision.</exception>
-    /// <exception cref="FutureRevisionException">after &gt; Revision.</exception>
+    /// <param name="after">The revision after which reading starts.</param>
+    /// <exception cref="CompactedException">The revision has been compacted.</exception>
+    /// <exception cref="FutureRevisionException">The revision has not been published yet.</exception>
     /// <exception cref="SnapshotEndedException">The range was dropped or its store is closed.</exception>
     public WriteCursor ReadWrites(Revision after)
     {
@@ -352,7 +358,10 @@ public abstract class RangeReader
         return !isChanged && since <= through && since >= CompactRevision && !_wasSplit;
     }
 
-    /// <summary>The same for all keys of [start, end). An empty end is that of the range.</summary>
+    /// <summary>
+    /// Whether no key in [start, end) had a put or delete between the revisions. An empty end means the end of the
+    /// range.
+    /// </summary>
     /// <param name="visit">Called once for each key that is examined, equally often on every replica.</param>
     public bool IsUnchanged(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, Revision since, Revision through,
         Action? visit = null)

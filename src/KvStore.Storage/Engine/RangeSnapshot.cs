@@ -9,7 +9,9 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 public sealed class RangeSnapshot : IDisposable
 {
-    /// <summary>What a record counts for in a page beside its key and value.</summary>
+    /// <summary>
+    /// The bytes that each record counts toward a page's size limit, in addition to its key and value.
+    /// </summary>
     internal const int RecordOverheadBytes = 32;
 
     private readonly IRecordStore _records;
@@ -20,11 +22,13 @@ public sealed class RangeSnapshot : IDisposable
         (_records, _index, Description, _pin) = (records, index, description, pin);
 
     public Revision Revision => Description.Revision;
-    /// <summary>The range as it was when the snapshot was taken: what a RaftSnapshot says before the records.</summary>
+    /// <summary>
+    /// The range's metadata when the snapshot was taken. A Raft snapshot sends it before the records.
+    /// </summary>
     public RangeDescription Description { get; }
 
-    /// <summary>Live keys in [start, end) in order (an empty end: to the end of the range).</summary>
-    /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
+    /// <summary>Returns the live keys in [start, end) in order. An empty end means the end of the range.</summary>
+    /// <exception cref="RecordDamagedException">A record is corrupt.</exception>
     public IEnumerable<KeyValue> Scan(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
         ScanOrder order = ScanOrder.Ascending, ScanContent content = ScanContent.KeysAndValues)
     {
@@ -43,13 +47,13 @@ public sealed class RangeSnapshot : IDisposable
     }
 
     /// <summary>
-    /// The first live keys in [start, end) by the order, as many as both limits allow and at least one. No thread is
-    /// held while the disk reads, and no record is read that does not go into the page.
+    /// Returns the first live keys of [start, end) in the given order, as many as both limits allow and at least one.
+    /// It does not block a thread while it reads records, and reads only the records that it returns.
     /// </summary>
-    /// <param name="limit">Keys.</param>
-    /// <param name="bytesMax">Of keys, values and 32 for each.</param>
-    /// <returns>What was found, and whether there is more.</returns>
-    /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
+    /// <param name="limit">The maximum number of keys.</param>
+    /// <param name="bytesMax">The maximum size of the keys and values, plus 32 bytes per key.</param>
+    /// <returns>The keys and values, and whether more keys follow.</returns>
+    /// <exception cref="RecordDamagedException">A record is corrupt.</exception>
     public async ValueTask<(List<KeyValue> Values, bool More)> ReadPageAsync(ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end, ScanOrder order, ScanContent content, int limit, long bytesMax)
     {
@@ -167,7 +171,7 @@ public sealed class RangeSnapshot : IDisposable
         while (next is not null);
     }
 
-    /// <summary>The number of live keys in [start, end). Takes time linear in it.</summary>
+    /// <summary>Counts the live keys in [start, end). The time is linear in the result.</summary>
     public long Count(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
     {
         var page = new IndexPage();
@@ -184,14 +188,16 @@ public sealed class RangeSnapshot : IDisposable
     }
 
     /// <summary>
-    /// Every record of the range from revision <paramref name="from"/> on up to the snapshot's, in (revision, sub)
-    /// order, tombstones included: for RaftSnapshot and watches. Of what is at or before the compaction revision only
-    /// the keys' then newest records. The snapshot was taken with <see cref="SnapshotHistory.All"/>. Sorting the part
-    /// before the compaction revision takes about 10 bytes of memory per key.
+    /// Returns every record from revision <paramref name="from"/> up to the snapshot's revision, including tombstones,
+    /// ordered by revision and sub-revision. Raft snapshots and watches use it. Up to the compaction revision, only
+    /// each key's newest record at that revision is returned, and sorting these takes about 10 bytes of memory per key.
+    /// The snapshot must have been taken with <see cref="SnapshotHistory.All"/>.
     /// </summary>
     public IEnumerable<(RecordId Id, byte[] Record)> Records(Revision from) => RecordsIn(from, default, default);
 
-    /// <summary>The same for the keys in [start, end). An empty end is that of the range.</summary>
+    /// <summary>
+    /// Like <see cref="Records"/>, for the keys in [start, end). An empty end means the end of the range.
+    /// </summary>
     public IEnumerable<(RecordId Id, byte[] Record)> RecordsIn(Revision from, ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end)
     {
@@ -204,8 +210,8 @@ public sealed class RangeSnapshot : IDisposable
     }
 
     /// <summary>
-    /// Every record written after <paramref name="revision"/> up to the snapshot's revision, in order: of a snapshot
-    /// that <see cref="RangeReader.SnapshotAfter"/> took after one of that revision.
+    /// Returns every record written after <paramref name="revision"/> up to the snapshot's revision, in order. This
+    /// snapshot must come from <see cref="RangeReader.SnapshotAfter"/>, called with a snapshot of that revision.
     /// </summary>
     public IEnumerable<(RecordId Id, byte[] Record)> RecordsAfter(Revision revision)
     {
@@ -222,7 +228,7 @@ public sealed class RangeSnapshot : IDisposable
         foreach (var ids in batches)
         {
             var records = new byte[]?[ids.Length];
-            // A store that was closed cannot be read, and has ended its snapshots before.
+            // A closed store must not be read. It releases its snapshots before it closes, so this check detects that.
             ThrowIfEnded();
             _records.ReadManySmall(ids, records);
             ThrowIfEnded();
@@ -267,7 +273,7 @@ public sealed class RangeSnapshot : IDisposable
             more = _index.Resident.ReadJournal(ref place, after, Revision, page);
             int count = 0;
             for (int i = 0; i < page.Count; i++) if (wanted.Holds(page.Key(i))) writes[count++] = i;
-            // A store that was closed cannot be read, and has ended its snapshots before.
+            // A closed store must not be read. It releases its snapshots before it closes, so this check detects that.
             ThrowIfEnded();
             var records = JournalRecords.Read(_records, Description, page, writes.AsSpan(0, count));
             ThrowIfEnded();

@@ -5,13 +5,15 @@ using KvStore.Storage.Engine.Index.Paging;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The multi-version data of one stay, for the group's apply thread alone, which writes it. Everybody else has the
-/// <see cref="RangeReader"/> that it is.
+/// Write access to the multi-version data of one range incarnation. Only the group's apply thread may use it. Other
+/// threads use its base class, <see cref="RangeReader"/>.
 /// </summary>
 public sealed class RangeStore : RangeReader
 {
     private const uint TombstoneFlag = VersionSlot.TombstoneFlag;
-    /// <summary>Small records are built on the stack, because a buffer per range would not stay in the cache.</summary>
+    /// <summary>
+    /// Small records are built on the stack, because a buffer per range would not stay in the CPU cache.
+    /// </summary>
     private const int StackRecordBytesMax = 512;
     private const int KeptBufferBytesMax = 8 << 20;
 
@@ -35,14 +37,13 @@ public sealed class RangeStore : RangeReader
         QueueSweep();
     }
 
-    /// <summary>The newest revision, including writes of this apply that are not yet published.</summary>
+    /// <summary>The newest revision, including applied writes that are not published yet.</summary>
     public Revision Written => _written;
 
     /// <summary>
-    /// Keys that are about to be looked up: brings what the index has of them near, all at once. At most
-    /// <see cref="TouchedMax"/>.
+    /// Prefetches the index entries of up to <see cref="TouchedMax"/> keys that are about to be looked up.
     /// </summary>
-    /// <param name="hashes">By <see cref="HashOf"/>.</param>
+    /// <param name="hashes">The <see cref="HashOf"/> of each key.</param>
     public void Touch(ReadOnlySpan<ulong> hashes)
     {
         Invariant.That(hashes.Length <= TouchedMax);
@@ -52,15 +53,15 @@ public sealed class RangeStore : RangeReader
 
     public const int TouchedMax = 64;
 
-    /// <summary>The keys that were prefetched so far, each time counted.</summary>
+    /// <summary>The number of keys prefetched so far, including repetitions.</summary>
     internal long KeysTouched { get; set; }
 
     internal KeyBounds Bounds => new(_description.Start, _description.End);
 
-    /// <summary>What the index looks a key up by. Differs between versions.</summary>
+    /// <summary>Returns the hash by which the index looks up a key. It may differ between releases.</summary>
     public static ulong HashOf(ReadOnlySpan<byte> key) => KeyHash.Of(key);
 
-    /// <summary>The newest state of a key, including writes of this apply that are not yet published.</summary>
+    /// <summary>Gets the newest state of a key, including applied writes that are not published yet.</summary>
     public bool TryGetNewest(ReadOnlySpan<byte> key, out KeyState state) => TryGetNewest(_index.Find(key), out state);
 
     private bool TryGetNewest(in KeyPlace place, out KeyState state)
@@ -107,8 +108,8 @@ public sealed class RangeStore : RangeReader
         return (int)Math.Min(total, countMax);
     }
 
-    /// <summary>The newest value, for compares inside apply. May wait for the disk.</summary>
-    /// <exception cref="RecordDamagedException">The record is not what was written.</exception>
+    /// <summary>Reads a key's newest value, for comparisons during apply. It may block on the disk.</summary>
+    /// <exception cref="RecordDamagedException">The record is corrupt.</exception>
     public bool TryReadNewest(ReadOnlySpan<byte> key, out KeyValue value)
     {
         value = default;
@@ -120,8 +121,8 @@ public sealed class RangeStore : RangeReader
     }
 
     /// <summary>
-    /// The newest state of all keys, including writes of this apply that are not yet published; for the apply thread,
-    /// which disposes it before it writes again.
+    /// Creates a snapshot of the newest state, including applied writes that are not published yet. The apply thread
+    /// must dispose it before it writes again.
     /// </summary>
     public RangeSnapshot SnapshotNewest()
     {
@@ -129,7 +130,7 @@ public sealed class RangeStore : RangeReader
         return new RangeSnapshot(_records, _index, description, _pins.Take(() => _written));
     }
 
-    /// <summary>As <see cref="SnapshotNewest"/>, at an earlier revision that has not been compacted.</summary>
+    /// <summary>Like <see cref="SnapshotNewest"/>, but at an earlier revision that has not been compacted.</summary>
     public RangeSnapshot SnapshotWritten(Revision at)
     {
         Invariant.That(at >= CompactRevision && at <= _written, "apply reads only revisions that the range has");
@@ -137,16 +138,16 @@ public sealed class RangeStore : RangeReader
     }
 
     /// <summary>
-    /// Writes one record at <paramref name="revision"/> (greater than Revision); create revision and version follow
-    /// from the key's newest state. Returns them.
+    /// Writes one record at <paramref name="revision"/>, which must be above the published revision. Returns the key's
+    /// new state, whose create revision and version are derived from its previous state.
     /// </summary>
     public KeyState Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, Revision revision, uint sub, ulong lease) =>
         Put(key, value, revision, sub, lease, out _);
 
-    /// <param name="before">The key's state before; default when it did not exist.</param>
+    /// <param name="before">The key's previous state, or the default value if the key did not exist.</param>
     /// <param name="version">The key's version after the write; 0 for the next version.</param>
     /// <param name="deadline">See <see cref="StoredRecord.Deadline"/>. Must be 0 if the key has a lease.</param>
-    /// <param name="overflow">What follows the greatest version.</param>
+    /// <param name="overflow">What happens if the key's version is already at its maximum.</param>
     /// <param name="leaseDeadline">See <see cref="StoredRecord.LeaseDeadline"/>. Must be 0 without a lease.</param>
     /// <inheritdoc cref="Put(ReadOnlySpan{byte}, ReadOnlySpan{byte}, Revision, uint, ulong)"/>
     public KeyState Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, Revision revision, uint sub, ulong lease,
@@ -169,10 +170,10 @@ public sealed class RangeStore : RangeReader
     public void Load(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, in KeyState state, uint sub) =>
         Write(key, _index.Find(key), value, new RecordId(Stay, state.Modified, sub), state, RecordKind.Value);
 
-    /// <summary>Writes a tombstone. False, and nothing written, when the key does not exist.</summary>
+    /// <summary>Writes a tombstone. Returns false and writes nothing if the key does not exist.</summary>
     public bool Delete(ReadOnlySpan<byte> key, Revision revision, uint sub) => Delete(key, revision, sub, out _);
 
-    /// <param name="before">The key's state before.</param>
+    /// <param name="before">The key's previous state.</param>
     /// <inheritdoc cref="Delete(ReadOnlySpan{byte}, Revision, uint)"/>
     public bool Delete(ReadOnlySpan<byte> key, Revision revision, uint sub, out KeyState before)
     {
@@ -218,10 +219,11 @@ public sealed class RangeStore : RangeReader
     }
 
     /// <summary>
-    /// Restores a record with its own revisions (snapshot install, staging), in order of (revision, sub). The id's stay
-    /// is this one or one of its lineage; the bytes are taken over as they are.
+    /// Restores a record unchanged, when a snapshot is installed or a range is staged. Records must be restored in
+    /// order of revision and sub-revision. The id must name this range incarnation or one of its ancestors.
     /// </summary>
-    /// <exception cref="RecordDamagedException">The bytes are not a record of that revision and sub.</exception>
+    /// <exception cref="RecordDamagedException">The bytes are not a valid record with that revision and
+    /// sub-revision.</exception>
     public void Restore(in RecordId id, ReadOnlySpan<byte> record)
     {
         var parsed = StoredRecord.Parse(record, id);
@@ -233,7 +235,8 @@ public sealed class RangeStore : RangeReader
         _written = id.Revision;
         if (++_writesSinceStep < _index.Budget.StepKeys || id.Revision > DroppedThrough || id.Revision.Value == 0)
             return;
-        // A received snapshot is compacted from the start, and nobody works off its backlog, so its keys settle here.
+        // A received snapshot is already compacted, and no thread processes its backlog yet, so its keys are moved to
+        // the index pages here.
         _writesSinceStep = 0;
         _index.Drop(new Revision(id.Revision.Value - 1));
         if (_index.IsSweepDue) _index.Sweep();
@@ -250,9 +253,10 @@ public sealed class RangeStore : RangeReader
     }
 
     /// <summary>
-    /// Drops history that was superseded at or before <paramref name="revision"/> from the index: at once for new
-    /// readers, for what pinned snapshots read after they ended (then with a later Publish or Compact). A revision at
-    /// or below the present one changes nothing. What exceeds one step is left to <see cref="CompactionBacklog"/>.
+    /// Drops history that was superseded at or before <paramref name="revision"/> from the index. This takes effect at
+    /// once for new readers. History that a snapshot pins is dropped by a later Publish or Compact, after the snapshot
+    /// is released. A revision at or below the current compaction revision changes nothing. Work beyond one step is
+    /// left to <see cref="CompactionBacklog"/>.
     /// </summary>
     public void Compact(Revision revision)
     {
@@ -278,7 +282,9 @@ public sealed class RangeStore : RangeReader
         else _isSweepQueued = false;
     }
 
-    /// <summary>Frees the memory of some keys that a split has given away. No reader notices it.</summary>
+    /// <summary>
+    /// Frees the memory of some keys that a split has moved to another range. Readers are not affected.
+    /// </summary>
     public void FreeHiddenKeys(int keysMax)
     {
         _index.Resident.FreeHiddenKeys(keysMax);
@@ -286,8 +292,8 @@ public sealed class RangeStore : RangeReader
     }
 
     /// <summary>
-    /// Whether a stored record is newer than what was dropped (<see cref="RangeReader.DroppedThrough"/>, read before
-    /// the pass) or the index leads to it.
+    /// Whether a stored record is still reachable, because the index refers to it or because it is newer than the
+    /// dropped revision (<see cref="RangeReader.DroppedThrough"/>, read before the reclaim pass).
     /// </summary>
     /// <param name="collected">If not null, the result of <see cref="RangeIndex.CollectRecords"/>.</param>
     internal bool MayReach(in RecordId id, ReadOnlySpan<byte> record, Revision dropped,
@@ -303,8 +309,8 @@ public sealed class RangeStore : RangeReader
     }
 
     /// <summary>
-    /// The range was dropped or its store is closed: its snapshots end, and reclaim may take its records from under a
-    /// reader.
+    /// Called when the range is dropped or its store is closed. It releases all snapshots, and the range's records may
+    /// then be reclaimed even during a read.
     /// </summary>
     internal void End()
     {
@@ -312,7 +318,9 @@ public sealed class RangeStore : RangeReader
         _pins.EndAll();
     }
 
-    /// <summary>Ends this store, and returns one that continues with its records and its index in new bounds.</summary>
+    /// <summary>
+    /// Invalidates this store, and returns a successor that uses its records and its index with new bounds.
+    /// </summary>
     internal RangeStore Narrow(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
     {
         Invariant.That(_written == Revision, "a range is split when all its writes are published");
@@ -333,7 +341,7 @@ public sealed class RangeStore : RangeReader
         _backlog.Add(this);
     }
 
-    /// <returns>Whether everything was dropped that no pinned snapshot needs.</returns>
+    /// <returns>Whether all compacted history that is not pinned has been dropped.</returns>
     private bool Drop(Revision compacted, long writesMax)
     {
         (_endedPinsSeen, _writesSinceStep) = (_pins.Ended, 0);
@@ -364,7 +372,8 @@ public sealed class RangeStore : RangeReader
         var record = isSmall ? stackalloc byte[length] : _buffer.AsSpan(0, length);
         if (!isSmall && _buffer.Length > KeptBufferBytesMax) _buffer = [];
         StoredRecord.Write(record, id, state, kind, key, value, leaseDeadline);
-        // Every key was written before it was deleted, so this keeps the backlog from growing under any load.
+        // Each write also stores one pending tombstone. Every deleted key was written first, so the backlog cannot grow
+        // without bound.
         if (!_tombstones.IsEmpty) _tombstones.Write(recordsMax: 1);
         _records.Append(id, record);
         _index.Add(key, place, new VersionSlot

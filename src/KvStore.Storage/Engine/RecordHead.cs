@@ -1,6 +1,8 @@
 namespace KvStore.Storage.Engine;
 
-/// <summary>What the key index needs of a record besides its id: everything but the value.</summary>
+/// <summary>
+/// The fields of a record that the key index needs in addition to its id: everything except the value.
+/// </summary>
 public readonly ref struct RecordHead
 {
     public ReadOnlySpan<byte> Key { get; init; }

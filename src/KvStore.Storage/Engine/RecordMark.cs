@@ -1,11 +1,11 @@
 namespace KvStore.Storage.Engine;
 
-/// <summary>The state that FASTER's header gives a record. No checksum covers it.</summary>
+/// <summary>The state of a record according to FASTER's record header. No checksum covers it.</summary>
 internal enum RecordMark
 {
     Current,
     /// <summary>An identical copy follows. FASTER's scans ignore the record, but its recovery does not.</summary>
     Replaced,
-    /// <summary>The write was given up, or a recovery has undone it.</summary>
+    /// <summary>The write was aborted, or a recovery has undone it.</summary>
     Abandoned,
 }

@@ -1,8 +1,8 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The per-range counter: +1 for each write transaction that changed something. 0 before the first; revisions of
-/// different ranges do not compare.
+/// A range's write counter. It starts at 0 and is incremented by each transaction that changes the range. Revisions of
+/// different ranges are not comparable.
 /// </summary>
 public readonly record struct Revision(ulong Value) : IComparable<Revision>
 {

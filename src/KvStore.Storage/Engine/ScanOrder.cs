@@ -6,11 +6,13 @@ public enum ScanOrder { Ascending, Descending }
 /// <summary>Whether a scan reads the records or answers from the index alone.</summary>
 public enum ScanContent { KeysAndValues, KeysOnly }
 
-/// <summary>How much history a snapshot keeps from being dropped.</summary>
+/// <summary>How much history a snapshot pins against compaction.</summary>
 public enum SnapshotHistory
 {
-    /// <summary>What is visible at its revision.</summary>
+    /// <summary>Only the versions that are visible at the snapshot's revision.</summary>
     None,
-    /// <summary>Everything since the compaction revision: needed for <see cref="RangeSnapshot.Records"/>.</summary>
+    /// <summary>
+    /// All history since the compaction revision, which <see cref="RangeSnapshot.Records"/> requires.
+    /// </summary>
     All,
 }

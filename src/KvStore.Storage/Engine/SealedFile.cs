@@ -5,9 +5,9 @@ using KvStore.Storage.Scrubbing;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Small files that are replaced whole: magic, length, content, CRC32C over all before it
-/// (docs/internals/formats/engine.md). Written beside, synced and renamed into place, so that a crash leaves the old or
-/// the new one; any flipped bit is detected.
+/// Reads and writes small checksummed files, which consist of a magic number, the length, the content and a CRC-32C of
+/// all preceding bytes (docs/internals/formats/engine.md). A file is written under a temporary name, synced and renamed
+/// into place, so a crash leaves either the old or the new file. Any flipped bit is detected.
 /// </summary>
 internal static class SealedFile
 {
@@ -34,8 +34,8 @@ internal static class SealedFile
         fileSystem.SyncDirectory(directory);
     }
 
-    /// <summary>The content; null when there is no such file.</summary>
-    /// <exception cref="StoreDamagedException">The file is not what was written.</exception>
+    /// <summary>Returns the content, or null if the file does not exist.</summary>
+    /// <exception cref="StoreDamagedException">The file is corrupt.</exception>
     public static byte[]? Read(IFileSystem fileSystem, string directory, string name)
     {
         var path = $"{directory}/{name}";
@@ -48,8 +48,8 @@ internal static class SealedFile
             ? throw new StoreDamagedException(path, problem) : bytes[HeaderBytes..^TrailerBytes];
     }
 
-    /// <summary>The content as it is on disk.</summary>
-    /// <exception cref="CorruptFileException">The file is missing or is not what was written.</exception>
+    /// <summary>Reads and verifies the content, bypassing the page cache.</summary>
+    /// <exception cref="CorruptFileException">The file is missing or corrupt.</exception>
     public static byte[] Verify(IFileSystem fileSystem, string path)
     {
         var bytes = UncachedReads.ReadAll(fileSystem, path);

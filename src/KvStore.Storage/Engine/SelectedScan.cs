@@ -1,8 +1,8 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Reads the keys of [start, end) in a snapshot with revision filters or in another order than that of the keys.
-/// Unless the order is by value, it selects from the index alone and reads only the records that it returns.
+/// Reads the keys of [start, end) in a snapshot, filtered by revision or sorted by a field other than the key. Unless
+/// it sorts by value, it selects the keys from the index alone and reads only the records that it returns.
 /// </summary>
 public sealed class SelectedScan(RangeSnapshot snapshot, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
     KeySelection selection)

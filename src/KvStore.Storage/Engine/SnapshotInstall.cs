@@ -3,8 +3,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// A RaftSnapshot being received. Disposing it deletes what is not needed any more: after Commit the old store, else
-/// what was received.
+/// A Raft snapshot that is being received into a new store. Disposing it deletes the old store if the snapshot was
+/// committed, and the received data otherwise.
 /// </summary>
 public sealed class SnapshotInstall : IDisposable
 {
@@ -13,8 +13,8 @@ public sealed class SnapshotInstall : IDisposable
     private readonly string _name;
     private bool _committed;
     /// <summary>
-    /// Set before CURRENT is written: from then on a crash or a failed sync may leave either store as the current one,
-    /// and neither is deleted.
+    /// Set before CURRENT is written. From then on, a crash or a failed sync may leave either store as the current one,
+    /// so neither is deleted unless the commit succeeds.
     /// </summary>
     private bool _mayBeCurrent;
 
@@ -27,8 +27,8 @@ public sealed class SnapshotInstall : IDisposable
     /// Checkpoints the new store with the given state, reads it back and switches CURRENT durably. The old store must
     /// have been disposed.
     /// </summary>
-    /// <exception cref="IOException">It could not be made durable; the next open finds the old store or, if only the
-    /// last sync failed, perhaps the new one, either whole.</exception>
+    /// <exception cref="IOException">The new store could not be made durable. The next open finds the old store, or
+    /// possibly the new store if only the last sync failed. Either store is complete.</exception>
     public GroupStore Commit(ReadOnlyMemory<byte> state)
     {
         using var done = new ManualResetEventSlim();

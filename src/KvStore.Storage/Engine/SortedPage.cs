@@ -9,14 +9,17 @@ public sealed class SortedPage(KeySelection selection, ScanOrder order, int limi
     private readonly PriorityQueue<long, KeyValue> _lastFirst =
         new(Comparer<KeyValue>.Create((x, y) => selection.Compare(y, x, order)));
     private long _bytes;
-    /// <summary>The first entry that did not fit. No later entry may be on the page, even if it is smaller.</summary>
+    /// <summary>
+    /// The first entry, in sort order, that did not fit. No entry that sorts after it may be on the page, even if it
+    /// has fewer bytes.
+    /// </summary>
     private KeyValue? _excluded;
 
     /// <summary>Whether an entry did not fit.</summary>
     public bool More => _excluded is not null;
 
-    /// <param name="entry">It needs its value only if the page is sorted by value.</param>
-    /// <param name="bytes">What the entry counts for in the limit.</param>
+    /// <param name="entry">The entry, which needs its value only if the page is sorted by value.</param>
+    /// <param name="bytes">The size that the entry counts toward the byte limit.</param>
     public void Add(in KeyValue entry, long bytes)
     {
         if (_excluded is { } excluded && selection.Compare(entry, excluded, order) > 0) return;

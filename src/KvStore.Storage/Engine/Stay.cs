@@ -1,7 +1,8 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// A range's residence in one group, numbered by the log index that created, split off or staged it; never reused.
+/// Identifies a range incarnation, which is the period that a range spends in one group. The value is the Raft log
+/// index that created, split off or staged the range, and is never reused.
 /// </summary>
 public readonly record struct Stay(ulong Value) : IComparable<Stay>
 {

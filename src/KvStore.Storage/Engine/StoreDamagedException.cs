@@ -3,7 +3,7 @@ using KvStore.Storage.Wal;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// A file of a group's store is missing or damaged; the message names it and the remedy. Only this replica stops.
+/// A file of a group's store is missing or corrupt. The message names the file and the remedy. Only this replica stops.
 /// </summary>
 public sealed class StoreDamagedException(string path, string what)
     : IOException(

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Builds the indexes of a checkpoint's ranges at a start. It loads their saved pages and adds the later records. If
-/// that fails in any way, it rebuilds the pages from all records. Keys whose pages can be neither loaded nor written
+/// Builds the indexes of a checkpoint's ranges at startup. It loads their saved index pages and adds the later records.
+/// If that fails in any way, it rebuilds the pages from all records. Keys whose pages can be neither loaded nor written
 /// stay in memory.
 /// </summary>
 internal sealed class StoreRecovery(string directory, IRecordStore records, IndexSpace space,
@@ -29,7 +29,7 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
         return TryBuildPaged([], kept: []) ?? Build([], Overflow.InMemory);
     }
 
-    /// <summary>Returns null, and has deleted the saved pages, if they cannot be used.</summary>
+    /// <summary>If the saved pages cannot be used, this method deletes them and returns null.</summary>
     private List<RangeIndex>? TryLoadOrReplace(List<SavedPages> saved)
     {
         if (!records.HasRebuiltIndex)
@@ -38,8 +38,9 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
             if (loaded is null || !records.HasRebuiltIndex) return loaded;
             space.Clear(saved);
         }
-        // Only a complete rebuild proves that a log page which was indexed again has lost no record. But a full disk
-        // also leaves pages unindexed, and then the saved pages are all that keeps the keys out of memory.
+        // Only a complete rebuild proves that a re-indexed log page has lost no record. However, a full disk also
+        // leaves log pages unindexed. The rebuild then fails, and the saved pages are used so that the keys need not
+        // all be in memory.
         StoreLog.RebuildingPages(logger, directory, "a part of the stored index had to be rebuilt");
         if (TryBuildPaged([], kept: saved) is not { } rebuilt) return TryLoad(saved);
         space.Delete(saved);
@@ -83,7 +84,8 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
             foreach (var (description, recovery) in ranges)
             {
                 var lineage = description.LineageOf(id);
-                // A record past the description's revision was written after the cut; the Raft log writes it again.
+                // A record above the description's revision was written after the checkpoint began. Replaying the Raft
+                // log writes it again.
                 if (lineage < 0 || id.Revision > description.Revision || !description.Holds(record.Key)) continue;
                 recovery.Add(record.Key, VersionSlot.Of(id, record, lineage));
             }
@@ -110,13 +112,13 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
     private void Verify(StoredRange expected, RangeIndex index)
     {
         var (range, keys, bytes) = expected;
-        // A skipped record that is newer than the newest one of its key was lost, not replaced.
+        // If a skipped record is newer than its key's newest indexed version, no copy has replaced it, so it was lost.
         foreach (var (id, key) in records.SkippedRecords)
             if (range.LineageOf(id) >= 0 && id.Revision <= range.Revision
                 && index.TryGetNewest(index.Find(key), out var newest) && !newest.IsTombstone
                 && newest.Modified < id.Revision.Value)
                 throw new StoreDamagedException(directory, $"the store has lost the record of revision {id.Revision}");
-        // A hole in the log is skipped in silence by FASTER's scan.
+        // FASTER's scan silently skips holes in the log, so the totals are compared to detect them.
         if (index.Tables.LiveKeys != keys || index.Tables.LiveBytes != bytes)
             throw new StoreDamagedException(directory,
                 $"range incarnation {range.Stay.Value} has {index.Tables.LiveKeys} keys with {index.Tables.LiveBytes} "

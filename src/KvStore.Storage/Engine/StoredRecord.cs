@@ -3,14 +3,17 @@ using System.Buffers.Binary;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The bytes of one record, parsed in place (docs/internals/formats/engine.md). The checksum covers all of it, and
-/// revision and sub are part of it, so that a record that was read under a wrong id is found out.
+/// The bytes of one record, parsed in place (docs/internals/formats/engine.md). The checksum covers the whole record.
+/// The record includes its revision and sub-revision, so a read that returns the wrong record is detected.
 /// </summary>
 public readonly ref struct StoredRecord
 {
     internal const int HeaderBytes = 48;
     private const byte Format = 1;
-    /// <summary>For a key whose length exceeds two bytes. That length takes the place of the value's.</summary>
+    /// <summary>
+    /// The format for a key whose length does not fit into two bytes. The key's length is stored in the field for the
+    /// value's length.
+    /// </summary>
     private const byte LongKeyFormat = 2;
     private const byte TombstoneFlag = 1;
     /// <summary>The lease field holds a deadline. A key never has both.</summary>
@@ -18,7 +21,7 @@ public readonly ref struct StoredRecord
     /// <summary>The value is followed by <see cref="LeaseDeadline"/>.</summary>
     private const byte LeaseDeadlineFlag = 4;
 
-    /// <summary>The longest key that the engine takes (the API's limit is lower).</summary>
+    /// <summary>The maximum key length that the engine accepts. The API's limit is lower.</summary>
     public const int KeyBytesMax = 16 << 20;
 
     private readonly ReadOnlySpan<byte> _bytes;
@@ -33,8 +36,9 @@ public readonly ref struct StoredRecord
     /// <summary>The group time, in microseconds, at which the key's TTL elapses; 0 if the key has no TTL.</summary>
     public ulong Deadline => HasDeadline ? LeaseOrDeadline : 0;
     /// <summary>
-    /// If the key's lease ends with its keys, the deadline that the lease had when the record was written; otherwise 0.
-    /// Only backups use it, because such a lease can end while they still read the record. It never expires the key.
+    /// If the key's lease is one that is deleted together with its keys, the lease's deadline when the record was
+    /// written, and otherwise 0. Only backups use it, because such a lease can be gone by the time they read the
+    /// record. It never expires the key.
     /// </summary>
     public ulong LeaseDeadline =>
         TrailerLength == 0 ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(_bytes[^TrailerLength..]);
@@ -54,7 +58,7 @@ public readonly ref struct StoredRecord
     /// <summary>The number of bytes that follow the value in a record with this lease deadline.</summary>
     internal static int TrailerBytesOf(ulong leaseDeadline) => leaseDeadline != 0 ? sizeof(ulong) : 0;
 
-    /// <summary>The bytes that a record with this key and value takes.</summary>
+    /// <summary>Returns the size of a record with a key and a value of these lengths.</summary>
     public static int BytesOf(int keyLength, int valueLength) => HeaderBytes + keyLength + valueLength;
 
     internal static bool HasLongKey(ReadOnlySpan<byte> record) => record[4] == LongKeyFormat;
@@ -65,14 +69,14 @@ public readonly ref struct StoredRecord
     /// <summary>Reads the head of a record, unchecked. The value and the lease's deadline are not available.</summary>
     internal static StoredRecord ViewHead(ReadOnlySpan<byte> head) => new(head);
 
-    /// <summary>The id that a record has in a stay, from its own unchecked header.</summary>
+    /// <summary>Returns the id of a record in a range incarnation, from the record's unverified header.</summary>
     public static RecordId IdIn(Stay stay, ReadOnlySpan<byte> bytes) => bytes.Length < HeaderBytes
         ? new RecordId(stay, default, 0)
         : new RecordId(stay, new StoredRecord(bytes).Modified, new StoredRecord(bytes).Sub);
 
     /// <summary>Copies the record for another range.</summary>
-    /// <param name="sub">Its number among the records of its revision there.</param>
-    /// <param name="convertDeadline">Converts a deadline to the group time there. It must not return 0.</param>
+    /// <param name="sub">The record's sub-revision in the target range.</param>
+    /// <param name="convertDeadline">Converts a deadline to the target group's time. It must not return 0.</param>
     public byte[] CopyAs(uint sub, Func<ulong, ulong> convertDeadline)
     {
         ArgumentNullException.ThrowIfNull(convertDeadline);
@@ -87,8 +91,8 @@ public readonly ref struct StoredRecord
         return copy;
     }
 
-    /// <summary>Checks length, format and checksum.</summary>
-    /// <exception cref="RecordDamagedException">They do not hold.</exception>
+    /// <summary>Verifies a record's length, format, checksum and id.</summary>
+    /// <exception cref="RecordDamagedException">One of the checks failed.</exception>
     public static StoredRecord Parse(ReadOnlySpan<byte> bytes, scoped in RecordId id)
     {
         if (bytes.Length < HeaderBytes) throw Damaged(id, $"it is only {bytes.Length} bytes long");
@@ -146,5 +150,5 @@ public readonly ref struct StoredRecord
             + "the replica must be rebuilt") { IsConfined = true };
 }
 
-/// <summary>What a record says of its key.</summary>
+/// <summary>Whether a record stores a value or a deletion.</summary>
 internal enum RecordKind : byte { Value, Tombstone }

@@ -10,7 +10,7 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 public sealed class TombstoneBacklog
 {
-    /// <summary>The tombstones that one step writes, which takes less than a millisecond.</summary>
+    /// <summary>The number of tombstones that one step writes. A step takes less than a millisecond.</summary>
     public const int StepRecords = 512;
 
     private const int FirstRunBytes = 256, RunBytes = 32 << 10, BufferBytes = 8 << 10;

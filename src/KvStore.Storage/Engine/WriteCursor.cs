@@ -4,14 +4,13 @@ using KvStore.Storage.Engine.Index;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The writes of a range in order of (revision, sub), page by page, from a position on: what watches read. Keys come
-/// from the index alone; records are read for those writes that are asked for. What lies behind the position is kept
-/// from being dropped. Used by one thread at a time. Its reading methods throw <see cref="SnapshotEndedException"/>
-/// when the range was split or dropped.
+/// Reads the writes of a range for watches, page by page, ordered by revision and sub-revision. Keys come from the
+/// index, and records are read only on request. The cursor pins all writes after its position. Only one thread at a
+/// time may use it. Its read methods throw <see cref="SnapshotEndedException"/> if the range was split or dropped.
 /// </summary>
 public sealed class WriteCursor : IDisposable
 {
-    /// <summary>Writes in a page at most.</summary>
+    /// <summary>The maximum number of writes in a page.</summary>
     public const int PageWritesMax = Leaf.Capacity;
 
     private readonly IRecordStore _records;
@@ -19,11 +18,13 @@ public sealed class WriteCursor : IDisposable
     private readonly RangeDescription _description;
     private readonly Pin _pin;
     private readonly IndexPage _page = new();
-    /// <summary>At or before the first write behind <see cref="Position"/>.</summary>
+    /// <summary>A journal position at or before the first write after <see cref="Position"/>.</summary>
     private JournalPlace _anchor;
     private JournalPlace _pageStart;
     private JournalPlace _next;
-    /// <summary>What was read into pages so far; at least <see cref="Position"/>.</summary>
+    /// <summary>
+    /// The revision of the last write that was read into a page. It is at least <see cref="Position"/>.
+    /// </summary>
     private Revision _read;
 
     internal WriteCursor(IRecordStore records, RangeIndex index, RangeDescription description, Pin pin,
@@ -34,12 +35,12 @@ public sealed class WriteCursor : IDisposable
         _read = Position = pin.Revision;
     }
 
-    /// <summary>Everything after it can be read.</summary>
+    /// <summary>The revision after which all writes can be read.</summary>
     public Revision Position { get; private set; }
 
     public bool HasEnded => _pin.HasEnded;
 
-    /// <summary>Writes in the page.</summary>
+    /// <summary>The number of writes in the current page.</summary>
     public int Count => _page.Count;
 
     public ReadOnlySpan<byte> Key(int i) => _page.Key(i);
@@ -47,10 +48,10 @@ public sealed class WriteCursor : IDisposable
     public bool IsTombstone(int i) => _page[i].IsTombstone;
 
     /// <summary>
-    /// Fills the page with the next writes at or before a published revision. A revision's writes may spread over
+    /// Fills the page with the next writes up to a published revision. The writes of one revision may span several
     /// pages.
     /// </summary>
-    /// <returns>Whether the page is full, so that there may be more up to that revision.</returns>
+    /// <returns>True if the page is full, so more writes up to that revision may follow.</returns>
     public bool ReadPage(Revision through)
     {
         _pageStart = _next;
@@ -60,12 +61,12 @@ public sealed class WriteCursor : IDisposable
         return more;
     }
 
-    /// <summary>The records of some writes of the page, read together.</summary>
-    /// <param name="writes">Their places in the page.</param>
-    /// <param name="values">As many; a deleted key has no value.</param>
+    /// <summary>Reads the records of selected writes of the page in one batch.</summary>
+    /// <param name="writes">The positions of the writes in the page.</param>
+    /// <param name="values">Receives one entry per write. The entry of a deleted key has no value.</param>
     /// <param name="largeMax">The read stops after this many of the records that are stored in pieces.</param>
     /// <returns>The number of writes that were read.</returns>
-    /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
+    /// <exception cref="RecordDamagedException">A record is corrupt.</exception>
     public int Read(ReadOnlySpan<int> writes, Span<KeyValue> values, int largeMax = int.MaxValue)
     {
         var records = JournalRecords.Read(_records, _description, _page, writes);
@@ -79,8 +80,10 @@ public sealed class WriteCursor : IDisposable
         return writes.Length;
     }
 
-    /// <summary>What the key of a write was before its revision; false when there was no such key.</summary>
-    /// <exception cref="RecordDamagedException">The record is not what was written.</exception>
+    /// <summary>
+    /// Reads the value that a write's key had before the write's revision. Returns false if the key did not exist.
+    /// </summary>
+    /// <exception cref="RecordDamagedException">The record is corrupt.</exception>
     public bool TryReadPrevious(int write, out KeyValue value)
     {
         value = default;
@@ -92,8 +95,11 @@ public sealed class WriteCursor : IDisposable
         return true;
     }
 
-    /// <summary>Moves the position up: history at or before it may be dropped. Reading goes on where it was.</summary>
-    /// <param name="revision">The last revision that is done with; no page went beyond it but the present one.</param>
+    /// <summary>
+    /// Advances the position, so that history at or before it may be dropped. The next page is not affected.
+    /// </summary>
+    /// <param name="revision">The last revision that the caller has processed. Only the current page may contain later
+    /// writes.</param>
     public void MoveTo(Revision revision)
     {
         Invariant.That(revision >= Position, "a cursor moves forward");
@@ -102,7 +108,7 @@ public sealed class WriteCursor : IDisposable
         _pin.MoveTo(revision);
     }
 
-    /// <summary>Reads on at <see cref="Position"/>: pages behind it come again.</summary>
+    /// <summary>Restarts reading at <see cref="Position"/>, so the writes after it are returned again.</summary>
     public void Rewind()
     {
         (_next, _read) = (_anchor, Position);
@@ -110,8 +116,8 @@ public sealed class WriteCursor : IDisposable
     }
 
     /// <summary>
-    /// A cursor of its own that begins at <see cref="Position"/>, also when that was compacted meanwhile; null when
-    /// this one has ended.
+    /// Creates an independent cursor that starts at <see cref="Position"/>, even if that revision has been compacted
+    /// since. Returns null if this cursor has been released.
     /// </summary>
     public WriteCursor? Fork() =>
         _pin.Fork() is { } pin ? new WriteCursor(_records, _index, _description, pin, _anchor) : null;

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace KvStore.Storage.FileSystem;
 
 /// <summary>
-/// Adds the time until it is disposed to the calling thread's total of waiting for the disk. Reports of stalls read
-/// that total. Measurements must not be nested.
+/// Measures one disk wait, and adds it to the calling thread's total when disposed. Stall reports read that total.
+/// Measurements must not be nested.
 /// </summary>
 public readonly ref struct DiskWait
 {

@@ -1,11 +1,11 @@
 namespace KvStore.Storage.FileSystem;
 
-/// <summary>Chooses the file system of the machine that the process runs on.</summary>
+/// <summary>Chooses the file system implementation for the current platform.</summary>
 public static class FileSystems
 {
-    /// <summary>libc on 64-bit Linux, the managed calls on Windows.</summary>
-    /// <exception cref="PlatformNotSupportedException">Another system: its failing syncs would go unseen
-    /// (docs/internals/decisions/files.md).</exception>
+    /// <summary>Returns the libc implementation on 64-bit Linux, and the .NET implementation on Windows.</summary>
+    /// <exception cref="PlatformNotSupportedException">The platform is neither of these, so failed syncs would not be
+    /// reported (docs/internals/decisions/files.md).</exception>
     public static IFileSystem ForThisPlatform()
     {
         if (OperatingSystem.IsLinux() && Environment.Is64BitProcess) return new PosixFileSystem();

@@ -17,7 +17,7 @@ internal sealed class GradualDeletion
     private readonly Action _pause;
     private readonly Lazy<BlockingCollection<LibcHandle>> _waitingFiles;
 
-    /// <param name="freeBytesMin">A disk with less free space needs the space at once.</param>
+    /// <param name="freeBytesMin">With less free disk space than this, files are freed at once.</param>
     /// <param name="pause">Runs after every step.</param>
     public GradualDeletion(ulong freeBytesMin, Action pause) =>
         (_freeBytesMin, _pause, _waitingFiles) = (freeBytesMin, pause, new(Start));

@@ -1,9 +1,9 @@
 namespace KvStore.Storage.FileSystem;
 
 /// <summary>
-/// All file access of a node. Paths are absolute or relative to the node's working directory, with '/'.
-/// Every failure is an <see cref="IOException"/> (disk full: <see cref="DiskFullException"/>) that names the path and
-/// the operation; nothing is retried.
+/// The interface for all file access of a node. Paths use '/' and are absolute or relative to the node's working
+/// directory. Every failure throws an <see cref="IOException"/> that names the path and the operation, or a
+/// <see cref="DiskFullException"/> if the disk is full. No operation is retried.
 /// </summary>
 public interface IFileSystem
 {
@@ -12,33 +12,38 @@ public interface IFileSystem
     bool DirectoryExists(string path);
     /// <summary>Creates the directory and its missing parents and syncs the parents that it changed.</summary>
     void CreateDirectory(string path);
-    /// <summary>Names (not paths) of the files and directories in a directory, in ordinal order.</summary>
+    /// <summary>Returns the names, not the paths, of a directory's entries in ordinal order.</summary>
     IReadOnlyList<string> List(string path);
-    /// <summary>Removes the name at once. On a disk with enough free space, the file may be freed later.</summary>
+    /// <summary>
+    /// Unlinks the file at once. If the disk has enough free space, the file's space may be freed later.
+    /// </summary>
     void DeleteFile(string path);
-    /// <summary>Deletes a directory and all in it.</summary>
+    /// <summary>Deletes a directory recursively.</summary>
     void DeleteDirectory(string path);
     /// <summary>
-    /// Replaces <paramref name="to"/> if it exists. Durable only after <see cref="SyncDirectory"/> of both parents.
+    /// Renames a file or directory, and replaces <paramref name="to"/> if it exists. The change is durable only after
+    /// <see cref="SyncDirectory"/> of both parent directories.
     /// </summary>
     void Rename(string from, string to);
     /// <summary>Makes creations, renames and deletions in the directory durable.</summary>
     void SyncDirectory(string path);
-    /// <summary>Bytes that can still be written on the file system that holds the path.</summary>
+    /// <summary>Returns the free bytes of the file system that contains the path.</summary>
     long AvailableBytes(string path);
     /// <summary>
-    /// Takes an exclusive lock that ends with the process or with Dispose. Null when another process holds it.
+    /// Takes an exclusive lock, which is released when it is disposed or the process exits. Returns null if another
+    /// process holds the lock.
     /// </summary>
     IDisposable? TryLock(string path);
 }
 
 /// <summary>
-/// What <see cref="IFileSystem.Open"/> does with a file that exists or not. <see cref="ReadOnly"/> fails on a missing
-/// file, as OpenExisting does.
+/// The mode of <see cref="IFileSystem.Open"/>. Like OpenExisting, <see cref="ReadOnly"/> fails if the file is missing.
 /// </summary>
 public enum FileOpen { OpenExisting, CreateNew, OpenOrCreate, ReadOnly }
 
-/// <summary>An open file. Positions and lengths in bytes. Reads may run beside a write of another place.</summary>
+/// <summary>
+/// An open file. Offsets and lengths are in bytes. Reads may run concurrently with a write to another region.
+/// </summary>
 public interface IFile : IDisposable
 {
     string Path { get; }
@@ -46,41 +51,46 @@ public interface IFile : IDisposable
     /// <summary>Reads until the buffer is full or the file ends; returns the bytes read.</summary>
     int ReadAt(Span<byte> buffer, long offset);
     /// <summary>
-    /// Fills the buffer if that waits for no disk. False: it may have to be waited for, and <see cref="ReadAt"/> does.
+    /// Fills the buffer if that is possible without waiting for the disk. If it returns false, the caller must use
+    /// <see cref="ReadAt"/>.
     /// </summary>
     bool TryReadWithoutWaiting(Span<byte> buffer, long offset) => false;
     /// <summary>
-    /// As <see cref="ReadAt"/>, but bypasses the page cache where the file system allows it, so that the result is what
-    /// the disk holds. No other thread may use this open file meanwhile.
+    /// Like <see cref="ReadAt"/>, but bypasses the page cache where the file system allows it, so that the data comes
+    /// from the disk. No other thread may use this open file during the call.
     /// </summary>
     int ReadUncachedAt(Span<byte> buffer, long offset) => ReadAt(buffer, offset);
     void WriteAt(ReadOnlySpan<byte> data, long offset);
     /// <summary>
-    /// As <see cref="WriteAt"/>, but past the page cache where memory, place and length are whole blocks of 4 KiB and
-    /// the file system has a way: for what is seldom read back. The file has to stand under its path still.
+    /// Like <see cref="WriteAt"/>, for data that is seldom read back. It bypasses the page cache if the buffer, offset
+    /// and length are aligned to 4 KiB and the file system supports direct I/O. The file must not have been renamed or
+    /// deleted.
     /// </summary>
     void WriteDirectAt(ReadOnlySpan<byte> data, long offset) => WriteAt(data, offset);
     /// <summary>
-    /// Begins to bring what was written into the page cache, and waits for nothing. A hint: a later read finds out what
-    /// became of it.
+    /// Starts to load a region into the page cache, without waiting. This is only a hint, and any failure is left to a
+    /// later read.
     /// </summary>
     void ReadAhead(long offset, long length) { }
     /// <summary>
-    /// fdatasync: content and length are durable when it returns. A failure is final for the process
+    /// Makes the content and the length durable (fdatasync). A failure is fatal for the process
     /// (docs/internals/promises.md).
     /// </summary>
     void Sync();
     /// <summary>Reserves disk space up to <paramref name="length"/> and grows the file to it.</summary>
     void Allocate(long length);
-    /// <summary>There is reserved space whose first write takes longer to sync than later ones.</summary>
+    /// <summary>
+    /// Whether the file has preallocated, unwritten space. The first write to such space takes longer to sync than
+    /// later writes.
+    /// </summary>
     bool HasFreshSpace => false;
     /// <summary>
-    /// Readies the next part of the fresh space, in about a millisecond: for a moment in which nobody waits for the
-    /// disk.
+    /// Fills the next part of the unwritten space with zeros, which takes about a millisecond. Call it while the disk
+    /// is idle.
     /// </summary>
     void PrepareFreshSpace() { }
     void Truncate(long length);
 }
 
-/// <summary>There is no room on the file system.</summary>
+/// <summary>The file system has no free space.</summary>
 public sealed class DiskFullException(string message) : IOException(message);

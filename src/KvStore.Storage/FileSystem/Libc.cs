@@ -39,7 +39,7 @@ internal static partial class Libc
     /// <summary>RWF_NOWAIT.</summary>
     public const int ReadWithoutWaiting = 8;
 
-    /// <summary>O_DIRECT; it and O_DIRECTORY differ between the architectures' kernel headers.</summary>
+    /// <summary>O_DIRECT. Its value, like that of O_DIRECTORY, depends on the CPU architecture.</summary>
     public static readonly int OpenDirect =
         RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm ? 0x10000 : 0x4000;
     public static readonly int OpenDirectory =
@@ -50,7 +50,9 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int OpenDescriptor(string path, int flags, int mode);
 
-    /// <summary>The descriptor is a C int: read as a pointer-sized handle, a failure would not be -1.</summary>
+    /// <summary>
+    /// The descriptor is marshalled as a C int, because the failure value would not be -1 in a pointer-sized handle.
+    /// </summary>
     public static LibcHandle Open(string path, int flags, int mode) => new(OpenDescriptor(path, flags, mode));
 
     [LibraryImport("libc", EntryPoint = "close", SetLastError = true)]
@@ -59,14 +61,15 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "pread", SetLastError = true)]
     public static unsafe partial nint ReadAt(LibcHandle file, byte* buffer, nint count, long offset);
 
-    /// <exception cref="EntryPointNotFoundException">musl has it since 1.2.5.</exception>
+    /// <exception cref="EntryPointNotFoundException">The C library lacks preadv2, as musl does before
+    /// 1.2.5.</exception>
     [LibraryImport("libc", EntryPoint = "preadv2", SetLastError = true)]
     public static unsafe partial nint ReadAt(LibcHandle file, in Buffer buffers, int count, long offset, int flags);
 
     [LibraryImport("libc", EntryPoint = "pwrite", SetLastError = true)]
     public static unsafe partial nint WriteAt(LibcHandle file, byte* data, nint count, long offset);
 
-    /// <summary>Returns the error instead of setting it.</summary>
+    /// <summary>Returns the error number instead of setting errno.</summary>
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     public static partial int Advise(LibcHandle file, long offset, long length, int advice);
 
@@ -112,7 +115,8 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "fstatvfs", SetLastError = true)]
     public static partial int FileSystemStatus(LibcHandle file, out StatVfs status);
 
-    /// <exception cref="EntryPointNotFoundException">glibc has it since 2.28, and musl since 1.2.5.</exception>
+    /// <exception cref="EntryPointNotFoundException">The C library lacks statx, as glibc does before 2.28 and musl
+    /// before 1.2.5.</exception>
     [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int FileStatus(LibcHandle file, string path, int flags, int fields, out StatX status);
 
@@ -134,7 +138,9 @@ internal static partial class Libc
         public nint Length;
     }
 
-    /// <summary>struct statvfs of 64-bit Linux (112 bytes with glibc and musl), with room to spare behind.</summary>
+    /// <summary>
+    /// struct statvfs of 64-bit Linux. It has 112 bytes in glibc and musl, and is padded here for safety.
+    /// </summary>
     [StructLayout(LayoutKind.Explicit, Size = 256)]
     public struct StatVfs
     {

@@ -3,7 +3,9 @@ using System.Runtime.InteropServices;
 
 namespace KvStore.Storage.FileSystem;
 
-/// <summary>Makes the exception for a failed system call: path, operation and the system's own words.</summary>
+/// <summary>
+/// Creates the exception for a failed system call, with the path, the operation and the system's error message.
+/// </summary>
 internal static class LibcError
 {
     public static IOException Last(string operation, string path) => Of(Marshal.GetLastPInvokeError(), operation, path);

@@ -2,12 +2,14 @@ using Microsoft.Win32.SafeHandles;
 
 namespace KvStore.Storage.FileSystem;
 
-/// <summary>An open file descriptor; closed once, also when its owner was forgotten.</summary>
+/// <summary>
+/// An open file descriptor. It is closed exactly once, by the finalizer if its owner does not dispose it.
+/// </summary>
 internal sealed class LibcHandle : SafeHandleMinusOneIsInvalid
 {
     public LibcHandle(int descriptor) : base(ownsHandle: true) => SetHandle(descriptor);
 
-    // Linux frees the descriptor whatever close answers, and nothing durable depends on it: what must last was synced
-    // before.
+    // Linux frees the descriptor even if close fails. Durability does not depend on the result, because data is synced
+    // before the file is closed.
     protected override bool ReleaseHandle() => Libc.Close((int)handle) == 0;
 }

@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace KvStore.Storage.FileSystem;
 
-/// <summary>A file behind .NET's own handle.</summary>
+/// <summary>A file that is accessed through .NET's file APIs.</summary>
 internal sealed class ManagedFile(string path, SafeFileHandle handle) : IFile
 {
     private const int ZeroChunkBytes = 1 << 20;
@@ -43,7 +43,7 @@ internal sealed class ManagedFile(string path, SafeFileHandle handle) : IFile
         return true;
     });
 
-    /// <summary>Writes zeros: SetLength alone reserves nothing.</summary>
+    /// <summary>Writes zeros, because SetLength alone does not reserve disk space.</summary>
     public void Allocate(long length)
     {
         byte[] zeros = new byte[ZeroChunkBytes];

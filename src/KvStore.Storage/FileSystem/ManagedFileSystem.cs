@@ -1,8 +1,8 @@
 namespace KvStore.Storage.FileSystem;
 
 /// <summary>
-/// Files through .NET's own calls, for Windows, where FlushFileBuffers reports its failures and directory entries are
-/// journaled: there <see cref="SyncDirectory"/> has nothing to do.
+/// The file system for Windows, which uses .NET's file APIs. On Windows, FlushFileBuffers reports its failures, and
+/// directory entries are journaled, so <see cref="SyncDirectory"/> has nothing to sync.
 /// </summary>
 public sealed class ManagedFileSystem : IFileSystem
 {

@@ -2,36 +2,36 @@ using System.Runtime.InteropServices;
 
 namespace KvStore.Storage.FileSystem;
 
-/// <summary>A file behind a Linux descriptor.</summary>
+/// <summary>A file that is accessed through a Linux file descriptor.</summary>
 internal sealed class PosixFile(string path, LibcHandle handle) : IFile
 {
     /// <summary>
-    /// A megabyte at once holds the log up for 4 ms, on all nodes of a machine at the same moment
-    /// (docs/internals/decisions/files.md).
+    /// The size of one write of zeros. Writing a megabyte at once would stall the WAL for 4 ms, simultaneously on all
+    /// nodes of a machine (docs/internals/decisions/files.md).
     /// </summary>
     private const int ZeroChunkBytes = 128 << 10;
     /// <summary>
-    /// Zeros would double the I/O of a bulk load to save a small part of each sync. A write of this size therefore
-    /// suspends them for <see cref="WritesWithoutZeros"/> writes.
+    /// Zero-filling would double the I/O of a bulk load to save a small part of each sync. A write of at least this
+    /// size therefore suspends it for <see cref="WritesWithoutZeros"/> writes.
     /// </summary>
     private const int BulkWriteBytes = ZeroChunkBytes / 2;
     private const int WritesWithoutZeros = 32;
-    /// <summary>What direct writes begin, end and have their memory on a multiple of.</summary>
+    /// <summary>The alignment that direct I/O requires for the buffer, the offset and the length.</summary>
     private const int DirectBlockBytes = 4096;
     private static readonly unsafe byte* Zeros = AllocateZeros();
-    /// <summary>This libc has no reads without waiting.</summary>
+    /// <summary>Set if the C library does not support non-blocking reads (preadv2).</summary>
     private static volatile bool _alwaysWaits;
 
     /// <summary>
-    /// A second descriptor that writes past the page cache; opened when first wanted. Invalid where the file system has
-    /// none, or wants larger blocks.
+    /// A second descriptor for direct writes, opened on first use. It is invalid if the file system does not support
+    /// direct I/O or needs larger blocks for it.
     /// </summary>
     private LibcHandle? _direct;
 
     /// <summary>
-    /// Reserved space that nobody has written to yet, as long as writes come in order. The sync of a first write into
-    /// reserved space also commits to the file system's journal that the space is written now, which takes longer than
-    /// the data: so zeros go ahead of the data (docs/internals/decisions/files.md).
+    /// The preallocated space that has not been written yet. It is tracked only while writes are sequential. Syncing
+    /// the first write to such space also commits a file system journal entry, which takes longer than the data itself.
+    /// Zeros are therefore written ahead of the data (docs/internals/decisions/files.md).
     /// </summary>
     private (long From, long To) _reserved;
     private int _writesUntilZeros;
@@ -65,7 +65,8 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
     }
 
     /// <summary>
-    /// What stands in the page cache. Any failure is left to <see cref="ReadAt"/>, which meets it again.
+    /// Reads only from the page cache. A failure returns false, and <see cref="ReadAt"/> then encounters and reports
+    /// it.
     /// </summary>
     public unsafe bool TryReadWithoutWaiting(Span<byte> buffer, long offset)
     {
@@ -125,11 +126,11 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
 
     public void WriteDirectAt(ReadOnlySpan<byte> data, long offset) => WriteAt(data, offset, Direct);
 
-    // The kernel reads in the background; advice that it does not take changes nothing.
+    // The kernel reads in the background. The result is ignored, because this is only a hint.
     public void ReadAhead(long offset, long length) => _ = Libc.Advise(handle, offset, length, Libc.AdviseWillNeed);
 
-    // Of the file, by whichever descriptor it was written. Not even EINTR is retried: after any failure the kernel may
-    // have marked the lost pages clean.
+    // This syncs the writes of both descriptors. Not even EINTR is retried, because after any failure the kernel may
+    // have marked the lost pages as clean.
     public void Sync()
     {
         using var wait = DiskWait.Begin();
@@ -144,7 +145,7 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
             int error = Marshal.GetLastPInvokeError();
             if (error == Libc.ErrorInterrupted) continue;
             if (error != Libc.ErrorNotSupported) throw LibcError.Of(error, "fallocate", path);
-            // Where the file system has no fallocate the zeros reserve the place.
+            // If the file system does not support fallocate, writing zeros reserves the space.
             WriteZeros(from, length, handle);
             return;
         }
@@ -183,7 +184,7 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
         long end = offset + data.Length;
         _writesUntilZeros = data.Length >= BulkWriteBytes ? WritesWithoutZeros : Math.Max(_writesUntilZeros - 1, 0);
         if (end <= _reserved.From || _reserved.From >= _reserved.To) return;
-        // Zeros never go where something may have been written: with the first gap they end.
+        // Zeros must never overwrite data, so zero-filling stops for good at the first write that leaves a gap.
         long zeroed = offset > _reserved.From || _writesUntilZeros > 0
             ? end : Math.Min(end + ZeroChunkBytes, _reserved.To);
         WriteZeros(end, zeroed, by);
@@ -198,8 +199,8 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
     }
 
     /// <summary>
-    /// Past the page cache what goes by <see cref="_direct"/>, if it is whole blocks and the file system has no
-    /// objection.
+    /// Writes the data. A write through <see cref="_direct"/> falls back to the buffered descriptor if it is not
+    /// block-aligned or the file system rejects it.
     /// </summary>
     private unsafe void Write(ReadOnlySpan<byte> data, long offset, LibcHandle by)
     {
@@ -219,7 +220,7 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
         }
     }
 
-    /// <summary>For the whole life of the process, and never written to.</summary>
+    /// <summary>Allocates the buffer of zeros, which is never modified or freed.</summary>
     private static unsafe byte* AllocateZeros()
     {
         byte* zeros = (byte*)NativeMemory.AlignedAlloc(ZeroChunkBytes, DirectBlockBytes);

@@ -4,8 +4,8 @@ using System.Runtime.Versioning;
 namespace KvStore.Storage.FileSystem;
 
 /// <summary>
-/// Files of 64-bit Linux through libc, every result checked. .NET's own calls swallow a failing fsync, cannot sync a
-/// directory and reserve no space (docs/internals/decisions/files.md).
+/// The file system for 64-bit Linux, which calls libc and checks every result. .NET's file APIs ignore a failed fsync,
+/// cannot sync a directory and do not reserve space (docs/internals/decisions/files.md).
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class PosixFileSystem : IFileSystem
@@ -118,7 +118,7 @@ public sealed class PosixFileSystem : IFileSystem
     }
 
     /// <summary>
-    /// Whether the name is a directory and not a link to one: a recursive delete stays inside its tree.
+    /// Whether the path is a directory and not a symbolic link to one. This keeps a recursive delete inside its tree.
     /// </summary>
     private static bool IsDirectoryItself(string path)
     {

@@ -6,13 +6,15 @@ namespace KvStore.Storage.Scrubbing;
 /// </summary>
 public interface IScrubTarget
 {
-    /// <summary>The position after the data that is durable now. A pass that reaches it has seen everything.</summary>
+    /// <summary>
+    /// The position at which the currently durable data ends. A pass that reaches it has verified everything.
+    /// </summary>
     long End { get; }
 
     /// <summary>Verifies the next few megabytes. Data that was deleted in the meantime is skipped.</summary>
     /// <param name="position">Zero, or the <see cref="ScrubStep.Next"/> of an earlier step.</param>
-    /// <exception cref="CorruptFileException">The data is not what was written.</exception>
-    /// <exception cref="IOException">The data could not be checked, which says nothing about it.</exception>
+    /// <exception cref="CorruptFileException">The data is corrupt.</exception>
+    /// <exception cref="IOException">The check could not be performed, so the data may still be intact.</exception>
     ScrubStep Verify(long position);
 
     /// <summary>A position at or before the given one that is still valid after a restart.</summary>

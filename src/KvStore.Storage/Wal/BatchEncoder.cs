@@ -4,11 +4,14 @@ using KvStore.Raft;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// Builds one batch in a reused, block-aligned buffer: each payload is copied once, nothing is allocated for an entry.
+/// Builds one batch in a reused, block-aligned buffer. Each payload is copied once, and no memory is allocated per
+/// entry.
 /// </summary>
 internal sealed unsafe class BatchEncoder : IDisposable
 {
-    /// <summary>A larger buffer, which one huge entry needed, is given back after its batch.</summary>
+    /// <summary>
+    /// If a huge entry has grown the buffer beyond this size, the buffer is shrunk before the next batch.
+    /// </summary>
     private const int KeptBytesMax = 16 << 20;
 
     private readonly ulong _walId;
@@ -17,7 +20,7 @@ internal sealed unsafe class BatchEncoder : IDisposable
     private int _capacity;
     private int _length;
     private uint _records;
-    /// <summary>Start of the open Entries record, 0 when none is open.</summary>
+    /// <summary>The offset of the Entries record that is being written, or 0 if there is none.</summary>
     private int _openRecord;
     private int _openEntries;
 
@@ -29,10 +32,10 @@ internal sealed unsafe class BatchEncoder : IDisposable
         Begin();
     }
 
-    /// <summary>Bytes that the batch would take on disk if it ended here.</summary>
+    /// <summary>The size that the batch would have on disk if it were finished now.</summary>
     public int TotalBytes => WalFormat.Align(_length);
     public bool IsEmpty => _records == 0;
-    /// <summary>Where the next byte goes, counted from the start of the batch.</summary>
+    /// <summary>The offset of the next byte from the start of the batch.</summary>
     public int Position => _length;
 
     public void Begin()
@@ -92,7 +95,9 @@ internal sealed unsafe class BatchEncoder : IDisposable
         _records++;
     }
 
-    /// <summary>The finished bytes, valid until the next <see cref="Begin"/>.</summary>
+    /// <summary>
+    /// Completes the batch and returns its bytes, which are valid until the next <see cref="Begin"/>.
+    /// </summary>
     public ReadOnlySpan<byte> Finish(ulong segment, ulong sequence, ulong floor, long offset)
     {
         Invariant.That(_openRecord == 0 && offset % WalFormat.BlockBytes == 0);

@@ -1,19 +1,20 @@
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// The first 64 bytes of a batch. The header has a checksum of its own: since a batch is written only after the
-/// previous one was synced, a valid header proves that all batches before it were durable, even when its own body is
-/// torn.
+/// The first 64 bytes of a batch, with their own checksum. A batch is written only after the previous batch was synced,
+/// so a valid header proves that all earlier batches were durable, even if its own body is torn.
 /// </summary>
 internal readonly record struct BatchHeader(ulong WalId, ulong Segment, ulong Sequence, ulong Floor, uint Block,
     uint BodyBytes, uint Records, uint BodyChecksum)
 {
     private const uint BodyBytesMax = int.MaxValue - 2 * WalFormat.BlockBytes;
 
-    /// <summary>The batch's bytes on disk, header and padding included.</summary>
+    /// <summary>The size of the batch on disk, including header and padding.</summary>
     public int TotalBytes => WalFormat.Align(WalFormat.BatchHeaderBytes + (long)BodyBytes);
 
-    /// <summary>Whether the batch holds a Seal record and nothing else: no other record is that short.</summary>
+    /// <summary>
+    /// Whether the batch contains only a Seal record. The size identifies it, because no other record is as short.
+    /// </summary>
     public bool IsSeal => Records == 1 && BodyBytes == WalFormat.RecordHeaderBytes;
 
     public void Write(Span<byte> at, uint seed)
@@ -33,7 +34,9 @@ internal readonly record struct BatchHeader(ulong WalId, ulong Segment, ulong Se
         WalFormat.Put32(at[60..], Crc32C.Append(seed, at[..60]));
     }
 
-    /// <summary>Whether a whole header of this WAL stands here. The body is not looked at.</summary>
+    /// <summary>
+    /// Parses a header, and returns whether it is intact and belongs to this WAL. The body is not checked.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> at, uint seed, out BatchHeader header)
     {
         header = default;
@@ -42,13 +45,13 @@ internal readonly record struct BatchHeader(ulong WalId, ulong Segment, ulong Se
         header = new BatchHeader(WalFormat.Get64(at[8..]), WalFormat.Get64(at[16..]), WalFormat.Get64(at[24..]),
             WalFormat.Get64(at[32..]),
             WalFormat.Get32(at[40..]), WalFormat.Get32(at[44..]), WalFormat.Get32(at[48..]), WalFormat.Get32(at[52..]));
-        // No writer produces these, and arithmetic on them would overflow.
+        // No writer produces values outside these limits, and arithmetic on such values would overflow.
         return header is { BodyBytes: <= BodyBytesMax, Segment: > 0 and < uint.MaxValue };
     }
 
     /// <summary>
-    /// The WAL id and format version that a header states, when its checksum agrees with that id: tells another WAL's
-    /// file from damage.
+    /// Reads the WAL id and the format version from a header whose checksum is valid for that id. This distinguishes a
+    /// file of another WAL from a corrupt file.
     /// </summary>
     public static bool TryReadOwner(ReadOnlySpan<byte> at, out ulong walId, out ushort version)
     {
@@ -60,7 +63,7 @@ internal readonly record struct BatchHeader(ulong WalId, ulong Segment, ulong Se
         return WalFormat.Get32(at[60..]) == Crc32C.Append(WalFormat.SeedOf(walId), at[..60]);
     }
 
-    /// <summary>Header, body and padding are what was written.</summary>
+    /// <summary>Whether the batch is complete and its body and padding match the checksum.</summary>
     public bool BodyMatches(ReadOnlySpan<byte> batch, uint seed) =>
         batch.Length >= TotalBytes
             && Crc32C.Append(seed, batch[WalFormat.BatchHeaderBytes..TotalBytes]) == BodyChecksum;

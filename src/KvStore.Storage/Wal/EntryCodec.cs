@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// One entry inside an Entries record: checksum, length, term, kind, payload. The checksum also covers group and index,
-/// so that an entry read back by location can be no other.
+/// Encodes one entry of an Entries record: checksum, length, term, kind and payload. The checksum also covers the group
+/// and the index, so a read from the wrong location is detected.
 /// </summary>
 internal static class EntryCodec
 {
@@ -20,7 +20,9 @@ internal static class EntryCodec
         WalFormat.Put32(at, Checksum(at, payload.Length, group, entry.Index, seed));
     }
 
-    /// <summary>The bytes of the entry that stands here, or 0 when they do not fit into what is given.</summary>
+    /// <summary>
+    /// Returns the size of the entry at the start of the span, or 0 if the entry does not fit into the span.
+    /// </summary>
     public static int Measure(ReadOnlySpan<byte> at)
     {
         if (at.Length < WalFormat.EntryHeaderBytes) return 0;
@@ -31,7 +33,7 @@ internal static class EntryCodec
     public static Term TermOf(ReadOnlySpan<byte> at) => new(WalFormat.Get64(at[8..]));
     public static EntryKind KindOf(ReadOnlySpan<byte> at) => (EntryKind)at[16];
 
-    /// <summary>Null when the bytes are not this entry.</summary>
+    /// <summary>Returns null if the bytes are corrupt or belong to another entry.</summary>
     public static Entry? TryRead(ReadOnlySpan<byte> at, GroupId group, LogIndex index, uint seed)
     {
         int bytes = Measure(at);

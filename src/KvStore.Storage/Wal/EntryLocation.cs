@@ -1,4 +1,6 @@
 namespace KvStore.Storage.Wal;
 
-/// <summary>Where an entry's header and payload stand: segment id, byte offset in its file, bytes together.</summary>
+/// <summary>
+/// The location of an entry: its segment id, its byte offset in the segment, and the size of its header and payload.
+/// </summary>
 internal readonly record struct EntryLocation(uint Segment, uint Offset, int Bytes);

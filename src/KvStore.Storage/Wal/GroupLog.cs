@@ -2,13 +2,14 @@ using KvStore.Raft;
 
 namespace KvStore.Storage.Wal;
 
-/// <summary>Where each live entry of one group stands: an array, no object per entry.</summary>
+/// <summary>The location of each live entry of one group, stored in an array to avoid an object per entry.</summary>
 internal sealed class GroupLog(GroupId group)
 {
     private const int CapacityMin = 16;
 
     /// <summary>
-    /// Locations of the entries [first, first + count), from <see cref="_head"/> on. Their segments never decrease.
+    /// The locations of the entries [first, first + count), starting at <see cref="_head"/>. Their segment ids never
+    /// decrease.
     /// </summary>
     private EntryLocation[] _locations = [];
     private int _head;
@@ -21,7 +22,7 @@ internal sealed class GroupLog(GroupId group)
     public bool IsEmpty => _count == 0;
     public LogIndex FirstIndex => _count == 0 ? CompactedIndex.Next : new LogIndex(_first);
     public LogIndex LastIndex => _count == 0 ? CompactedIndex : new LogIndex(_first + (ulong)_count - 1);
-    /// <summary>The segment of the first live entry: nothing older is needed for this group.</summary>
+    /// <summary>The segment of the first live entry. This group needs no older segment.</summary>
     public uint FirstSegment => _locations[_head].Segment;
 
     public EntryLocation this[LogIndex index]
@@ -33,7 +34,9 @@ internal sealed class GroupLog(GroupId group)
         }
     }
 
-    /// <summary>The last live entry that stands in a segment below this one; none when there is none.</summary>
+    /// <summary>
+    /// Returns the last live entry that is stored in a segment below the given one, or None if there is no such entry.
+    /// </summary>
     public LogIndex LastBelow(uint segment)
     {
         int low = 0, high = _count;
@@ -47,8 +50,8 @@ internal sealed class GroupLog(GroupId group)
     }
 
     /// <summary>
-    /// An entry replaces what stood at and after its index. In recovery an index may lie beyond the end: what is
-    /// missing stood in a recycled segment and a later compaction mark covers it.
+    /// Adds an entry, which replaces all entries at and after its index. During recovery, the index may leave a gap.
+    /// The missing entries were then in a recycled segment, and a later Compacted record covers them.
     /// </summary>
     public void Append(LogIndex index, EntryLocation location)
     {

@@ -3,9 +3,9 @@ using KvStore.Raft;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// What recovery learns of one group's entries beside their places, so that those that are applied need not be read
-/// again. What a compaction or a reset has made void stays in it: it is asked from the log's first index on, and not at
-/// all when the log is empty.
+/// The terms and configuration changes of one group's entries, collected during recovery so that applied entries need
+/// not be read again. Compactions and resets do not remove obsolete data from it. Callers therefore query it only from
+/// the log's first index on, and never for an empty log.
 /// </summary>
 internal sealed class LogOutline
 {
@@ -14,7 +14,7 @@ internal sealed class LogOutline
 
     public Term LastTerm => _terms[^1].Term;
 
-    /// <summary>An entry replaces what stood at and after its index.</summary>
+    /// <summary>Adds an entry, which replaces all entries at and after its index.</summary>
     public void Append(LogIndex index, Term term, EntryKind kind)
     {
         while (_terms.Count > 0 && _terms[^1].First >= index) _terms.RemoveAt(_terms.Count - 1);

@@ -3,7 +3,9 @@ using KvStore.Raft;
 
 namespace KvStore.Storage.Wal;
 
-/// <summary>One group's durable entries, read back by location. Neighbours in a segment are read together.</summary>
+/// <summary>
+/// Reads one group's durable entries from the WAL. Entries that are close together in a segment are read with one call.
+/// </summary>
 internal sealed class LogReader(Wal wal, GroupId group, uint seed) : ILogSource
 {
     private const int SpanBytesMax = 256 << 10;
@@ -38,7 +40,7 @@ internal sealed class LogReader(Wal wal, GroupId group, uint seed) : ILogSource
         }
     }
 
-    /// <summary>False when <paramref name="bytesMax"/> was reached.</summary>
+    /// <summary>Returns false if <paramref name="bytesMax"/> was reached.</summary>
     private bool ReadFrom(SegmentFile file, ReadOnlySpan<EntryLocation> locations, LogIndex first, List<Entry> entries,
         ref long bytes, long bytesMax)
     {

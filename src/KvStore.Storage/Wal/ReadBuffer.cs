@@ -3,15 +3,15 @@ using System.Runtime.InteropServices;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// Room for a whole segment while a WAL is opened, given back at once: in the collector's heap it would stay until a
-/// full collection, and bring it about.
+/// A native buffer for a whole segment, used while a WAL is opened and freed immediately afterwards. A managed array of
+/// this size would trigger a full garbage collection, and would stay in memory until then.
 /// </summary>
 internal sealed unsafe class ReadBuffer : IDisposable
 {
     private byte* _bytes;
     private long _capacity;
 
-    /// <summary>So many bytes; what an earlier call gave is no longer valid.</summary>
+    /// <summary>Returns a span of this length. Spans from earlier calls become invalid.</summary>
     public Span<byte> Take(long length)
     {
         if (length > _capacity)

@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// Walks the records of one batch whose checksum was verified. A record that does not add up makes <see cref="Next"/>
-/// throw an <see cref="InvalidDataException"/>.
+/// Enumerates the records of one batch whose checksum has been verified. <see cref="Next"/> throws an
+/// <see cref="InvalidDataException"/> if a record is malformed.
 /// </summary>
 internal ref struct RecordReader(ReadOnlySpan<byte> batch, BatchHeader header)
 {
@@ -14,13 +14,15 @@ internal ref struct RecordReader(ReadOnlySpan<byte> batch, BatchHeader header)
 
     public WalRecordKind Kind { get; private set; }
     public GroupId Group { get; private set; }
-    /// <summary>Of an Entries record its first index; of a mark its index.</summary>
+    /// <summary>The first index of an Entries record, or the index of a Compacted or Reset record.</summary>
     public LogIndex Index { get; private set; }
     public Term Term { get; private set; }
     public int EntryCount { get; private set; }
-    /// <summary>Of a Removed record: slots of the votes file up to this generation end with it.</summary>
+    /// <summary>
+    /// For a Removed record, the generation up to which the group's slot in the votes file is invalid.
+    /// </summary>
     public ulong VoteGeneration { get; private set; }
-    /// <summary>Of an Entries record: where its first entry stands, from the start of the batch.</summary>
+    /// <summary>For an Entries record, the offset of its first entry from the start of the batch.</summary>
     public int EntriesStart { get; private set; }
 
     public bool Next()

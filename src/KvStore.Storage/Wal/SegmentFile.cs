@@ -3,17 +3,19 @@ using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Wal;
 
-/// <summary>A file of the WAL and the segment that it holds now; recycled under the same name.</summary>
+/// <summary>A WAL file and the segment that it currently holds. The file keeps its name when it is recycled.</summary>
 internal sealed class SegmentFile(int number, IFile file, long length) : IDisposable
 {
     public int Number => number;
     public IFile File => file;
     public long Length => length;
-    /// <summary>0 while it holds none.</summary>
+    /// <summary>The id of the segment, or 0 if the file holds none.</summary>
     public uint Segment { get; set; }
     /// <summary>The end of the last synced batch. Guarded by the WAL's lock.</summary>
     public long SyncedBytes { get; set; }
-    /// <summary>Readers that are inside; the file is recycled only at 0. Guarded by the WAL's lock.</summary>
+    /// <summary>
+    /// The number of active readers. The file is recycled only when there are none. Guarded by the WAL's lock.
+    /// </summary>
     public int Readers { get; set; }
 
     /// <summary>
@@ -33,7 +35,7 @@ internal sealed class SegmentFile(int number, IFile file, long length) : IDispos
 
     public static string NameOf(int number) => $"{number:D8}{WalFormat.SegmentSuffix}";
 
-    /// <summary>The number in a segment file's name; null for other files.</summary>
+    /// <summary>Returns the number in a segment file's name, or null for other files.</summary>
     public static int? NumberOf(string name) =>
         name.EndsWith(WalFormat.SegmentSuffix, StringComparison.Ordinal)
         && int.TryParse(name.AsSpan(0, name.Length - WalFormat.SegmentSuffix.Length),

@@ -2,7 +2,9 @@ using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Wal;
 
-/// <summary>What stands in one segment file: whole batches from its start, and any batch header behind them.</summary>
+/// <summary>
+/// The result of scanning one segment file: the intact batches at its start, and any valid batch header after them.
+/// </summary>
 internal sealed class SegmentScan
 {
     private SegmentScan(int number, string path, long length)
@@ -16,16 +18,18 @@ internal sealed class SegmentScan
     public string Path { get; }
     public long Length { get; }
     /// <summary>
-    /// Whole batches with consecutive sequence numbers, from offset 0. Empty when the file starts with none.
+    /// The intact batches with consecutive sequence numbers from offset 0. Empty if the file does not start with an
+    /// intact batch.
     /// </summary>
     public List<BatchDescriptor> Batches { get; } = [];
-    /// <summary>Where the whole batches end.</summary>
+    /// <summary>The offset at which the intact batches end.</summary>
     public long End => Batches.Count == 0 ? 0 : Batches[^1].End;
     public ulong Segment => Batches.Count == 0 ? 0 : Batches[0].Header.Segment;
     public ulong FirstSequence => Batches[0].Header.Sequence;
     public ulong LastSequence => Batches[^1].Header.Sequence;
     /// <summary>
-    /// The highest sequence of a whole header (its body may be torn) on a later boundary, and where; 0 for none.
+    /// The highest sequence number in a valid header after <see cref="End"/>, or 0 if there is none. The body of that
+    /// batch may be torn.
     /// </summary>
     public ulong EvidenceSequence { get; private set; }
     public long EvidenceOffset { get; private set; }

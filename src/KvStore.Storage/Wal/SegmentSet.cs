@@ -4,23 +4,27 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// The segment files: those that hold the live log, in order, and those that wait for reuse. A file is reused only when
-/// its segment lies below a floor that a synced batch states: until then recovery would ask for it.
+/// The segment files that hold the live log, in order, and the free files that await reuse. A file is reused only when
+/// a synced batch records a floor (the oldest needed segment) above the file's segment, because recovery requires the
+/// segment until then.
 /// </summary>
 internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : IDisposable
 {
     /// <summary>
-    /// Of the target, or two segments if that is more: what is written until the log has become smaller.
+    /// The groups are asked to truncate their logs a quarter of the target size before it is reached, or two segments
+    /// before if that is more. This margin absorbs the writes that arrive until the log has shrunk.
     /// </summary>
     private const int MarginPart = 4;
 
-    /// <summary>Live segments, ascending and without a hole; the last is being written.</summary>
+    /// <summary>The live segments, in ascending order and without gaps. The last segment is being written.</summary>
     private readonly List<SegmentFile> _live = [];
     private readonly List<SegmentFile> _free = [];
     private int _highestNumber;
-    /// <summary>The segments below this one are to become obsolete, because one of them is corrupt.</summary>
+    /// <summary>The segments below this id must be made obsolete, because one of them is corrupt.</summary>
     private volatile uint _retireBelow;
-    /// <summary>The segments below this one are to be reused, so that the log does not grow into the reserve.</summary>
+    /// <summary>
+    /// The segments below this id should be freed for reuse, so that the log does not grow into the disk reserve.
+    /// </summary>
     private uint _reuseBelow;
 
     public SegmentFile Current => _live[^1];
@@ -30,14 +34,20 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     /// <summary>The first segment of the newer half.</summary>
     private uint Middle => _live[_live.Count / 2].Segment;
 
-    /// <summary>The groups should stop needing the segments below this one. Zero if they may keep their logs.</summary>
+    /// <summary>
+    /// The groups should truncate their logs so that they need no segment below this id. Zero if they may keep their
+    /// logs.
+    /// </summary>
     public uint ForgetBelow => Math.Max(IsNearTarget ? Middle : 0,
         Math.Max(_retireBelow, _reuseBelow) is var below && Oldest.Segment < below ? below : 0);
 
     /// <summary>No more batches may be written to the current segment.</summary>
     public bool IsCurrentRetired => Current.Segment < _retireBelow;
 
-    /// <summary>Two segments are always there, the one that is written and the one before it; then one more.</summary>
+    /// <summary>
+    /// The target size is at least three segments: the current and the previous segment, which always exist, and one
+    /// more.
+    /// </summary>
     private long TargetBytes => Math.Max(options.TargetBytes, 3L * options.SegmentBytes);
 
     private bool IsNearTarget =>
@@ -46,7 +56,10 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
 
     public bool IsAtTarget => LiveBytes + options.SegmentBytes > TargetBytes;
 
-    /// <summary>New files cost the disk more than old ones do (docs/internals/decisions/files.md).</summary>
+    /// <summary>
+    /// Whether another free file fits within the target. Reusing a file costs less I/O than creating one
+    /// (docs/internals/decisions/files.md).
+    /// </summary>
     private bool HasRoomForFreeFile => LiveBytes + (_free.Count + 1L) * options.SegmentBytes <= TargetBytes;
 
     public void AddLive(SegmentFile file)
@@ -65,7 +78,7 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     }
 
     /// <summary>
-    /// Deletes files that wait for reuse, all but one; the disk has become small. False: there are none.
+    /// Deletes all free files but one, because disk space is low. Returns false if there was nothing to delete.
     /// </summary>
     public bool GiveBack()
     {
@@ -75,7 +88,9 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
         return true;
     }
 
-    /// <summary>Has no effect while an earlier call is still being carried out.</summary>
+    /// <summary>
+    /// Marks all current segments to be made obsolete. It has no effect while an earlier retirement is in progress.
+    /// </summary>
     public void RetireAll()
     {
         if (Oldest.Segment >= _retireBelow) _retireBelow = Current.Segment + 1;
@@ -93,7 +108,8 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     }
 
     /// <summary>
-    /// Takes out what lies below the durable floor and has no reader inside; null when that is nothing.
+    /// Removes and returns the oldest segments that lie below the durable floor and have no readers. Returns null if
+    /// there are none.
     /// </summary>
     public List<SegmentFile>? Release(uint durableFloor)
     {
@@ -109,7 +125,8 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     }
 
     /// <summary>
-    /// A file for the next segment with room for at least so many bytes: recycled, or new and durably in the directory.
+    /// Returns a file of at least this size for the next segment. It is either recycled, or newly created and synced
+    /// with its directory.
     /// </summary>
     public SegmentFile TakeOrCreate(long bytesMin)
     {
@@ -124,10 +141,15 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
         return MakeDurable(Allocate(Math.Max(options.SegmentBytes, bytesMin)));
     }
 
-    /// <summary>The first writes to what comes next would take longer than later ones.</summary>
+    /// <summary>
+    /// Whether the current file or a free file has unwritten space, in which the first writes would be slower.
+    /// </summary>
     public bool HasFreshSpace => Fresh is not null;
 
-    /// <summary>Readies a part of it. Behind the current file's comes a new file's, for the next segment.</summary>
+    /// <summary>
+    /// Fills a part of the unwritten space with zeros. Once none is left, it creates a spare file for the next segment
+    /// if there is room.
+    /// </summary>
     public void PrepareFreshSpace()
     {
         Fresh!.PrepareFreshSpace();
@@ -136,7 +158,7 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
             CreateSpare();
     }
 
-    /// <summary>Nobody needs it yet: if others have taken the room in this moment, there is none.</summary>
+    /// <summary>Creates a spare file. It is not needed yet, so it is skipped if the disk has just filled up.</summary>
     private void CreateSpare()
     {
         SegmentFile spare;
@@ -154,7 +176,7 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     private IFile? Fresh =>
         Current.File.HasFreshSpace ? Current.File : _free.Find(static file => file.File.HasFreshSpace)?.File;
 
-    /// <exception cref="DiskFullException">No file of it is left.</exception>
+    /// <exception cref="DiskFullException">The disk is full. The partial file has been deleted.</exception>
     private SegmentFile Allocate(long length)
     {
         int number = ++_highestNumber;
@@ -186,7 +208,8 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     }
 
     /// <summary>
-    /// Not synced: a file that comes back after a crash holds a segment below the floor and is deleted again.
+    /// The deletion is not synced. A file that reappears after a crash holds a segment below the floor and is deleted
+    /// again.
     /// </summary>
     private void Delete(SegmentFile file)
     {

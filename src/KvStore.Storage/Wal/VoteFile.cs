@@ -7,9 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// Term and vote of every group, each in two copies: all A copies are written and synced, then all B copies. So at
-/// every moment at least one copy is whole; two damaged copies can only be damage, and then the node must not vote
-/// again under this replica id.
+/// Stores the term and vote of every group in two copies. All A copies are written and synced before the B copies, so a
+/// crash always leaves at least one copy intact. Two invalid copies therefore indicate corruption, after which the node
+/// must not vote again under this replica id.
 /// </summary>
 internal sealed class VoteFile : IDisposable
 {
@@ -21,7 +21,9 @@ internal sealed class VoteFile : IDisposable
     private readonly Dictionary<GroupId, int> _slotOf = [];
     private readonly byte[] _block = new byte[VoteSlot.Bytes];
     private readonly List<int> _touched = [];
-    /// <summary>Keeps the scrubber out while slots change. Votes are rare, and no other write takes it.</summary>
+    /// <summary>
+    /// Excludes the scrubber while slots are changed. Votes are rare, and no other kind of write takes this lock.
+    /// </summary>
     private readonly Lock _changing = new();
     private VoteSlot[] _slots = [];
     private IFile _file;
@@ -35,12 +37,14 @@ internal sealed class VoteFile : IDisposable
     }
 
     /// <summary>
-    /// Grows with every slot written; larger than that of any slot. A Removed record names it, so that recovery knows
-    /// which slots it ends.
+    /// The highest generation of any slot. It is incremented for every slot that is written. A Removed record stores
+    /// it, so that recovery knows which slots the removal invalidates.
     /// </summary>
     public ulong Generation { get; private set; }
 
-    /// <summary>The newest batch that is known to have been synced when some slot was written.</summary>
+    /// <summary>
+    /// The sequence number of the newest WAL batch that was known to be synced when a slot was written.
+    /// </summary>
     public ulong SequenceSeen { get; private set; }
 
     public IEnumerable<(GroupId Group, HardState State, ulong Generation)> States =>
@@ -58,7 +62,7 @@ internal sealed class VoteFile : IDisposable
         };
     }
 
-    /// <exception cref="WalCorruptionException">Both copies of a slot are damaged, or the file is of another
+    /// <exception cref="WalCorruptionException">Both copies of a slot are corrupt, or the file belongs to another
     /// WAL.</exception>
     public static VoteFile Open(IFileSystem fileSystem, string directory, ulong walId, ILogger logger)
     {
@@ -75,7 +79,7 @@ internal sealed class VoteFile : IDisposable
         }
     }
 
-    /// <summary>Reads without healing anything.</summary>
+    /// <summary>Opens the file without repairing invalid copies.</summary>
     public static VoteFile OpenReadOnly(IFileSystem fileSystem, string directory, ulong walId, ILogger logger)
     {
         VoteFile votes = new(fileSystem, directory, walId, fileSystem.Open(PathIn(directory), FileOpen.ReadOnly));
@@ -85,7 +89,10 @@ internal sealed class VoteFile : IDisposable
 
     public HardState StateOf(GroupId group) => _slotOf.TryGetValue(group, out int slot) ? _slots[slot].State : default;
 
-    /// <summary>Durable when it returns. <paramref name="sequence"/> is the newest synced batch.</summary>
+    /// <summary>
+    /// Writes and syncs the given states. <paramref name="sequence"/> is the sequence number of the newest synced WAL
+    /// batch.
+    /// </summary>
     public void Write(IReadOnlyList<(GroupId Group, HardState State)> states, ulong sequence, WalBatchPlan plan)
     {
         if (states.Count == 0) return;
@@ -94,7 +101,8 @@ internal sealed class VoteFile : IDisposable
         {
             int slot = SlotFor(group);
             HardState old = _slots[slot].State;
-            // One vote per term, ever (dissertation §3.4): checked here again, where it becomes durable.
+            // A replica votes at most once per term (Raft dissertation §3.4). This is checked again here, where the
+            // vote becomes durable.
             Invariant.That(
                 plan.IsRemoved(group) || state.Term > old.Term
                     || (state.Term == old.Term && (old.Vote == ReplicaId.None || old.Vote == state.Vote)));
@@ -104,7 +112,7 @@ internal sealed class VoteFile : IDisposable
         WriteTouched();
     }
 
-    /// <summary>Forgets a removed group. Durable when it returns.</summary>
+    /// <summary>Clears the slots of removed groups, and syncs the file.</summary>
     public void Clear(IReadOnlyList<GroupId> groups, ulong sequence)
     {
         if (groups.Count == 0) return;
@@ -118,7 +126,7 @@ internal sealed class VoteFile : IDisposable
         WriteTouched();
     }
 
-    /// <summary>From any thread: compares both copies of every slot on disk with the state in memory.</summary>
+    /// <summary>Compares both copies of every slot on disk with the state in memory. Thread-safe.</summary>
     /// <returns>The size of the file.</returns>
     /// <exception cref="CorruptFileException">A copy differs.</exception>
     public long Verify()
@@ -138,7 +146,7 @@ internal sealed class VoteFile : IDisposable
         return content.Length;
     }
 
-    /// <summary>From any thread: replaces the file with the state in memory.</summary>
+    /// <summary>Replaces the file with the state in memory. Thread-safe.</summary>
     public void Rewrite()
     {
         using Lock.Scope scope = _changing.EnterScope();
@@ -174,8 +182,8 @@ internal sealed class VoteFile : IDisposable
     }
 
     /// <summary>
-    /// Twice as many slots in a new file, complete before it takes the name: a slot of the file is never legitimately
-    /// unreadable.
+    /// Doubles the number of slots. The new file is written completely before it is renamed into place, so an
+    /// unreadable slot always indicates corruption.
     /// </summary>
     private int Grow()
     {
@@ -213,7 +221,8 @@ internal sealed class VoteFile : IDisposable
         }
         catch (DiskFullException full)
         {
-            // A caller may continue after a full disk, but later votes would go to the file that has lost its name.
+            // Callers may continue after a DiskFullException, but later votes would then go to the old, unlinked file.
+            // The failure must therefore be fatal.
             throw new IOException($"{path} was replaced, but cannot be made durable: {full.Message}", full);
         }
     }
@@ -256,9 +265,9 @@ internal sealed class VoteFile : IDisposable
     }
 
     /// <summary>
-    /// Writes everything again, as it is, one copy after the other: if a sync before the start had failed, what was
-    /// read may be in the page cache alone, marked clean, and would go with the power after this process had relied on
-    /// it.
+    /// Rewrites and syncs all slots unchanged, one copy after the other. If a sync failed before the restart, the data
+    /// that was just read may exist only in the page cache, marked as clean. A power failure would then lose it after
+    /// this process has relied on it.
     /// </summary>
     private void RewriteAll()
     {

@@ -29,7 +29,7 @@ internal readonly record struct VoteSlot(GroupId? Group, HardState State, ulong 
         WalFormat.Put32(at[ChecksumOffset..], Crc32C.Append(WalFormat.SeedOf(walId), at[..ChecksumOffset]));
     }
 
-    /// <summary>Null when this is not a whole copy of this slot.</summary>
+    /// <summary>Returns null if the bytes are not an intact copy of this slot.</summary>
     public static VoteSlot? TryRead(ReadOnlySpan<byte> at, ulong walId, int slot, VoteCopy copy)
     {
         if (WalFormat.Get32(at) != Magic
@@ -43,7 +43,7 @@ internal readonly record struct VoteSlot(GroupId? Group, HardState State, ulong 
             WalFormat.Get64(at[24..]), WalFormat.Get64(at[56..]));
     }
 
-    /// <summary>The WAL id that a whole copy states; null when the copy is damaged.</summary>
+    /// <summary>Returns the WAL id stored in an intact copy, or null if the copy is corrupt.</summary>
     public static ulong? TryReadOwner(ReadOnlySpan<byte> at)
     {
         ulong walId = WalFormat.Get64(at[8..]);
@@ -53,5 +53,5 @@ internal readonly record struct VoteSlot(GroupId? Group, HardState State, ulong 
     }
 }
 
-/// <summary>Which of the two copies; persisted.</summary>
+/// <summary>Identifies one of the two copies of a slot. The values are stored on disk.</summary>
 internal enum VoteCopy : byte { A = 0, B = 1 }

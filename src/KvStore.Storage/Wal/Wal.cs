@@ -7,26 +7,26 @@ namespace KvStore.Storage.Wal;
 
 /// <summary>
 /// The node's write-ahead log, shared by all its groups (docs/internals/promises.md, docs/internals/formats/wal.md).
-/// <see cref="Write"/>, <see cref="Idle"/> and <see cref="Seal"/> belong to the one WAL writer; the rest may be called
-/// from any thread.
+/// Only the WAL writer may call <see cref="Write"/>, <see cref="Idle"/> and <see cref="Seal"/>. The other members may
+/// be called from any thread.
 /// </summary>
 public sealed class Wal : IDisposable
 {
     /// <summary>
-    /// How long the newest batch may stay without a seal behind it: at most 5 ms, the timer's slack included.
+    /// The delay after which a seal is written after the newest batch. With the timer's inaccuracy, it is at most 5 ms.
     /// </summary>
     private static readonly TimeSpan SealDelay = TimeSpan.FromMilliseconds(4);
-    /// <summary>How often the free space is looked at while there is too little and nothing is written.</summary>
+    /// <summary>The interval at which the free space is checked while it is low and nothing is being written.</summary>
     private static readonly TimeSpan RoomCheckDelay = TimeSpan.FromSeconds(1);
     /// <summary>
-    /// How long nothing is written until the disk has time for what nobody waits for. Longer than the pauses in a load
-    /// of many callers.
+    /// The time without writes after which background disk work starts. It is longer than the pauses that occur under a
+    /// load of many clients.
     /// </summary>
     private static readonly TimeSpan QuietDelay = TimeSpan.FromMilliseconds(100);
     private const int PartBytesMax = 4 << 20;
     /// <summary>
-    /// With less than so many times the reserve available, checkpoints and others on the disk need the room more than
-    /// the WAL's next segments do.
+    /// If the free space is below this multiple of the reserve, spare segment files are deleted, because checkpoints
+    /// and other writers need the space more.
     /// </summary>
     private const int RoomyFactor = 4;
 
@@ -36,7 +36,7 @@ public sealed class Wal : IDisposable
     private readonly ulong _walId;
     private readonly uint _seed;
     private readonly int _partBytes;
-    /// <summary>Guards groups, segments and what readers do with them. Never held during disk access.</summary>
+    /// <summary>Guards the groups, the segments and their reader counts. It is never held during disk access.</summary>
     private readonly Lock _gate = new();
     private readonly SortedDictionary<GroupId, GroupLog> _groups;
     private readonly SegmentSet _segments;
@@ -48,17 +48,17 @@ public sealed class Wal : IDisposable
 
     /// <summary>The newest synced batch. Batch n + 1 is written only after batch n was synced.</summary>
     private ulong _sequence;
-    /// <summary>Where the next batch goes in the current segment.</summary>
+    /// <summary>The offset of the next batch in the current segment.</summary>
     private long _end;
     /// <summary>No group needs an entry in a segment below this.</summary>
     private uint _floor = 1;
     private bool _isSealed = true;
     private MonotonicTime? _sealDue;
-    /// <summary>When it has been quiet for long enough; null since the last write.</summary>
+    /// <summary>The time at which the WAL counts as idle. Each write resets it to null.</summary>
     private MonotonicTime? _quietDue;
     private bool _isQuietKnown;
     private Exception? _failure;
-    /// <summary>Until <see cref="TakeRecovered"/>.</summary>
+    /// <summary>The recovered outline of each group's log. It is null after <see cref="TakeRecovered"/>.</summary>
     private SortedDictionary<GroupId, LogOutline>? _outlines;
     private volatile bool _hasRoom = true;
     private volatile bool _hasRoomForOthers = true;
@@ -85,10 +85,11 @@ public sealed class Wal : IDisposable
     public WalIntegrity Integrity { get; }
 
     /// <summary>
-    /// Opens the WAL in the directory, or creates an empty one. <paramref name="walId"/> is a random number that stays
-    /// with the directory.
+    /// Opens the WAL in the directory, or creates an empty one. <paramref name="walId"/> is a random number that
+    /// permanently identifies the directory.
     /// </summary>
-    /// <exception cref="WalCorruptionException">Damage that is not a torn tail, or files of another WAL.</exception>
+    /// <exception cref="WalCorruptionException">The WAL has corruption other than a torn tail, or contains files of
+    /// another WAL.</exception>
     /// <exception cref="IOException">The disk failed.</exception>
     public static Wal Open(IFileSystem fileSystem, WalOptions options, ulong walId, ILogger logger)
     {
@@ -117,7 +118,9 @@ public sealed class Wal : IDisposable
     /// <summary>The number of the newest synced batch. It never decreases, even across a crash. Thread-safe.</summary>
     public ulong SyncedBatch => Volatile.Read(ref _sequence);
 
-    /// <summary>The groups found at start, in order of their ids. Callable once, before the first write.</summary>
+    /// <summary>
+    /// Returns the groups found at startup, ordered by id. It may be called only once, before the first write.
+    /// </summary>
     public IReadOnlyList<WalGroupRecovery> TakeRecovered()
     {
         SortedDictionary<GroupId, LogOutline> found = _outlines
@@ -133,11 +136,11 @@ public sealed class Wal : IDisposable
     }
 
     /// <summary>
-    /// Makes the batch durable: its hard states, then its records with one sync (a batch above 4 MiB with several, in
-    /// order). A hard state counts as younger than a Removed record of the same group in the same batch. A failure is
-    /// final: every later call throws the same exception.
+    /// Makes the batch durable. It writes the hard states first, and then the records with one sync, or with several
+    /// syncs in order if they exceed 4 MiB. A hard state counts as newer than a Removed record of the same group in the
+    /// same batch. A failure is permanent, and every later call throws the same exception.
     /// </summary>
-    /// <exception cref="IOException">The write or the sync failed; nothing of the batch may be
+    /// <exception cref="IOException">The write or the sync failed. No part of the batch may be
     /// acknowledged.</exception>
     public void Write(WalBatch batch)
     {
@@ -155,13 +158,14 @@ public sealed class Wal : IDisposable
     }
 
     /// <summary>
-    /// Writes the seal record when one is due (at most 5 ms after the last sync); called by the WAL writer when its
-    /// queue is empty. Returns when to call again if nothing is written before, or null.
+    /// Writes the seal record if it is due, which is at most 5 ms after the last sync. The WAL writer calls it when its
+    /// queue is empty. Returns the delay after which to call it again if nothing is written, or null if no call is
+    /// needed.
     /// </summary>
     public TimeSpan? Idle(MonotonicTime now)
     {
         ThrowIfFailed();
-        // The seal starts the next segment.
+        // Writing a seal forces the switch to the next segment.
         if (MustLeaveSegment) _isSealed = false;
         if (!_isSealed)
         {
@@ -173,10 +177,12 @@ public sealed class Wal : IDisposable
         return _hasRoom ? UseQuiet(now) : RoomCheckDelay;
     }
 
-    /// <summary>Deletes the files that wait for reuse, but for one: something else needs the room.</summary>
+    /// <summary>Deletes all spare segment files but one, to free disk space for other uses.</summary>
     public void GiveBackRoom() => _segments.GiveBack();
 
-    /// <summary>What the next batches would wait for is done while there are none, a little at a time.</summary>
+    /// <summary>
+    /// Uses idle time to prepare, in small steps, the disk space that later batches would otherwise wait for.
+    /// </summary>
     private TimeSpan? UseQuiet(MonotonicTime now)
     {
         if (!_segments.HasFreshSpace && (_isQuietKnown || _options.Quiet is null)) return null;
@@ -197,7 +203,9 @@ public sealed class Wal : IDisposable
         return TimeSpan.Zero;
     }
 
-    /// <summary>Writes the seal record now, if the newest batch has none: for an orderly stop.</summary>
+    /// <summary>
+    /// Writes the seal record at once if the newest batch is not sealed, as a clean shutdown requires.
+    /// </summary>
     public void Seal()
     {
         ThrowIfFailed();
@@ -217,7 +225,7 @@ public sealed class Wal : IDisposable
         }
     }
 
-    /// <summary>Reads durable entries back.</summary>
+    /// <summary>Returns a reader for a group's durable entries.</summary>
     public ILogSource LogOf(GroupId group) => new LogReader(this, group, _seed);
 
     /// <summary>
@@ -229,8 +237,9 @@ public sealed class Wal : IDisposable
     }
 
     /// <summary>
-    /// While the WAL is near its target, or past it: up to where a group that checkpoints should forget its log, so
-    /// that the older half of the segments is free of it. None: it need not forget anything.
+    /// While the WAL is near or above its target size, returns the index up to which a group should truncate its log at
+    /// its next checkpoint, so that it no longer needs the older half of the segments. Returns None if no truncation is
+    /// needed.
     /// </summary>
     public LogIndex IndexToForget(GroupId group)
     {
@@ -239,14 +248,15 @@ public sealed class Wal : IDisposable
                 ? log.LastBelow(below) : LogIndex.None;
     }
 
-    /// <summary>The segment that is written is the last one that the target has room for.</summary>
+    /// <summary>Whether another segment would exceed the target size.</summary>
     public bool IsAtTarget
     {
         get { lock (_gate) return _segments.IsAtTarget; }
     }
 
     /// <summary>
-    /// False when there is too little room left: the node refuses proposals with RESOURCE_EXHAUSTED and reads go on.
+    /// False if the free disk space is below the reserve. The node then refuses proposals with RESOURCE_EXHAUSTED, but
+    /// still serves reads.
     /// </summary>
     public bool HasRoom => _hasRoom;
 
@@ -256,7 +266,7 @@ public sealed class Wal : IDisposable
     /// </summary>
     public bool HasRoomForOthers => _hasRoomForOthers;
 
-    /// <summary>Bytes of the segment files that hold the live log.</summary>
+    /// <summary>The total size of the segment files that hold the live log.</summary>
     public long Bytes
     {
         get { lock (_gate) return _segments.LiveBytes; }
@@ -271,8 +281,8 @@ public sealed class Wal : IDisposable
     }
 
     /// <summary>
-    /// Where entries of [from, to) stand, as many as lie in one segment and fit; the caller leaves the file when it has
-    /// read them.
+    /// Gets the locations of the first entries of [from, to), as many as are in one segment and fit into the span. The
+    /// caller must pass the file to <see cref="Leave"/> after it has read them.
     /// </summary>
     internal int Locate(GroupId group, LogIndex from, LogIndex to, Span<EntryLocation> into, out SegmentFile file)
     {
@@ -295,7 +305,7 @@ public sealed class Wal : IDisposable
         }
     }
 
-    /// <summary>The oldest entry of a group that has a log here.</summary>
+    /// <summary>Returns the index of a group's oldest entry. The group must have a log in this WAL.</summary>
     public LogIndex FirstIndexOf(GroupId group)
     {
         lock (_gate) return _groups[group].FirstIndex;
@@ -311,7 +321,7 @@ public sealed class Wal : IDisposable
         lock (_gate) file.Readers--;
     }
 
-    /// <summary>Goes on behind what was recovered.</summary>
+    /// <summary>Prepares to append after the recovered batches.</summary>
     private void Continue(WalChain chain)
     {
         if (chain.Live.Count == 0)
@@ -406,8 +416,8 @@ public sealed class Wal : IDisposable
     }
 
     /// <summary>
-    /// The next segment, with room for the batch. It begins with every group's compaction point, so that the marks in
-    /// older segments may be forgotten with them.
+    /// Starts the next segment, with room for the batch. It begins with every group's compaction point, so that the
+    /// Compacted and Reset records of older segments can be discarded with those segments.
     /// </summary>
     private void StartSegment(int batchBytes)
     {
@@ -441,7 +451,7 @@ public sealed class Wal : IDisposable
         foreach (SegmentFile unused in released) _segments.AddFree(unused);
     }
 
-    /// <summary>The lowest segment that a group needs, and which group that is.</summary>
+    /// <summary>Returns the oldest segment that any group needs, and records which group pins it.</summary>
     private uint FloorOf()
     {
         uint lowest = _segments.Current.Segment;

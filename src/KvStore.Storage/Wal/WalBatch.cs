@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// What one <see cref="Wal.Write"/> makes durable with one sync: hard states first (votes file), then records of many
-/// groups.
+/// The data that one <see cref="Wal.Write"/> makes durable: hard states, which go to the votes file first, and the
+/// records of many groups, which share one sync.
 /// </summary>
 public sealed class WalBatch
 {
@@ -21,22 +21,23 @@ public sealed class WalBatch
     }
 }
 
-/// <summary>One record of a group. Kinds are persisted numbers.</summary>
+/// <summary>One WAL record of a group. The numeric values of the kinds are stored on disk.</summary>
 public readonly record struct WalRecord(GroupId Group, WalRecordKind Kind, IReadOnlyList<Entry> Entries, LogIndex Index,
     Term Term)
 {
-    /// <summary>Appends entries; an entry at an index replaces whatever the group's log had at and after it.</summary>
+    /// <summary>Appends entries. Each replaces all entries of the group's log at and after its index.</summary>
     public static WalRecord Append(GroupId group, IReadOnlyList<Entry> entries) =>
         new(group, WalRecordKind.Entries, entries, default, default);
     /// <summary>
-    /// The log up to and with <paramref name="index"/> is covered by a verified checkpoint and may be forgotten.
+    /// A verified checkpoint covers the log up to and including <paramref name="index"/>, so those entries may be
+    /// discarded.
     /// </summary>
     public static WalRecord Compacted(GroupId group, LogIndex index, Term term) =>
         new(group, WalRecordKind.Compacted, [], index, term);
-    /// <summary>The whole log is replaced by a RaftSnapshot that ends at (index, term).</summary>
+    /// <summary>The whole log is replaced by a Raft snapshot that ends at the given index and term.</summary>
     public static WalRecord Reset(GroupId group, LogIndex index, Term term) =>
         new(group, WalRecordKind.Reset, [], index, term);
-    /// <summary>The replica was removed from this node; all of its log is forgotten.</summary>
+    /// <summary>The replica was removed from this node, so its whole log is discarded.</summary>
     public static WalRecord Removed(GroupId group) => new(group, WalRecordKind.Removed, [], default, default);
 }
 

@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// Checks a batch before anything of it is written, and keeps what its current part will do to the index once it is
-/// synced.
+/// Validates a batch before any of it is written. It also collects the index updates for the part that is being
+/// encoded, and applies them once that part is synced.
 /// </summary>
 internal sealed class WalBatchPlan
 {
@@ -20,8 +20,8 @@ internal sealed class WalBatchPlan
 
     public bool IsRemoved(GroupId group) => _removed.Contains(group);
 
-    /// <exception cref="InvariantViolationException">Entries leave a gap, or replace what was compacted: the caller's
-    /// log is not what it thinks.</exception>
+    /// <exception cref="InvariantViolationException">Entries leave a gap or replace compacted entries, so the caller's
+    /// view of the log is wrong.</exception>
     public void Check(WalBatch batch, SortedDictionary<GroupId, GroupLog> groups)
     {
         _bounds.Clear();
@@ -45,7 +45,8 @@ internal sealed class WalBatchPlan
         _steps.Add(new Step(record.Kind, record.Group, record.Index, record.Term, 0, 0));
 
     /// <summary>
-    /// The part is durable at <paramref name="start"/> of the segment. True when a segment may have become free.
+    /// Updates the groups' entry locations after the part was synced at offset <paramref name="start"/> of the segment.
+    /// Returns true if a segment may have become unused.
     /// </summary>
     public bool ApplyTo(SortedDictionary<GroupId, GroupLog> groups, uint segment, long start)
     {

@@ -3,9 +3,9 @@ using System.Globalization;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// The live part of the WAL as the scans show it. It decides between a torn tail and corruption: batch n + 1 was
-/// written only after batch n was synced, so a header with a higher number than the one that follows the last whole
-/// batch proves that a durable batch is gone.
+/// The live segments of the WAL, determined from the scans of all files. It distinguishes a torn tail from corruption.
+/// A batch is written only after the previous batch was synced. If batch n is the last intact batch, a valid header
+/// with a number above n + 1 therefore proves that a durable batch was lost.
 /// </summary>
 internal sealed class WalChain
 {
@@ -24,9 +24,10 @@ internal sealed class WalChain
     public ulong Floor => Newest.Batches[^1].Header.Floor;
 
     /// <param name="scans">All segment files.</param>
-    /// <param name="sequenceSynced">A batch that the vote record says was synced; 0 when it says nothing.</param>
-    /// <param name="directory">For messages.</param>
-    /// <exception cref="WalCorruptionException">A durable batch or segment is missing or damaged.</exception>
+    /// <param name="sequenceSynced">The newest batch that was synced according to the votes file, or 0 if it records
+    /// none.</param>
+    /// <param name="directory">The WAL's directory, for error messages.</param>
+    /// <exception cref="WalCorruptionException">A durable batch or segment is missing or corrupt.</exception>
     public static WalChain Build(IReadOnlyList<SegmentScan> scans, ulong sequenceSynced, string directory)
     {
         List<SegmentScan> whole = [.. scans.Where(scan => scan.Batches.Count > 0).OrderBy(scan => scan.Segment)];
@@ -47,7 +48,10 @@ internal sealed class WalChain
         return chain;
     }
 
-    /// <summary>The torn batch that is cut: its file and offset; null when nothing of its header is left.</summary>
+    /// <summary>
+    /// Returns the file and offset of the torn batch that recovery discards, or null if no valid header of such a batch
+    /// exists.
+    /// </summary>
     public (string File, long Offset)? TornTail()
     {
         SegmentScan? torn = Live.Concat(Stale).FirstOrDefault(scan => scan.EvidenceSequence == LastSequence + 1);

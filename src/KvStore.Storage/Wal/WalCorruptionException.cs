@@ -1,8 +1,8 @@
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// The WAL or the vote record is damaged; the message names file, offset and the repair command. The node refuses to
-/// start.
+/// The WAL or the votes file is corrupt, so the node refuses to start. The message names the file, the offset and the
+/// repair command.
 /// </summary>
 public sealed class WalCorruptionException(string message, string file, long offset) : IOException(message)
 {

@@ -2,19 +2,24 @@ using System.Buffers.Binary;
 
 namespace KvStore.Storage.Wal;
 
-/// <summary>Persisted numbers of the WAL (docs/internals/formats/wal.md). A golden test freezes them.</summary>
+/// <summary>
+/// The constants of the WAL's file format (docs/internals/formats/wal.md). A golden test guards them against changes.
+/// </summary>
 internal static class WalFormat
 {
     /// <summary>
-    /// Batches start and end on multiples of this, so that none shares a sector with an acknowledged one.
+    /// Batches start and end on multiples of this size, so that a new batch never shares a sector with an acknowledged
+    /// batch.
     /// </summary>
     public const int BlockBytes = 4096;
     public const int BatchHeaderBytes = 64;
     public const int RecordHeaderBytes = 16;
-    /// <summary>First index and count, behind the record header of an Entries record.</summary>
+    /// <summary>
+    /// The size of the first index and the entry count, which follow the header of an Entries record.
+    /// </summary>
     public const int EntriesPrefixBytes = 16;
     public const int EntryHeaderBytes = 20;
-    /// <summary>Index and term, behind the record header of a Compacted or Reset record.</summary>
+    /// <summary>The size of the index and the term, which follow the header of a Compacted or Reset record.</summary>
     public const int MarkBytes = 16;
     public const int RemovedBytes = 8;
     public const uint BatchMagic = 0x4257564B; // "KVWB"
@@ -23,7 +28,9 @@ internal static class WalFormat
     public const string VotesName = "votes";
     public const string RepairCommand = "kvctl node replace";
 
-    /// <summary>What every checksum of this WAL starts from: files of another WAL never verify.</summary>
+    /// <summary>
+    /// Returns the seed for all checksums of a WAL, which makes the files of another WAL fail verification.
+    /// </summary>
     public static uint SeedOf(ulong walId) => Crc32C.Append(0, walId);
 
     public static int Align(long bytes) => checked((int)((bytes + BlockBytes - 1) / BlockBytes * BlockBytes));

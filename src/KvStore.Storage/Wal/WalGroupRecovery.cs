@@ -3,12 +3,13 @@ using KvStore.Raft;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// What the WAL knows of one group at start. The log starts after CompactedIndex ((0, 0) when nothing was compacted)
-/// and ends at Last.
+/// The state of one group that the WAL recovers at startup. The log starts after CompactedIndex and ends at Last.
+/// CompactedIndex and CompactedTerm are 0 if nothing was compacted.
 /// </summary>
-/// <param name="Terms">Where each term begins, ascending; the first may begin before the log.</param>
-/// <param name="ConfigurationChanges">Those in the log, ascending.</param>
-/// <param name="Log">Gives the entries.</param>
+/// <param name="Terms">The first index of each term, in ascending order. The first term may begin before the
+/// log.</param>
+/// <param name="ConfigurationChanges">The indexes of the log's configuration changes, in ascending order.</param>
+/// <param name="Log">The reader for the entries.</param>
 public sealed record WalGroupRecovery(
     GroupId Group,
     HardState HardState,
@@ -19,20 +20,20 @@ public sealed record WalGroupRecovery(
     IReadOnlyList<LogIndex> ConfigurationChanges,
     ILogSource Log)
 {
-    /// <summary>Of a group that the WAL does not know.</summary>
+    /// <summary>Returns the state of a group that has no data in the WAL.</summary>
     public static WalGroupRecovery Empty(GroupId group, ILogSource log) =>
         new(group, default, LogIndex.None, Term.None, LogIndex.None, [], [], log);
 
     public bool IsUsed => HardState != default || Last > LogIndex.None;
 
-    /// <summary>None when the log does not hold the entry.</summary>
+    /// <summary>Returns the term of an entry, or None if the log does not contain the entry.</summary>
     public Term TermAt(LogIndex index)
     {
         if (index == CompactedIndex) return CompactedTerm;
         return index < CompactedIndex || index > Last ? Term.None : Terms.Last(run => run.First <= index).Term;
     }
 
-    /// <summary>Reads them from the disk into memory.</summary>
+    /// <summary>Reads all entries after an index from the disk into memory.</summary>
     public IReadOnlyList<Entry> EntriesAfter(LogIndex index) =>
         index >= Last ? [] : Log.Read(index.Next, Last.Next, long.MaxValue);
 }

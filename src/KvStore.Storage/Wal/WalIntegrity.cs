@@ -3,7 +3,7 @@ using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Wal;
 
-/// <summary>Verifies and repairs the files of an open WAL. It may be used beside the WAL writer.</summary>
+/// <summary>Verifies and repairs the files of an open WAL. It may be used concurrently with the WAL writer.</summary>
 public sealed class WalIntegrity
 {
     private readonly SegmentSet _segments;
@@ -22,12 +22,13 @@ public sealed class WalIntegrity
     public IScrubTarget Votes { get; }
 
     /// <summary>Replaces the votes file with the state in memory.</summary>
-    /// <exception cref="DiskFullException">Nothing has changed.</exception>
+    /// <exception cref="DiskFullException">The disk is full, and the file is unchanged.</exception>
     public void RewriteVotes() => _votes.Rewrite();
 
     /// <summary>
-    /// Makes all present segments obsolete, so that no start reads them again. The WAL writer, which the caller must
-    /// wake, starts a new segment, and <see cref="Wal.GroupToCheckpoint"/> names the groups that need the old ones.
+    /// Makes all current segments obsolete, so that recovery never reads them again. The WAL writer, which the caller
+    /// must wake, starts a new segment, and <see cref="Wal.GroupToCheckpoint"/> names the groups that need the old
+    /// segments.
     /// </summary>
     public void RetireSegments()
     {

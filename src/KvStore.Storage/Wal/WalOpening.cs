@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// Recovery: reads every file, decides what is live, rebuilds the index, and refuses anything that looks like lost
-/// data.
+/// Recovers a WAL. It reads every file, determines the live segments and rebuilds the index. It fails on any sign of
+/// lost data.
 /// </summary>
 internal sealed class WalOpening(IFileSystem fileSystem, WalOptions options, ulong walId, ILogger logger)
 {
@@ -22,8 +22,8 @@ internal sealed class WalOpening(IFileSystem fileSystem, WalOptions options, ulo
     public void Run()
     {
         fileSystem.CreateDirectory(options.Directory);
-        // Names that a process before this one made and could not sync: what is written under them now must not vanish
-        // with the power.
+        // An earlier process may have created files and failed to sync the directory. Data written to those files from
+        // now on must survive a power failure.
         fileSystem.SyncDirectory(options.Directory);
         ReadSegments();
         _votes = OpenVotes();
@@ -59,7 +59,7 @@ internal sealed class WalOpening(IFileSystem fileSystem, WalOptions options, ulo
     {
         string path = VoteFile.PathIn(options.Directory);
         if (fileSystem.FileExists(path)) return VoteFile.Open(fileSystem, options.Directory, walId, logger);
-        // The vote record is durable before the first segment exists.
+        // The votes file is made durable before the first segment is created.
         if (_scans.Exists(scan => scan.Batches.Count > 0 || scan.EvidenceSequence > 0))
             throw new WalCorruptionException(
                 $"The votes file '{path}' is missing, although the WAL exists. This replica might vote twice in a "
@@ -78,7 +78,10 @@ internal sealed class WalOpening(IFileSystem fileSystem, WalOptions options, ulo
         Replay.Apply(scan, file.File);
     }
 
-    /// <summary>A crash may have come between a Removed record and the clearing of its vote slot.</summary>
+    /// <summary>
+    /// Clears the vote slots of removed groups, because a crash may have occurred between writing a Removed record and
+    /// clearing its slot.
+    /// </summary>
     private void ForgetRemoved()
     {
         List<GroupId> gone = [.. Votes.States
@@ -89,8 +92,8 @@ internal sealed class WalOpening(IFileSystem fileSystem, WalOptions options, ulo
     }
 
     /// <summary>
-    /// A term is durable before any entry of it: an entry of a later term than the vote record knows means that the
-    /// vote record went back.
+    /// A term is made durable before any entry of that term. An entry with a higher term than the votes file records
+    /// therefore shows that the votes file is outdated.
     /// </summary>
     private void CheckTerms()
     {

@@ -5,8 +5,8 @@ public sealed record WalOptions
     public required string Directory { get; init; }
     public int SegmentBytes { get; init; } = 64 << 20;
     /// <summary>
-    /// What the segment files take at most, three of them at least. Near this size the group that pins the oldest
-    /// segment is asked to checkpoint; at it, whoever writes has to wait for that.
+    /// The maximum total size of the segment files, but at least three segments. Near this size, the group that pins
+    /// the oldest segment is asked to checkpoint. At this size, writers must wait for that checkpoint.
     /// </summary>
     public long TargetBytes { get; init; } = 1536L << 20;
     /// <summary>Writes are refused (disk full) when fewer bytes than this are available.</summary>
@@ -15,9 +15,9 @@ public sealed record WalOptions
     /// <summary>The part of the reserve that is kept for the next segment and for checkpoints.</summary>
     public long FloorBytes => Math.Min(ReserveBytes / 2, SegmentBytes + (1L << 30));
     /// <summary>
-    /// Called by the WAL writer when nothing has been written for a while: the disk has time for what nobody waits for.
+    /// Called by the WAL writer when nothing has been written for a while, so that background disk work can run.
     /// </summary>
     public Action? Quiet { get; init; }
-    /// <summary>Called by the WAL writer after each sync, so that other writers can give way to the log.</summary>
+    /// <summary>Called by the WAL writer after each sync, so that other disk writers can yield to the WAL.</summary>
     public Action? Synced { get; init; }
 }

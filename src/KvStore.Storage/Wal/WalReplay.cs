@@ -9,7 +9,10 @@ internal sealed class WalReplay(string directory)
     private byte[] _buffer = new byte[WalFormat.BlockBytes];
 
     public SortedDictionary<GroupId, GroupLog> Groups { get; } = [];
-    /// <summary>The newest removal of each group: vote slots up to that generation end with it.</summary>
+    /// <summary>
+    /// For each removed group, the vote generation in its newest Removed record. Vote slots up to that generation are
+    /// invalid.
+    /// </summary>
     public Dictionary<GroupId, ulong> RemovedUpToGeneration { get; } = [];
     public SortedDictionary<GroupId, LogOutline> Outlines { get; } = [];
 
@@ -18,7 +21,7 @@ internal sealed class WalReplay(string directory)
         foreach (BatchDescriptor batch in scan.Batches) Apply(batch, file);
     }
 
-    /// <summary>What a missing piece of a log looks like: entries that do not follow the compaction point.</summary>
+    /// <summary>Throws if a group's log has a gap between its compaction point and its first entry.</summary>
     public void CheckComplete()
     {
         foreach (GroupLog log in Groups.Values)

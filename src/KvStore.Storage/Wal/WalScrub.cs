@@ -17,7 +17,10 @@ internal sealed class WalScrub(IFileSystem fileSystem, SegmentSet segments, Lock
         get { lock (gate) return PositionOf(segments.Current.Segment, segments.Current.SyncedBytes); }
     }
 
-    /// <summary>Recovery may cut the newest batch, after which other batch boundaries follow.</summary>
+    /// <summary>
+    /// Resumes at the start of the segment, because recovery may discard the newest batch, which shifts later batch
+    /// boundaries.
+    /// </summary>
     public long ResumePoint(long position) => PositionOf(SegmentAt(position), 0);
 
     public ScrubStep Verify(long position)

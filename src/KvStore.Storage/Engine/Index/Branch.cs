@@ -1,8 +1,8 @@
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// An inner node. Its content is replaced as a whole, so readers need no check; one who came with an old content is a
-/// little too far left and moves right.
+/// An inner node of the B+tree. Its content is replaced as a whole, so readers need no version check. A reader with
+/// outdated content arrives slightly too far left and follows the links to the right.
 /// </summary>
 internal sealed class Branch(BranchContent content)
 {
@@ -33,7 +33,9 @@ internal sealed record BranchContent(byte[][] Lows, object[] Children, ulong[] E
     /// <summary>The smallest key that belongs to a leaf or a branch.</summary>
     public static byte[] LowOf(object node) => node is Leaf leaf ? leaf.Low : ((Branch)node).Content.Lows[0];
 
-    /// <summary>The last child whose low is at most <paramref name="key"/> (the first one, if none).</summary>
+    /// <summary>
+    /// Returns the last child whose lower bound is at most <paramref name="key"/>, or the first child if there is none.
+    /// </summary>
     public int ChildAt(ReadOnlySpan<byte> key)
     {
         int low = 1, high = Lows.Length;
@@ -46,7 +48,9 @@ internal sealed record BranchContent(byte[][] Lows, object[] Children, ulong[] E
         return low - 1;
     }
 
-    /// <summary>The last child whose low is below <paramref name="key"/> (the first one, if none).</summary>
+    /// <summary>
+    /// Returns the last child whose lower bound is below <paramref name="key"/>, or the first child if there is none.
+    /// </summary>
     public int ChildBelow(ReadOnlySpan<byte> key)
     {
         int low = 1, high = Lows.Length;

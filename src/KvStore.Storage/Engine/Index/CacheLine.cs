@@ -3,14 +3,14 @@ using System.Runtime.Intrinsics.X86;
 
 namespace KvStore.Storage.Engine.Index;
 
-/// <summary>What the processor's cache holds of memory.</summary>
+/// <summary>The size of a CPU cache line, and prefetching.</summary>
 internal static class CacheLine
 {
     public const int Bytes = 64;
 
     /// <summary>
-    /// Brings the line in which a place begins into the cache; on x86-64 without waiting for it, whatever becomes of
-    /// the place.
+    /// Prefetches the cache line that contains the start of a variable. On x86-64, this does not wait, and it is safe
+    /// even if the memory has been freed.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static unsafe void Fetch<T>(ref T place) where T : unmanaged

@@ -3,17 +3,18 @@ using System.Buffers.Binary;
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// Entries in the order of their keys: by seven bytes of all keys at a time, so that most comparisons read no key.
+/// Sorts index entries by key. Each round packs seven bytes of every key into an integer and sorts the integers, so
+/// most comparisons do not read a key.
 /// </summary>
 internal static class EntrySort
 {
     private const int BytesPerMark = 7;
 
-    /// <param name="entries">Their keys differ.</param>
+    /// <param name="entries">Entries with distinct keys.</param>
     public static void Sort(IKeySource keys, Span<int> entries) =>
         Sort(keys, entries, new ulong[entries.Length], skip: 0);
 
-    /// <param name="skip">So many first bytes are the same in all keys.</param>
+    /// <param name="skip">The length of a prefix that all keys share.</param>
     private static void Sort(IKeySource keys, Span<int> entries, Span<ulong> marks, int skip)
     {
         skip = SharedBytes(keys, entries, skip);
@@ -39,8 +40,9 @@ internal static class EntrySort
     }
 
     /// <summary>
-    /// The next bytes, and in the last place how many more there are, up to one too many: a key comes before those that
-    /// it begins, and only keys that go on have equal marks.
+    /// Packs the next seven bytes of a key into an integer. The lowest byte holds the remaining length, capped at
+    /// eight. A key therefore sorts before the longer keys that it is a prefix of, and two results are equal only if
+    /// both keys have more bytes.
     /// </summary>
     private static ulong MarkOf(ReadOnlySpan<byte> rest)
     {

@@ -6,6 +6,6 @@ internal interface IIndexMemory
     /// <summary>The memory that cannot be evicted.</summary>
     long ResidentBytes { get; }
 
-    /// <summary>The part of it that only a compaction can free.</summary>
+    /// <summary>The part of <see cref="ResidentBytes"/> that only a compaction can free.</summary>
     long HistoryBytes { get; }
 }

@@ -1,6 +1,8 @@
 namespace KvStore.Storage.Engine.Index;
 
-/// <summary>Up to one leaf's worth of what a reader found, copied out of the index: versions and keys.</summary>
+/// <summary>
+/// A buffer for the versions and keys that a reader copies out of the index. It holds as many entries as one leaf.
+/// </summary>
 internal sealed class IndexPage
 {
     /// <summary>Only the long keys of etcd keyspaces make the buffer grow beyond <see cref="KeptBytesMax"/>.</summary>

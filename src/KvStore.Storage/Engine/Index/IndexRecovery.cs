@@ -4,15 +4,16 @@ using KvStore.Storage.Engine.Index.Paging;
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// Builds an index from records in any order, with repetitions (reclaim leaves copies behind). Of the records at or
-/// before the compaction revision, only each key's newest one is kept, so that garbage takes no memory.
+/// Builds an index from records that arrive in any order and may be duplicated, because reclaim passes leave copies. Of
+/// the records at or before the compaction revision, only each key's newest is kept, so that garbage takes no memory.
 /// </summary>
 /// <param name="saved">The pages of the checkpoint. The records that they reflect are ignored.</param>
-/// <param name="spill">Takes kept versions that exceed their share of memory. Null keeps them all in memory.</param>
+/// <param name="spill">Writes the kept versions to index pages when they exceed their memory budget. If it is null,
+/// they all stay in memory.</param>
 internal sealed class IndexRecovery(IndexSpace space, RangeDescription range, PagedKeys? saved, PageRebuild? spill)
 {
     /// <summary>
-    /// So many keys before its turn a key is fetched: they come in an order that memory does not have.
+    /// The prefetch distance in keys. Keys are processed in sorted order, which differs from their order in memory.
     /// </summary>
     private const int FetchedAhead = 8;
 
@@ -20,7 +21,7 @@ internal sealed class IndexRecovery(IndexSpace space, RangeDescription range, Pa
     /// <summary>Slots of versions after the compaction revision, in the order of arrival.</summary>
     private readonly List<int> _arrived = [];
     private readonly HashSet<int> _unordered = [];
-    /// <summary>Slots of <see cref="_arrived"/> that have proved to be repetitions.</summary>
+    /// <summary>The slots in <see cref="_arrived"/> that turned out to be duplicates.</summary>
     private readonly List<int> _copies = [];
 
     public void Add(ReadOnlySpan<byte> key, in VersionSlot version)
@@ -76,8 +77,8 @@ internal sealed class IndexRecovery(IndexSpace space, RangeDescription range, Pa
     }
 
     /// <summary>
-    /// In key order, so that each key is added to the tree, and looked up in the pages, beside the one before it. In
-    /// the order of arrival, each would wait for memory several times.
+    /// Finishes the entries in key order, so that consecutive keys use the same tree leaf and the same index page. In
+    /// the order of arrival, each key would cause several cache misses.
     /// </summary>
     private void FinishEntries(PagedKeys? paged)
     {
@@ -131,7 +132,9 @@ internal sealed class IndexRecovery(IndexSpace space, RangeDescription range, Pa
         _tables.Tree.Add(_tables.KeyOf(entry), entry, _tables.NewestOf(entry));
     }
 
-    /// <summary>Returns the slot of the key's version at the compaction revision, or 0 if memory needs none.</summary>
+    /// <summary>
+    /// Returns the slot of the key's version at the compaction revision, or 0 if that version is not needed in memory.
+    /// </summary>
     private int ChooseOldest(int entry, PagedKeys? paged, bool hasHistory)
     {
         var key = _tables.KeyOf(entry);
@@ -141,7 +144,7 @@ internal sealed class IndexRecovery(IndexSpace space, RangeDescription range, Pa
         {
             if (kept == 0 || !_tables.Versions[kept].IsTombstone) return kept;
         }
-        // A newer tombstone stays too, because it hides the paged version.
+        // A newer version is kept even if it is a tombstone, because it hides the version in the index pages.
         else if (kept != 0 && _tables.Versions[kept].IsAfter(stored)) return kept;
         else if (hasHistory)
         {

@@ -15,18 +15,20 @@ internal sealed class IndexSpace(IFileSystem fileSystem, string directory, Index
     private readonly CheckpointCounts _checkpoints = new();
     private readonly List<IndexTables> _tables = [];
     private readonly List<PagedKeys> _paged = [];
-    /// <summary>Its own lock. The files of dropped ranges, which the last checkpoint may still list.</summary>
+    /// <summary>
+    /// The files of dropped ranges, which the last checkpoint may still list. The list is also the lock that guards it.
+    /// </summary>
     private readonly List<PageFile> _abandoned = [];
     private long _nextFile;
     private volatile bool _hasRebuiltPages;
 
     public IndexBudget Budget => budget;
 
-    /// <summary>The record store's own index.</summary>
+    /// <summary>The memory of the record store's own hash table.</summary>
     public long ResidentBytes => records.IndexBytes;
     public long HistoryBytes => 0;
 
-    /// <summary>Whether the start has rebuilt pages that no checkpoint has saved yet. Any thread may ask.</summary>
+    /// <summary>Whether pages were rebuilt at startup and no checkpoint has saved them yet. Thread-safe.</summary>
     public bool HasRebuiltPages { get => _hasRebuiltPages; set => _hasRebuiltPages = value; }
 
     /// <summary>Deletes the files that the recovered checkpoint does not list. New files get other numbers.</summary>
@@ -89,7 +91,10 @@ internal sealed class IndexSpace(IFileSystem fileSystem, string directory, Index
         budget.Remove(tables);
     }
 
-    /// <summary>Frees all indexes and deletes the other files, so that a start can build them again.</summary>
+    /// <summary>
+    /// Frees all indexes and deletes all page files except the given ones, so that recovery can build the indexes
+    /// again.
+    /// </summary>
     public void Clear(IEnumerable<SavedPages> kept)
     {
         CloseAll();
@@ -97,7 +102,7 @@ internal sealed class IndexSpace(IFileSystem fileSystem, string directory, Index
         HasRebuiltPages = false;
     }
 
-    /// <summary>Deletes the files of saved pages that a start has not loaded.</summary>
+    /// <summary>Deletes the files of saved pages that were not loaded at startup.</summary>
     public void Delete(IEnumerable<SavedPages> replaced)
     {
         foreach (var pages in replaced) FileOf(pages.File).Discard();
@@ -112,7 +117,7 @@ internal sealed class IndexSpace(IFileSystem fileSystem, string directory, Index
         long number = ++_checkpoints.Begun;
         foreach (var paged in _paged) paged.File.Shrink();
         List<(Stay Stay, PagedKeys Paged)> saved = [];
-        // Before the end of its first sweep, a range is as quickly rebuilt.
+        // A range that has not finished its first sweep is not saved, because rebuilding its pages is just as fast.
         foreach (var range in ranges)
             if (range.Index.Paged is { Settled.Value: > 0, File.IsDiscarded: false } paged)
                 saved.Add((range.Stay, paged));

@@ -5,13 +5,16 @@ using KvStore.Storage.Engine.Index.Arena;
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// What the index consists of, and the steps that both its writer (<see cref="KeyIndex"/>) and its recovery
-/// (<see cref="IndexRecovery"/>) take.
+/// The data structures of the in-memory index, and the operations that its writer (<see cref="KeyIndex"/>) and its
+/// recovery (<see cref="IndexRecovery"/>) have in common.
 /// </summary>
 internal sealed class IndexTables : IKeySource, IIndexMemory
 {
     private const uint VersionsPerMilestone = 16;
-    /// <summary>A version includes its place in the journal, and an entry its place in the map.</summary>
+    /// <summary>
+    /// The size of a version includes its slot in the journal, and the size of an entry includes its slot in the hash
+    /// map.
+    /// </summary>
     private const int BytesPerVersion = 68, BytesPerEntry = 40, BytesPerLeaf = 700;
     /// <summary>The memory of a key with one version, without the key's bytes.</summary>
     private const int BytesPerKey = BytesPerVersion + BytesPerEntry + 3 * BytesPerLeaf / (2 * Leaf.Capacity);
@@ -34,14 +37,19 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     /// <summary>The memory of all keys, counting one version each.</summary>
     public long EntryBytes => (long)Entries.Count * BytesPerKey + _keyBytes;
 
-    /// <summary>The part of it that belongs to keys without history, which a sweep would move to pages.</summary>
+    /// <summary>
+    /// The part of <see cref="EntryBytes"/> used by keys without history, which a sweep would move to index pages.
+    /// </summary>
     public long SettledBytes { get; private set; }
 
-    /// <summary>Freed slots are kept for later keys, so this follows the peak.</summary>
+    /// <summary>The peak memory of the tables, because freed slots are kept for later keys.</summary>
     public long ResidentBytes => (long)Versions.End * BytesPerVersion + (long)Entries.End * BytesPerEntry
         + _keyBytesPeak + (long)Tree.Leaves * BytesPerLeaf;
 
-    /// <summary>Assumes that the writes in the journal have as many different keys as possible.</summary>
+    /// <summary>
+    /// The estimated memory of the history. It assumes that the writes in the journal affect as many different keys as
+    /// possible.
+    /// </summary>
     public long HistoryBytes => Journal.Count * BytesPerVersion + Math.Min(Journal.Count, Entries.Count)
         * (BytesPerKey - BytesPerVersion + _keyBytes / Math.Max(1, Entries.Count));
 
@@ -65,7 +73,7 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         SettledBytes += SettledBytesOf(entry);
     }
 
-    /// <summary>Changes the counts by keys that are only in pages.</summary>
+    /// <summary>Adjusts the totals for keys that are stored only in index pages.</summary>
     /// <param name="bytes">The size of those keys and their values.</param>
     public void CountPaged(long keys, long bytes)
     {
@@ -80,7 +88,8 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         int entry = Entries.Allocate();
         ref var slot = ref Entries[entry];
         (slot.Newest, slot.Oldest) = (0, 0);
-        // A reader that still has the number of a reused entry must not see the key before the key's chunk.
+        // The write is volatile, so that a reader that still holds this reused entry's number cannot see the key's
+        // reference before the key's chunk.
         Volatile.Write(ref slot.Key, Keys.Add(key));
         return entry;
     }
@@ -88,14 +97,16 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     /// <summary>The memory that was freed and is kept for later writes. Other threads read it as an estimate.</summary>
     public long SpareBytes => Entries.SpareBytes + Versions.SpareBytes + Keys.SpareBytes;
 
-    /// <summary>Makes a filled entry findable.</summary>
+    /// <summary>Adds an initialized entry to the hash map and the tree, which makes it visible to readers.</summary>
     public void Publish(ReadOnlySpan<byte> key, ulong hash, int entry)
     {
         Map.Add(hash, entry);
         Tree.Add(key, entry, NewestOf(entry));
     }
 
-    /// <summary>Makes a filled version slot the entry's newest, with its link and jump.</summary>
+    /// <summary>
+    /// Makes an initialized version slot the entry's newest version, and sets its links to older versions.
+    /// </summary>
     public void Link(int entry, int slot)
     {
         ref var version = ref Versions[slot];
@@ -120,7 +131,9 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         Volatile.Write(ref Entries[entry].Newest, slot);
     }
 
-    /// <summary>Takes a key out of tree and map; its slot and bytes stay until they are freed.</summary>
+    /// <summary>
+    /// Removes a key from the tree and the hash map. Its slot and its bytes remain valid until they are freed.
+    /// </summary>
     public void Unpublish(int entry)
     {
         var key = KeyOf(entry);
@@ -145,9 +158,10 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     }
 
     /// <summary>
-    /// Every sixteenth version is a milestone; the others jump to the one behind them. Among milestones two jumps of
-    /// one length in a row become one over both, after Myers' skew-binary lists; which lengths stand where follows from
-    /// the depth alone. So most versions are linked without a look at older ones, which lie anywhere in memory.
+    /// Returns the jump target of a new version. Every sixteenth version is a milestone, and the other versions jump to
+    /// the previous milestone. Milestones form a skew-binary list (Myers), in which two consecutive jumps of equal
+    /// length are combined into one. The length of a jump depends only on the version's depth, so most versions are
+    /// linked without reading older versions, which would cause cache misses.
     /// </summary>
     private int JumpPast(int older, in VersionSlot previous)
     {
@@ -156,7 +170,7 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         var milestone = previous.Jump;
         ref var last = ref Versions[milestone];
         if (!IsInHistory(last, previous)) return older;
-        // The oldest version stands for the first milestone.
+        // The oldest version serves as the first milestone.
         if (!HasLongJump(previous.Depth / VersionsPerMilestone + 1)) return milestone;
         ref var jump = ref Versions[last.Jump];
         return IsInHistory(jump, last) ? jump.Jump : milestone;
@@ -165,7 +179,8 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     private static bool IsMilestone(uint depth) => depth % VersionsPerMilestone == 0;
 
     /// <summary>
-    /// Whether the lowest digit of a number in the skew-binary system (weights 1, 3, 7, 15, …) has a weight over 1.
+    /// Whether the lowest nonzero digit of a number in the skew-binary system (weights 1, 3, 7, 15, …) has a weight
+    /// above 1.
     /// </summary>
     private static bool HasLongJump(uint number)
     {
@@ -178,13 +193,13 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     }
 
     /// <summary>
-    /// Whether a jump still leads to an older version of the same key: a slot that was freed and used again belongs to
-    /// another key, or is newer.
+    /// Whether a jump still leads to an older version of the same key. A slot that was freed and reused either belongs
+    /// to another key or holds a newer version.
     /// </summary>
     public static bool IsInHistory(in VersionSlot target, in VersionSlot from) =>
         target.Owner == from.Owner && from.IsAfter(target);
 
-    /// <summary>The entry of a key; 0 when there is none.</summary>
+    /// <summary>Returns the entry of a key, or 0 if there is none.</summary>
     public int Find(ReadOnlySpan<byte> key, ulong hash)
     {
         var probe = Map.Find(hash);
@@ -193,7 +208,9 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         return 0;
     }
 
-    /// <summary>The newest version at or before a revision, and the one right after it.</summary>
+    /// <summary>
+    /// Returns the slot of the newest version at or before a revision, and the slot of the next newer version.
+    /// </summary>
     public int FindVersion(int entry, ulong at, out int newer)
     {
         newer = 0;
@@ -211,7 +228,7 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         return 0;
     }
 
-    /// <summary>Takes a key with all its versions out of the counts.</summary>
+    /// <summary>Subtracts a key and all of its versions from the totals.</summary>
     public void Uncount(int entry)
     {
         int keyLength = KeyLengthOf(entry), newest = Entries[entry].Newest;

@@ -1,9 +1,9 @@
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// The version slots of all writes after the drop point, in order of (revision, sub): what compaction works off from
-/// its front, and what a watch reads from its end. One writer; a reader holds the chunk that it is at, and the
-/// collector keeps that alive.
+/// A queue of the version slots of all writes that compaction has not dropped yet, ordered by revision and
+/// sub-revision. Compaction removes writes from the front, and watches read near the end. There is one writer. A reader
+/// references its current chunk, which keeps that chunk from being garbage-collected.
 /// </summary>
 internal sealed class Journal
 {
@@ -37,10 +37,10 @@ internal sealed class Journal
         _jumpStart = (_tail, 0);
     }
 
-    /// <summary>Fetches the place that <see cref="Add"/> writes next.</summary>
+    /// <summary>Prefetches the position that <see cref="Add"/> writes next.</summary>
     public void FetchNext() => CacheLine.Fetch(ref _tail.Slots[_tail.Count % Chunk.Capacity]);
 
-    /// <summary>The oldest write; 0 when there is none.</summary>
+    /// <summary>Returns the version slot of the oldest write, or 0 if the journal is empty.</summary>
     public int Peek()
     {
         if (_head.Popped == Chunk.Capacity && _head.Next is { } next) Volatile.Write(ref _head, next);
@@ -53,7 +53,7 @@ internal sealed class Journal
         Count--;
     }
 
-    /// <summary>Where a reader begins.</summary>
+    /// <summary>The oldest chunk, at which readers start.</summary>
     public Chunk First => Volatile.Read(ref _head);
 
     internal sealed class Chunk
@@ -66,14 +66,15 @@ internal sealed class Journal
         private Chunk? _next;
         private Chunk? _far;
 
-        /// <summary>Slots below it are written for good.</summary>
+        /// <summary>The number of filled slots. A filled slot never changes.</summary>
         public int Count { get => Volatile.Read(ref _count); set => Volatile.Write(ref _count, value); }
-        /// <summary>Slots below it were dropped, and may be in use again.</summary>
+        /// <summary>The number of leading writes that were dropped. Their version slots may have been reused.</summary>
         public int Popped { get => Volatile.Read(ref _popped); set => Volatile.Write(ref _popped, value); }
         public Chunk? Next { get => Volatile.Read(ref _next); set => Volatile.Write(ref _next, value); }
         /// <summary>
-        /// In some chunks, a much later chunk that is not empty, so that a reader reaches a recent revision in few
-        /// steps. If that chunk's first slot was reused, all earlier writes were dropped, so any revision is harmless.
+        /// A skip link, set in some chunks, to a much later chunk that is not empty. It lets a reader reach a recent
+        /// revision in a few steps. If the target's first version slot was reused, all earlier writes were dropped too,
+        /// so following the link is safe whichever revision that slot now holds.
         /// </summary>
         public Chunk? Far { get => Volatile.Read(ref _far); set => Volatile.Write(ref _far, value); }
     }

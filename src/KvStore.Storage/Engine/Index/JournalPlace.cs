@@ -1,9 +1,11 @@
 namespace KvStore.Storage.Engine.Index;
 
-/// <summary>A reader's place in the journal.</summary>
+/// <summary>A reader's position in the journal.</summary>
 internal readonly record struct JournalPlace(Journal Journal, Journal.Chunk Chunk, int At)
 {
-    /// <summary>One attempt of <see cref="KeyIndex.ReadJournal"/>. Returns the place at which to continue.</summary>
+    /// <summary>
+    /// Makes one attempt for <see cref="KeyIndex.ReadJournal"/>. Returns the position at which to continue.
+    /// </summary>
     /// <param name="bounds">If not null, writes to other keys are left out.</param>
     public JournalPlace Read(IndexTables tables, KeyBounds? bounds, ulong after, ulong through, IndexPage page)
     {

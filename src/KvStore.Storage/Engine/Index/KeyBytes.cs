@@ -4,8 +4,8 @@ using KvStore.Raft;
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// The bytes of all keys, in chunks. A reference packs place and length into one word, so that a reader never sees half
-/// of one. A long key has a chunk of its own.
+/// Stores the bytes of all keys in chunks. A reference packs a key's position and length into one word, so that readers
+/// load it atomically. A long key has its own chunk.
 /// </summary>
 internal sealed class KeyBytes
 {
@@ -15,7 +15,7 @@ internal sealed class KeyBytes
     /// <summary>The part of a reference that is the key's length. All its bits are set for a long key.</summary>
     private const ulong LengthMask = (1 << LengthBits) - 1;
     private const int SharingKeyBytesMax = 8 << 10;
-    /// <summary>Cells are multiples of this; freed cells are kept by size.</summary>
+    /// <summary>The allocation granularity. Freed cells are kept in one free list per size.</summary>
     private const int CellBytes = 4;
 
     private byte[][] _chunks = [];
@@ -23,7 +23,10 @@ internal sealed class KeyBytes
     /// <summary>The chunk that is being filled, and its used bytes.</summary>
     private int _filling, _used = ChunkBytes;
     private readonly List<ulong>?[] _free = new List<ulong>?[SharingKeyBytesMax / CellBytes + 1];
-    /// <summary>Only long keys reuse these places, so a reader's outdated reference is never out of bounds.</summary>
+    /// <summary>
+    /// The chunk numbers of freed long keys. Only long keys reuse them, so a reader's outdated reference is never out
+    /// of bounds.
+    /// </summary>
     private readonly Stack<int> _freeChunks = [];
 
     public ReadOnlySpan<byte> this[ulong reference]
@@ -39,7 +42,7 @@ internal sealed class KeyBytes
 
     public int LengthOf(ulong reference) => IsLong(reference) ? this[reference].Length : (int)(reference & LengthMask);
 
-    /// <summary>Fetches the beginning of a key.</summary>
+    /// <summary>Prefetches the first bytes of a key.</summary>
     public void Fetch(ulong reference)
     {
         if ((reference & LengthMask) != 0) CacheLine.Fetch(ref MemoryMarshal.GetReference(this[reference]));
@@ -99,7 +102,7 @@ internal sealed class KeyBytes
         return place;
     }
 
-    /// <summary>Returns the place for a new chunk.</summary>
+    /// <summary>Returns the number for a new chunk, and enlarges the chunk table if necessary.</summary>
     private int Grow()
     {
         if (_chunkCount == _chunks.Length)

@@ -9,10 +9,10 @@ namespace KvStore.Storage.Engine.Index;
 /// A reader passes its revision, and every later write is invisible to it, so a consistent view costs nothing.
 /// </summary>
 /// <remarks>
-/// Slots that <see cref="Drop"/> frees may be used again at once. A reader that was following one notices: it compares
-/// <see cref="_reuses"/> before and after and starts over. The writer counts it up after the slots were unlinked and
-/// before they are used again. That last look also keeps the slots' memory alive until then
-/// (<see cref="SlotArena{T}"/>).
+/// Slots that <see cref="Drop"/> frees may be reused at once. A reader detects this by comparing <see cref="_reuses"/>
+/// before and after its read, and retries if the value has changed. The writer increments the counter after it has
+/// unlinked the slots and before it reuses them. The reader's second check also keeps the slots' memory alive for the
+/// whole read (<see cref="SlotArena{T}"/>).
 /// </remarks>
 internal sealed class KeyIndex
 {
@@ -22,13 +22,13 @@ internal sealed class KeyIndex
     private readonly IndexTables _tables;
     private readonly List<int> _freedVersions = [];
     private readonly List<int> _freedEntries = [];
-    /// <summary>Tombstones that the running <see cref="Drop"/> came to.</summary>
+    /// <summary>The tombstones that the current call of <see cref="Drop"/> has encountered.</summary>
     private readonly List<int> _tombstones = [];
 
     /// <summary>The revision of the last write that <see cref="Drop"/> took from the journal.</summary>
     private Revision _lastPopped;
 
-    /// <summary>How often freed slots went back into use.</summary>
+    /// <summary>Incremented each time freed slots are released for reuse.</summary>
     private int _reuses;
 
     /// <summary>Null unless the range was split. Keys outside are invisible and are not counted.</summary>
@@ -40,13 +40,16 @@ internal sealed class KeyIndex
     /// <summary>The revision up to which <see cref="Drop"/> has dropped everything.</summary>
     public Revision DroppedThrough { get; private set; }
 
-    /// <summary>Set once the range has pages. A tombstone then hides a paged key until a sweep has stored it.</summary>
+    /// <summary>
+    /// Set once the range has index pages. A tombstone is then kept, to hide the paged key, until a sweep has written
+    /// the tombstone to the pages.
+    /// </summary>
     public bool KeepsTombstones { get; set; }
 
     /// <summary>Whether keys that <see cref="Clip"/> has hidden still take memory.</summary>
     public bool HasHiddenKeys => _hasHiddenKeys;
 
-    // ---- the writer ----
+    // ---- Writer thread only ----
 
     public IndexTables Tables => _tables;
 
@@ -79,7 +82,8 @@ internal sealed class KeyIndex
     public void FreeHiddenKeys(int keysMax)
     {
         if (!_hasHiddenKeys) return;
-        // The loop below recognizes the journal's versions by their revision, so none may be half dropped.
+        // The loop below uses the revision to tell which versions are in the journal, so no revision may be partly
+        // dropped.
         Drop(_lastPopped);
         int head = _tables.Journal.Peek();
         var entries = EntriesOutside(_bounds!.Value, default).Take(keysMax).ToList();
@@ -139,10 +143,13 @@ internal sealed class KeyIndex
     /// <summary>The key of an entry that <see cref="FindLive"/> has returned.</summary>
     public ReadOnlySpan<byte> KeyOf(int entry) => _tables.KeyOf(entry);
 
-    /// <summary>The newest version of such an entry. The caller keeps the index alive while it uses the slot.</summary>
+    /// <summary>
+    /// The newest version of an entry that <see cref="FindLive"/> has returned. The caller must keep the index alive
+    /// while it uses the slot.
+    /// </summary>
     public ref readonly VersionSlot NewestOf(int entry) => ref _tables.NewestOf(entry);
 
-    /// <summary>The newest version, tombstone or not, published or not.</summary>
+    /// <summary>Gets a key's newest version, even if it is a tombstone or is not published yet.</summary>
     public bool TryGetNewest(in KeyPlace place, out VersionSlot version)
     {
         int slot = place.Entry == 0 ? 0 : _tables.Entries[place.Entry].Newest;
@@ -152,7 +159,7 @@ internal sealed class KeyIndex
     }
 
     /// <summary>Adds a key's newest version.</summary>
-    /// <param name="place">Of the key.</param>
+    /// <param name="place">The result of looking up the key.</param>
     public void Add(ReadOnlySpan<byte> key, in KeyPlace place, in VersionSlot version)
     {
         int entry = place.Entry == 0 ? _tables.NewEntry(key) : place.Entry;
@@ -165,7 +172,9 @@ internal sealed class KeyIndex
         _tables.Journal.Add(slot);
     }
 
-    /// <summary>Adds tombstones with consecutive subs to the entries that one <see cref="FindLive"/> returned.</summary>
+    /// <summary>
+    /// Adds tombstones with consecutive sub-revisions to the entries that one call of <see cref="FindLive"/> returned.
+    /// </summary>
     public void AddTombstones(ReadOnlySpan<int> entries, in VersionSlot first)
     {
         for (int i = 0; i < entries.Length; i++)
@@ -181,8 +190,8 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// Fetches what the search for each of these hashes will read, one step of all after the other: the processor waits
-    /// for memory many times at once instead of one after the other. It changes nothing, and readers may call it.
+    /// Prefetches the memory that lookups of these hashes will read. Each step runs for all hashes before the next
+    /// step, so that the cache misses overlap. It changes nothing, and readers may call it.
     /// </summary>
     public void Touch(ReadOnlySpan<ulong> hashes)
     {
@@ -193,7 +202,7 @@ internal sealed class KeyIndex
         Touch(entries);
     }
 
-    /// <summary>Fetches the keys and the newest versions of entries.</summary>
+    /// <summary>Prefetches the keys and the newest versions of entries.</summary>
     public void Touch(ReadOnlySpan<int> entries)
     {
         foreach (int entry in entries) CacheLine.Fetch(ref _tables.Entries[entry]);
@@ -232,7 +241,10 @@ internal sealed class KeyIndex
         return through;
     }
 
-    /// <summary>The pages now have the oldest version of these entries. Those with no other leave memory.</summary>
+    /// <summary>
+    /// Records that the oldest version of these entries is now in the index pages. Entries without another version are
+    /// removed from memory.
+    /// </summary>
     public void Settle(List<int> entries)
     {
         foreach (int entry in entries)
@@ -248,7 +260,7 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// Since versions come in order, all but one of those behind this one went with those that came before it.
+    /// Drops the version that this one supersedes. Versions are dropped in order, so at most one older version remains.
     /// </summary>
     private void DropBehind(int slot)
     {
@@ -307,9 +319,9 @@ internal sealed class KeyIndex
         _freedEntries.Clear();
     }
 
-    // ---- any thread ----
+    // ---- Any thread ----
 
-    /// <summary>The version that is visible at a revision, tombstone or not.</summary>
+    /// <summary>Finds the version that is visible at a revision, which may be a tombstone.</summary>
     public KeyPresence Find(ReadOnlySpan<byte> key, ulong hash, Revision at, out VersionSlot version)
     {
         version = default;
@@ -325,9 +337,9 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// Whether the index holds exactly this record. <paramref name="dropped"/>: how far the index was dropped. Up to
-    /// there a key has at most its oldest version, and no search must aim there: jumps would lead it through slots that
-    /// were freed.
+    /// Whether the index holds exactly this record. <paramref name="dropped"/> is the revision up to which history was
+    /// dropped. Up to that revision, a key has at most its oldest version, which is read directly, because a search
+    /// would follow jumps into freed slots.
     /// </summary>
     public KeyPresence FindRecord(ReadOnlySpan<byte> key, Revision revision, uint sub, int lineage, Revision dropped)
     {
@@ -347,12 +359,12 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// The versions visible at a revision (tombstones only if the page takes them) in the next leaf's worth of keys
-    /// from <paramref name="from"/> on, ascending. After an empty page, the read continues behind the deleted keys that
-    /// follow, however many there are.
+    /// Reads the versions that are visible at a revision, in ascending key order from <paramref name="from"/> to at
+    /// most the end of a leaf. Tombstones are included only if the page asks for them. If the page stays empty, the
+    /// returned key skips all deleted keys that follow.
     /// </summary>
-    /// <param name="page">Cleared and filled.</param>
-    /// <returns>Where to go on; null at the end.</returns>
+    /// <param name="page">Is cleared and receives the versions.</param>
+    /// <returns>The key at which to continue, or null at the end.</returns>
     public byte[]? ReadAscending(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, Revision at, IndexPage page)
     {
         if (_bounds is { } bounds)
@@ -384,7 +396,9 @@ internal sealed class KeyIndex
     public (List<byte[]> Lows, int Leaves) SampleLeaves(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end,
         int samples) => _tables.Tree.SampleLeaves(start, end, samples);
 
-    /// <summary>The same, descending: the last keys in [start, before).</summary>
+    /// <summary>
+    /// Like <see cref="ReadAscending"/>, but reads the last keys in [start, before) in descending order.
+    /// </summary>
     public byte[]? ReadDescending(ReadOnlySpan<byte> start, byte[]? before, Revision at, IndexPage page)
     {
         if (_bounds is { } bounds)
@@ -413,14 +427,15 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// Records written after <paramref name="after"/> up to <paramref name="through"/>, in order, from a place in the
-    /// journal on; fills the page.
+    /// Fills the page with the writes after <paramref name="after"/> and up to <paramref name="through"/>, in order,
+    /// starting at a position in the journal.
     /// </summary>
-    /// <param name="place">Moves to where to go on, also when nothing more is there yet.</param>
-    /// <returns>Whether the page is full, so that there may be more.</returns>
+    /// <param name="place">Is advanced to the position at which to continue, even if no later write exists yet.</param>
+    /// <returns>True if the page is full, so more writes may follow.</returns>
     public bool ReadJournal(ref JournalPlace place, Revision after, Revision through, IndexPage page)
     {
-        // The journal of a replaced index was dropped completely, so each of its places lies before this one.
+        // The journal of a replaced index was dropped completely, so any position in it precedes the start of this
+        // journal.
         if (place.Journal != _tables.Journal) place = JournalStart;
         while (true)
         {

@@ -3,33 +3,34 @@ using System.Runtime.InteropServices;
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// Hash → entry numbers, open addressing with linear probing in 256 shards that grow one by one (so that no growth
-/// pauses the writer for long). One writer; a reader takes a shard's table once and sees every entry that was published
-/// before.
+/// A hash table from key hashes to entry numbers, using open addressing with linear probing. Its 256 shards grow
+/// independently, so a resize pauses the writer only briefly. There is one writer. A reader loads a shard's table once
+/// and sees every entry that was published before that.
 /// </summary>
 internal sealed class KeyMap
 {
     private const int Shards = 256;
     private const int FirstSlots = 4;
-    /// <summary>A removed slot: probing goes on over it.</summary>
+    /// <summary>Marks a removed slot. Probing continues past it.</summary>
     private const ulong Removed = 1UL << 32;
 
     /// <summary>
-    /// Slots are tag (low half of the hash) in the upper and entry in the lower half; entry 0 is no entry.
+    /// Each slot has the tag (the lower half of the hash) in its upper 32 bits and the entry number in its lower 32
+    /// bits. Entry 0 means none.
     /// </summary>
     private readonly ulong[]?[] _shards = new ulong[]?[Shards];
     private readonly int[] _filled = new int[Shards];
 
-    /// <summary>Walks the entries whose tag fits; the caller compares keys.</summary>
+    /// <summary>Enumerates the entries whose tag matches. The caller compares the keys.</summary>
     public Probe Find(ulong hash) => new(Volatile.Read(ref _shards[hash >> 56]), (uint)hash);
 
-    /// <summary>Fetches the length of the slots among which <see cref="Find"/> will look.</summary>
+    /// <summary>Prefetches the start of the shard's array, whose length <see cref="Find"/> reads.</summary>
     public void FetchShard(ulong hash)
     {
         if (_shards[hash >> 56] is { } slots) CacheLine.Fetch(ref MemoryMarshal.GetArrayDataReference(slots));
     }
 
-    /// <summary>Fetches the slot at which <see cref="Find"/> begins.</summary>
+    /// <summary>Prefetches the slot at which <see cref="Find"/> begins.</summary>
     public void Fetch(ulong hash)
     {
         if (_shards[hash >> 56] is { } slots) CacheLine.Fetch(ref slots[(uint)hash & (uint)(slots.Length - 1)]);
@@ -74,14 +75,14 @@ internal sealed class KeyMap
         return slots;
     }
 
-    /// <summary>One walk over the slots of a tag.</summary>
+    /// <summary>Enumerates the probe sequence of one tag.</summary>
     public ref struct Probe(ulong[]? slots, uint tag)
     {
         private readonly uint _tag = tag;
         private uint _at = tag;
         private int _left = slots?.Length ?? 0;
 
-        /// <summary>The next entry that may be the key's; false at the end of the run.</summary>
+        /// <summary>Gets the next entry whose tag matches. Returns false at the end of the probe sequence.</summary>
         public bool Next(out int entry)
         {
             while (_left-- > 0)

@@ -1,9 +1,9 @@
 namespace KvStore.Storage.Engine.Index;
 
-/// <summary>What a <see cref="KeyIndex"/> knows about a key.</summary>
+/// <summary>The result of looking up a key in a <see cref="KeyIndex"/>.</summary>
 internal enum KeyPresence
 {
-    /// <summary>The key is not in memory, so the pages decide.</summary>
+    /// <summary>The key is not in memory, so the caller must search the index pages.</summary>
     NoEntry,
     /// <summary>The key is in memory, and none of its versions matches.</summary>
     NoVersion,

@@ -4,9 +4,9 @@ using KvStore.Raft;
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// The keys in order: a B+tree with links to the right (Lehman and Yao) of entry numbers. One writer; readers take no
-/// locks. Leaves are never joined: when removals have left the tree nearly empty the writer builds a new one
-/// (<see cref="IsSparse"/>).
+/// A B+tree of entry numbers in key order, with right-sibling links (Lehman and Yao). There is one writer, and readers
+/// take no locks. Leaves are never merged in place. When removals have left the tree nearly empty, the writer builds a
+/// new tree instead (<see cref="IsSparse"/>).
 /// </summary>
 internal sealed class KeyTree(IKeySource keys)
 {
@@ -19,15 +19,17 @@ internal sealed class KeyTree(IKeySource keys)
     public int Count => _count;
     public int Leaves => _leaves;
 
-    /// <summary>Less than an eighth of the leaf slots are used, and there are enough of them to care.</summary>
+    /// <summary>
+    /// Whether less than an eighth of the leaf slots are used, in a tree that is large enough to be worth rebuilding.
+    /// </summary>
     public bool IsSparse => _leaves > 16 && (long)_count * 8 < (long)_leaves * Leaf.Capacity;
 
-    /// <summary>The same with a third of the slots.</summary>
+    /// <summary>Like <see cref="IsSparse"/>, but with a threshold of a third of the slots.</summary>
     public bool IsThin => _leaves > 16 && (long)_count * 3 < (long)_leaves * Leaf.Capacity;
 
-    // ---- writer ----
+    // ---- Writer thread only ----
 
-    /// <summary>Adds an entry whose key is not there yet.</summary>
+    /// <summary>Adds an entry whose key is not in the tree yet.</summary>
     public void Add(ReadOnlySpan<byte> key, int entry, in VersionSlot newest)
     {
         _count++;
@@ -54,7 +56,9 @@ internal sealed class KeyTree(IKeySource keys)
         if (leaf.EmptyFrom != emptyFrom) EmptySubtrees.Refresh(_root, key);
     }
 
-    /// <summary>As <see cref="SetNewest"/> with a tombstone for two entries of one leaf and all between them.</summary>
+    /// <summary>
+    /// Marks two entries of one leaf, and all entries between them, as deleted (see <see cref="SetNewest"/>).
+    /// </summary>
     public void SetDeleted(int firstEntry, int lastEntry, ulong revision)
     {
         var key = keys.KeyOf(firstEntry);
@@ -84,7 +88,7 @@ internal sealed class KeyTree(IKeySource keys)
 
     /// <summary>
     /// Replaces the tree with one whose leaves are more than half full on average. A reader inside the old tree still
-    /// sees what that held. Leaves are copied whole, so keys are read only where two leaves are joined.
+    /// sees the old content. Leaves are copied whole, so keys are read only where two leaves are merged.
     /// </summary>
     public void Rebuild()
     {
@@ -104,7 +108,9 @@ internal sealed class KeyTree(IKeySource keys)
         Volatile.Write(ref _root, level[0]);
     }
 
-    /// <summary>The marks stay valid only if the target was empty.</summary>
+    /// <summary>
+    /// Appends a leaf's entries. The target's <see cref="Leaf.Marks"/> are valid afterwards only if it was empty.
+    /// </summary>
     private static void Append(Leaf target, Leaf source)
     {
         ((ReadOnlySpan<int>)source.Entries)[..source.Count].CopyTo(((Span<int>)target.Entries)[target.Count..]);
@@ -158,7 +164,7 @@ internal sealed class KeyTree(IKeySource keys)
 
     private Leaf SplitLeaf(Leaf leaf, ReadOnlySpan<byte> key)
     {
-        // Keys that come in order leave full leaves behind instead of half full ones.
+        // When keys are inserted in ascending order, the split keeps the left leaf full instead of half full.
         bool isAppend = leaf.Next is null && LowerBound(leaf, key) == Leaf.Capacity;
         int half = isAppend ? Leaf.Capacity : Leaf.Capacity / 2;
         var firstRight = isAppend ? key : keys.KeyOf(leaf.Entries[half]);
@@ -215,10 +221,10 @@ internal sealed class KeyTree(IKeySource keys)
         return mark;
     }
 
-    // ---- any thread ----
+    // ---- Any thread ----
 
     /// <summary>
-    /// Copies the entries of one leaf from the first key that is at least <paramref name="from"/> on.
+    /// Copies the entries of one leaf, starting at the first key that is at least <paramref name="from"/>.
     /// </summary>
     /// <param name="deletedBy">Keys whose last write is a delete up to this revision may be left out.</param>
     /// <param name="next">Where to continue; null after the last leaf.</param>
@@ -242,8 +248,8 @@ internal sealed class KeyTree(IKeySource keys)
     }
 
     /// <summary>
-    /// Copies, in ascending order, the entries of the leaf that holds the last keys below <paramref name="before"/>
-    /// (null: the last keys of all).
+    /// Copies, in ascending order, the entries of the leaf that holds the last keys below <paramref name="before"/>. A
+    /// null bound selects the last leaf of the tree.
     /// </summary>
     /// <param name="deletedBy">As in <see cref="CopyFrom"/>.</param>
     /// <param name="next">Where to continue; null after the first leaf.</param>
@@ -276,7 +282,8 @@ internal sealed class KeyTree(IKeySource keys)
 
     /// <summary>
     /// Returns the lowest key of at most <paramref name="samples"/> evenly spaced leaves that cover [start, end), and
-    /// the number of all those leaves. It reads only branches, and may miss leaves beside a writer.
+    /// the total number of leaves in that interval. It reads only branches, and may miss leaves during concurrent
+    /// writes.
     /// </summary>
     public (List<byte[]> Lows, int Leaves) SampleLeaves(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, int samples)
     {
@@ -324,8 +331,8 @@ internal sealed class KeyTree(IKeySource keys)
     }
 
     /// <summary>
-    /// The first position whose key is at least <paramref name="key"/>. Beside a writer the answer may be wrong, never
-    /// out of bounds.
+    /// Returns the first position whose key is at least <paramref name="key"/>. During a concurrent write, the result
+    /// may be wrong, but it is never out of bounds.
     /// </summary>
     private int LowerBound(Leaf leaf, ReadOnlySpan<byte> key)
     {
@@ -350,7 +357,7 @@ internal sealed class KeyTree(IKeySource keys)
     }
 }
 
-/// <summary>Gives the tree the key of an entry.</summary>
+/// <summary>Resolves an entry number to its key.</summary>
 internal interface IKeySource
 {
     ReadOnlySpan<byte> KeyOf(int entry);

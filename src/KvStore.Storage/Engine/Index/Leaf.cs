@@ -4,34 +4,36 @@ using System.Runtime.CompilerServices;
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// Up to 64 entries of the tree in key order, all in one object. The writer changes it in place between
-/// <see cref="BeginChange"/> and <see cref="EndChange"/>; a reader copies what it needs and then asks whether the
-/// version is still the one it began with. Nothing inside a change allocates, waits or calls out.
+/// A leaf of the tree, with up to 64 entries stored inline in key order. It is guarded by a seqlock: the writer changes
+/// it in place between <see cref="BeginChange"/> and <see cref="EndChange"/>, and a reader copies the data it needs and
+/// then checks that the version is unchanged. Code inside a change must not allocate, block or invoke callbacks.
 /// </summary>
 internal sealed class Leaf(byte[] low)
 {
     /// <summary>Each entry has one bit in <see cref="Live"/>.</summary>
     public const int Capacity = 64;
 
-    /// <summary>The smallest key that belongs here; never changes.</summary>
+    /// <summary>The inclusive lower bound of the leaf's keys.</summary>
     public readonly byte[] Low = low;
 
     /// <summary>Odd while the writer changes the leaf.</summary>
     private int _version;
 
     /// <summary>
-    /// The right neighbour. It is set before the parent knows it, so a reader whose key is not below its Low moves
-    /// right.
+    /// The right sibling. It is set before the parent is updated, so a reader moves right if its key is at least the
+    /// sibling's <see cref="Low"/>.
     /// </summary>
     public Leaf? Next;
     public int Count;
-    /// <summary>How many leading bytes all keys of the leaf share; marks start behind them.</summary>
+    /// <summary>The length of the prefix that all keys of the leaf share. <see cref="Marks"/> start after it.</summary>
     public int Skip;
     /// <summary>Bit i is set if the newest version of entry i is not a tombstone.</summary>
     public ulong Live;
-    /// <summary>No entry's newest version is a tombstone with a greater revision than this.</summary>
+    /// <summary>An upper bound on the revision at which any of the leaf's deleted keys was deleted.</summary>
     public ulong LastDeletion;
-    /// <summary>Four key bytes behind <see cref="Skip"/>, so that most comparisons stay inside the leaf.</summary>
+    /// <summary>
+    /// For each entry, the four key bytes after the shared prefix, so that most comparisons read only the leaf.
+    /// </summary>
     public LeafMarks Marks;
     public LeafEntries Entries;
 

@@ -4,9 +4,10 @@ namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
 /// The index of one range (docs/internals/decisions/paged-index.md). Keys with history are in memory, in a
-/// <see cref="KeyIndex"/>. Once many keys have none, an <see cref="IndexSweep"/> moves them to <see cref="PagedKeys"/>,
-/// and a write brings a key back. If memory has a key, it has all of the key's versions. One writer; readers take no
-/// locks. Every method that looks for keys can wait for the disk and throw <see cref="RecordDamagedException"/>.
+/// <see cref="KeyIndex"/>. Once many keys have no history, an <see cref="IndexSweep"/> moves them to
+/// <see cref="PagedKeys"/>, and a write loads a key back. A key that is in memory has all of its versions there. There
+/// is one writer, and readers take no locks. Every method that looks up keys can block on the disk and throw
+/// <see cref="RecordDamagedException"/>.
 /// </summary>
 /// <remarks>
 /// A key is stored in the pages before it leaves memory, so a reader looks in memory first. If the pages then have a
@@ -18,15 +19,19 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     public static readonly Revision Newest = new(EmptySubtrees.Never - 1);
 
     /// <summary>
-    /// A sweep is due when this part of the keys in memory could leave it. It then looks at twice as many keys per
-    /// write, so it ends before the next one is due.
+    /// A sweep is due when a tenth of the keys in memory could move to the pages. The sweep then visits twenty keys per
+    /// write, so it finishes before the next sweep is due.
     /// </summary>
     private const int SettledShare = 10;
     private const int WritesPerRebalance = 4096;
-    /// <summary>More than empty tables take, however small the budget is.</summary>
+    /// <summary>
+    /// Tables below this size are never replaced, however small the budget is. It exceeds the size of empty tables.
+    /// </summary>
     private const long OversizedBytesMin = 4 << 10;
 
-    /// <summary>Replaced only while it is empty, and never written afterwards.</summary>
+    /// <summary>
+    /// The in-memory index. It is replaced only while it is empty, and the old instance is never written again.
+    /// </summary>
     private volatile KeyIndex _resident = resident;
     private KeyBounds _bounds = bounds;
     /// <summary>Null until the first sweep, so small ranges pay nothing for paging.</summary>
@@ -44,7 +49,7 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     /// <summary>Whether a lookup could have to wait for the disk.</summary>
     public bool MayReadDisk => _paged is not null && Budget.HasPagesOnDisk;
 
-    // ---- the writer ----
+    // ---- Writer thread only ----
 
     /// <summary>Whether <see cref="Sweep"/> has work to do.</summary>
     public bool IsSweepDue => _sweep is not null
@@ -155,9 +160,9 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
         return entry;
     }
 
-    // ---- any thread ----
+    // ---- Any thread ----
 
-    /// <summary>The version that is visible at a revision, tombstone or not.</summary>
+    /// <summary>Finds the version that is visible at a revision, which may be a tombstone.</summary>
     public bool TryFind(ReadOnlySpan<byte> key, Revision at, out VersionSlot version)
     {
         ulong hash = KeyHash.Of(key);
@@ -168,7 +173,7 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     }
 
     /// <summary>Whether the index holds exactly this record.</summary>
-    /// <param name="dropped">How far the index was dropped.</param>
+    /// <param name="dropped">The revision up to which the index has dropped its history.</param>
     public bool Contains(ReadOnlySpan<byte> key, Revision revision, uint sub, int lineage, Revision dropped)
     {
         var presence = _resident.FindRecord(key, revision, sub, lineage, dropped);
@@ -194,7 +199,7 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
         return ids;
     }
 
-    /// <summary>Reads the pages that a lookup of this key needs without holding the calling thread.</summary>
+    /// <summary>Reads the pages that a lookup of this key needs, without blocking the calling thread.</summary>
     /// <returns>Null if there is nothing to wait for.</returns>
     public Task? CachePagesAsync(ReadOnlyMemory<byte> key)
     {
@@ -208,11 +213,12 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     /// <inheritdoc cref="KeyIndex.ReadAscending"/>
     public byte[]? ReadAscending(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, Revision at, IndexPage page)
     {
-        // The first sweep may begin during the read, so the pages are looked for again after it.
+        // The first sweep may create the pages during the read, so the field is checked again afterwards.
         byte[]? next = _paged is null ? _resident.ReadAscending(from, end, at, page) : null;
         if (_paged is not { } paged) return next;
         var scan = Scratch<MergedScan>.Take();
-        // Keys that leave the pages for new tables are missing from the replaced ones, so the read is then repeated.
+        // If the in-memory index was replaced, keys loaded from the pages since then are missing from the old instance,
+        // so the read is repeated.
         for (KeyIndex? used = null; used != _resident;)
             next = scan.ReadAscending(used = _resident, paged, from, end, at, page);
         Scratch<MergedScan>.Return(scan);

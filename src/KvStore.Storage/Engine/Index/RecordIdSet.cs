@@ -5,12 +5,15 @@ namespace KvStore.Storage.Engine.Index;
 /// <summary>The ids of many records of one range, at 8 bytes each. It is filled, sorted, and then only read.</summary>
 internal sealed class RecordIdSet
 {
-    /// <summary>The memory of an id while the set is filled, because its lists double.</summary>
+    /// <summary>The peak memory per id while the set is being filled, because its lists grow by doubling.</summary>
     public const int BytesPerIdMax = 16;
 
     private const int RevisionBits = 12, RevisionShift = 64 - RevisionBits, SubShift = RevisionShift - 32;
 
-    /// <summary>By the revision's upper bits: its lower bits, the sub-revision and the lineage.</summary>
+    /// <summary>
+    /// Maps the upper bits of a revision to a list of packed values, each holding the revision's lower bits, the
+    /// sub-revision and the lineage.
+    /// </summary>
     private readonly Dictionary<ulong, List<ulong>> _chunks = [];
 
     public void Add(in VersionSlot version) =>
@@ -30,7 +33,7 @@ internal sealed class RecordIdSet
         _chunks.TryGetValue(revision.Value >> RevisionBits, out var chunk)
         && chunk.BinarySearch(Pack(revision.Value, sub, lineage)) >= 0;
 
-    /// <summary>Returns the ids by revision and sub-revision.</summary>
+    /// <summary>Returns the ids, ordered by revision and sub-revision.</summary>
     public IEnumerable<RecordId> InOrder(RangeDescription range) =>
         from chunk in _chunks.OrderBy(pair => pair.Key)
         from id in chunk.Value

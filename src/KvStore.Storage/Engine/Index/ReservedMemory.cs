@@ -1,6 +1,8 @@
 namespace KvStore.Storage.Engine.Index;
 
-/// <summary>Counts temporary memory against a budget until it is disposed, so that cached pages make room.</summary>
+/// <summary>
+/// Counts temporary memory against a budget until it is disposed, so that cached pages are evicted to make room.
+/// </summary>
 internal sealed class ReservedMemory(IndexBudget budget) : IIndexMemory, IDisposable
 {
     public long ResidentBytes { get; private set; }

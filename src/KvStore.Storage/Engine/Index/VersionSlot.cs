@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace KvStore.Storage.Engine.Index;
 
-/// <summary>What the index keeps of one record: one cache line.</summary>
+/// <summary>The index's data about one record. It fills exactly one cache line.</summary>
 [StructLayout(LayoutKind.Sequential)]
 internal struct VersionSlot
 {
@@ -15,15 +15,17 @@ internal struct VersionSlot
     public uint Sub;
     /// <summary>The length of the value and its trailer in the lower 31 bits, and the tombstone flag.</summary>
     public uint LengthAndFlag;
-    /// <summary>Which stay of the range's lineage wrote the record; 0 is the range's own.</summary>
+    /// <summary>
+    /// The position, in the range's lineage, of the range incarnation that wrote the record. 0 is the range itself.
+    /// </summary>
     public int Lineage;
-    /// <summary>The entry (key) that it belongs to.</summary>
+    /// <summary>The entry of the key that this version belongs to.</summary>
     public int Owner;
-    /// <summary>The key's next older version; 0 when there is none.</summary>
+    /// <summary>The key's next older version, or 0 if there is none.</summary>
     public int Older;
     /// <summary>
-    /// A version further back (skew-binary distances), so that a search in a long history takes logarithmic time. It
-    /// may have been freed: see <see cref="KeyIndex"/>.
+    /// A skip link to an older version, at skew-binary distances, so that searching a long history takes logarithmic
+    /// time. The target may have been freed (see <see cref="KeyIndex"/>).
     /// </summary>
     public int Jump;
     public uint Depth;
@@ -31,7 +33,7 @@ internal struct VersionSlot
     public bool HasDeadline;
     /// <summary>Whether the range's pages have this version too.</summary>
     public bool IsPaged;
-    /// <summary>Whether it is counted in <see cref="IndexTables.SettledBytes"/>.</summary>
+    /// <summary>Whether the key is counted in <see cref="IndexTables.SettledBytes"/>.</summary>
     public bool IsSettled;
 
     public readonly ulong Lease => HasDeadline ? 0 : LeaseOrDeadline;
@@ -55,13 +57,13 @@ internal struct VersionSlot
 [StructLayout(LayoutKind.Sequential)]
 internal struct EntrySlot
 {
-    /// <summary>Where its bytes are (<see cref="KeyBytes"/>).</summary>
+    /// <summary>A reference to the key's bytes in <see cref="KeyBytes"/>.</summary>
     public ulong Key;
-    /// <summary>Its newest version; 0 while it has none.</summary>
+    /// <summary>The slot of the key's newest version, or 0 if it has none.</summary>
     public int Newest;
     /// <summary>
-    /// Its oldest version: the only one that may be at or before what was dropped. While the index is rebuilt, the
-    /// newest at or before the compaction revision, before it is linked.
+    /// The slot of the key's oldest version, which is the only version that may be at or before the dropped revision.
+    /// During recovery, it holds the newest version at or before the compaction revision until that version is linked.
     /// </summary>
     public int Oldest;
 }

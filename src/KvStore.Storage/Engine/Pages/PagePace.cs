@@ -1,9 +1,9 @@
 namespace KvStore.Storage.Engine.Pages;
 
 /// <summary>
-/// Spreads a node's page writes over time while its write-ahead log is in use. A page that is written in one burst
-/// fills the disk's queue for tens of milliseconds, and every sync of the log waits in that queue
-/// (docs/internals/decisions/files.md). The pace stays ahead of the rate at which stores fill pages.
+/// Rate-limits a node's page writes while its write-ahead log is in use. A page that is written in one burst fills the
+/// disk's queue for tens of milliseconds, and every WAL sync waits in that queue (docs/internals/decisions/files.md).
+/// The limit stays above the rate at which stores fill pages.
 /// </summary>
 /// <param name="time">The clock.</param>
 /// <param name="sleep">Blocks the writing thread for at least a millisecond.</param>
@@ -21,7 +21,9 @@ internal sealed class PagePace(TimeProvider time, Action<TimeSpan> sleep)
     private long _logIdleFromTicks;
     private int _urgentStores;
 
-    /// <summary>The bytes of recent pages, which decay exponentially. Guarded by the lock, like their time.</summary>
+    /// <summary>
+    /// An exponentially decaying sum of the recently filled bytes. The lock guards it and its timestamp.
+    /// </summary>
     private double _recentBytes;
     private TimeSpan _recentAt;
 
@@ -33,25 +35,29 @@ internal sealed class PagePace(TimeProvider time, Action<TimeSpan> sleep)
     /// <summary>Records a write to the write-ahead log. Thread-safe.</summary>
     public void LogWritten() => Volatile.Write(ref _logIdleFromTicks, (Now + LogIdleAfter).Ticks);
 
-    /// <summary>Records bytes that a store has filled, even if it holds them back. Thread-safe.</summary>
+    /// <summary>Records bytes that a store has filled, even if it defers writing them. Thread-safe.</summary>
     public void Filled(int bytes)
     {
         lock (_lock) _recentBytes = DecayTo(Now) + bytes;
     }
 
-    /// <summary>Suspends the pauses until <see cref="EndUrgency"/>, because a store needs its pages written.</summary>
+    /// <summary>
+    /// Suspends the rate limit until <see cref="EndUrgency"/>, because a store needs its pages written.
+    /// </summary>
     public void BeginUrgency() => Interlocked.Increment(ref _urgentStores);
 
     public void EndUrgency() => Interlocked.Decrement(ref _urgentStores);
 
-    /// <summary>Returns when a block of this size may be written. One thread at a time calls it.</summary>
+    /// <summary>
+    /// Blocks until the rate limit allows a write of this size. Only one thread at a time may call it.
+    /// </summary>
     public void WaitForTurn(int bytes)
     {
         var now = Now;
         if (Volatile.Read(ref _urgentStores) > 0 || now.Ticks >= Volatile.Read(ref _logIdleFromTicks)) return;
         double filling;
         lock (_lock) filling = DecayTo(Now) / AveragedOver.TotalSeconds;
-        // A block that is late makes up for no more than the inaccuracy of a sleep.
+        // A late write may catch up by at most the inaccuracy of a sleep, so idle time does not allow a burst.
         var due = _next > now - SleepMin ? _next : now - SleepMin;
         _next = due + TimeSpan.FromSeconds(bytes / Math.Max(BytesPerSecondMin, Headroom * filling));
         if (due - now >= SleepMin) sleep(due - now);

@@ -1,26 +1,30 @@
 namespace KvStore.Storage.Engine.Pages;
 
 /// <summary>
-/// The pages that the stores of one node write, one after the other. All groups fill theirs at about the same time, and
-/// a page is written for later: several at once take the processors from those who wait for a write to be applied
-/// (docs/internals/decisions/files.md).
+/// Runs the page writes of all stores of a node one at a time. All groups fill their pages at about the same time, and
+/// no request waits for a page write. Concurrent page writes would take CPU time from the requests that are being
+/// applied (docs/internals/decisions/files.md).
 /// </summary>
 internal sealed class PageWrites
 {
-    /// <summary>Its own lock.</summary>
+    /// <summary>The queued writes. The queue is also the lock that guards it.</summary>
     private readonly Queue<Action> _waiting = new();
 
-    /// <summary>One of them is being written, or about to be. Guarded by <see cref="_waiting"/>.</summary>
+    /// <summary>
+    /// Whether a write is running or has been handed to a disk thread. Guarded by <see cref="_waiting"/>.
+    /// </summary>
     private bool _isRunning;
 
-    /// <summary>The disk has time: stores that hold pages back write them. Handlers are quick.</summary>
+    /// <summary>
+    /// Raised when the disk is idle, so that stores write their deferred pages. Handlers must return quickly.
+    /// </summary>
     public event Action? Quiet;
 
     public PagePace Pace { get; init; } = new(TimeProvider.System, Thread.Sleep);
 
     public void WriteHeld() => Quiet?.Invoke();
 
-    /// <summary>Runs it after those before it. It lets no exception out.</summary>
+    /// <summary>Queues a write after all earlier writes. The action must not throw.</summary>
     public void Add(Action write)
     {
         lock (_waiting)
@@ -44,7 +48,7 @@ internal sealed class PageWrites
             if (!_isRunning) return;
         }
 
-        // Reads that wait for a thread come first.
+        // The next write is queued instead of run directly, so that reads that are waiting for a disk thread go first.
         DiskThreads.Queue(RunNext);
     }
 }

@@ -3,22 +3,31 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Storage.Engine.Pages;
 
 /// <summary>
-/// The pages that one store writes. A page is written for later, and beside it a sync of the log takes several times as
-/// long: so some wait, in memory that they would fill anyway, for the end of a burst of writes
-/// (docs/internals/decisions/record-store.md). Who closes the store takes their memory away, and FASTER does not know
-/// of those that are being written. With the log's zeros, which wait likewise, that is worth 8 to 30 % of the puts.
+/// Schedules the page writes of one store. No request waits for a page write, but a WAL sync takes several times as
+/// long while one is running. Some pages are therefore deferred until a burst of writes ends, in memory that they would
+/// occupy anyway (docs/internals/decisions/record-store.md). Together with the similarly deferred zero-filling of WAL
+/// segments, this raises put throughput by 8 to 30%.
 /// </summary>
+/// <remarks>
+/// Closing the store frees the pages' memory, and FASTER does not know which pages are being written, so
+/// <see cref="Stop"/> must be called first.
+/// </remarks>
 internal sealed class StorePages
 {
-    /// <summary>With more pages than this beyond the held ones, appends would soon wait for memory.</summary>
+    /// <summary>
+    /// The rate limit is suspended when more than this many pages are pending in addition to the deferred ones, because
+    /// appends would soon block on memory.
+    /// </summary>
     private const int PacedPagesMax = 3;
 
     private readonly PageWrites _node;
     private readonly object _lock = new();
-    /// <summary>In order. Guarded by _lock, as all below.</summary>
+    /// <summary>
+    /// The deferred writes, in order. <see cref="_lock"/> guards this field and all following fields.
+    /// </summary>
     private readonly Queue<Action> _held = [];
     /// <summary>
-    /// Pages that were added and are not done with, held ones among them. _lock is pulsed when there are fewer.
+    /// The number of pending writes, including the deferred ones. <see cref="_lock"/> is pulsed when it decreases.
     /// </summary>
     private int _underWay;
     private long _finished;
@@ -26,13 +35,13 @@ internal sealed class StorePages
     private long _highestAddress;
     private bool _isHurrying;
     private bool _isStopped;
-    /// <summary>The threads in <see cref="WaitForEarlierPages"/>.</summary>
+    /// <summary>The number of threads in <see cref="WaitForEarlierPages"/>.</summary>
     private int _waiters;
     private bool _isUrgent;
 
-    /// <param name="node">Writes one page of the node after the other.</param>
-    /// <param name="heldMax">So many pages may wait: FASTER blocks every append once its memory is full of pages that
-    /// are not written.</param>
+    /// <param name="node">The node's queue, which writes one page at a time.</param>
+    /// <param name="heldMax">The maximum number of deferred pages. FASTER blocks every append once its memory is full
+    /// of unwritten pages.</param>
     public StorePages(PageWrites node, int heldMax)
     {
         (_node, _heldMax) = (node, heldMax);
@@ -41,13 +50,15 @@ internal sealed class StorePages
 
     public PagePace Pace => _node.Pace;
 
-    /// <summary>Pages that are not on the disk yet.</summary>
+    /// <summary>The number of pages that have not been written yet.</summary>
     public int UnderWay
     {
         get { lock (_lock) return _underWay; }
     }
 
-    /// <summary>Someone waits for the pages that are there or will come: none is held back.</summary>
+    /// <summary>
+    /// While this is set, no page is deferred, because a caller is waiting for the current or future pages.
+    /// </summary>
     public bool IsHurrying
     {
         set
@@ -60,33 +71,34 @@ internal sealed class StorePages
         }
     }
 
-    /// <summary>Changes how many pages may wait, and starts writing those beyond that number.</summary>
+    /// <summary>Changes the maximum number of deferred pages, and starts writing the excess.</summary>
     public void HoldAtMost(int pages)
     {
         lock (_lock) Release(_heldMax = pages);
     }
 
     /// <summary>
-    /// Runs <paramref name="write"/> after the pages before it, or <paramref name="refuse"/> if the store is closing by
-    /// then. Neither lets an exception out.
+    /// Runs <paramref name="write"/> after all earlier pages, or <paramref name="refuse"/> if the store is closing by
+    /// then. Neither action may throw.
     /// </summary>
     /// <param name="address">Where the write begins in the log.</param>
-    /// <param name="mayWait">False: neither this page nor those before it are held back.</param>
+    /// <param name="mayWait">If false, neither this page nor any earlier page is deferred.</param>
     public void Add(long address, Action write, Action refuse, bool mayWait)
     {
         lock (_lock)
         {
             _underWay++;
             _held.Enqueue(() => Run(write, refuse));
-            // The rest of a page that a checkpoint has split can arrive after later pages. Holding it back would keep
-            // all of them in memory, and the log could fill up before more pages push it out.
+            // The rest of a page that a checkpoint has split can arrive after later pages. Deferring it would keep all
+            // of those pages in memory, and the log could fill up before further pages force it to be written.
             _highestAddress = Math.Max(_highestAddress, address);
             Release(mayWait && !_isHurrying && address == _highestAddress ? _heldMax : 0);
         }
     }
 
     /// <summary>
-    /// Refuses what waits, which no checkpoint needs, and what will come, and returns when none is being written.
+    /// Rejects all queued and future writes, which no checkpoint needs, and blocks until the running write has
+    /// finished.
     /// </summary>
     public void Stop()
     {
@@ -100,7 +112,9 @@ internal sealed class StorePages
         }
     }
 
-    /// <summary>Returns when at most this many pages are under way, and holds back no more than that.</summary>
+    /// <summary>
+    /// Blocks until at most this many pages are pending, and starts writing any deferred pages beyond that number.
+    /// </summary>
     public void WaitUntilUnderWay(int max)
     {
         using var wait = DiskWait.Begin();
@@ -112,8 +126,8 @@ internal sealed class StorePages
     }
 
     /// <summary>
-    /// Returns when the pages that are under way now have been written, except for the newest. Later pages do not
-    /// prolong the wait, so other writers cannot starve the caller.
+    /// Blocks until the currently pending pages have been written, except for the newest. Later pages do not prolong
+    /// the wait, so other writers cannot starve the caller.
     /// </summary>
     public void WaitForEarlierPages()
     {
@@ -133,14 +147,19 @@ internal sealed class StorePages
         lock (_lock) Release(0);
     }
 
-    /// <summary>Under the lock.</summary>
+    /// <summary>
+    /// Starts writing all but the newest <paramref name="left"/> deferred pages. The caller holds the lock.
+    /// </summary>
     private void Release(int left)
     {
         UpdateUrgency();
         while (_held.Count > left) _node.Add(_held.Dequeue());
     }
 
-    /// <summary>Under the lock. A store that has no memory for held pages has none for paced pages either.</summary>
+    /// <summary>
+    /// Suspends or resumes the rate limit. A store without memory for deferred pages is never rate-limited. The caller
+    /// holds the lock.
+    /// </summary>
     private void UpdateUrgency()
     {
         var isUrgent = _underWay > (_heldMax == 0 || _isStopped || _waiters > 0 ? 0 : _heldMax + PacedPagesMax);

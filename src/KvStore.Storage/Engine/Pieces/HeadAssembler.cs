@@ -1,8 +1,8 @@
 namespace KvStore.Storage.Engine.Pieces;
 
 /// <summary>
-/// Rebuilds the heads of records from the keys of their pieces. Reclaim leaves pieces in any order and in several
-/// copies, and it may have dropped only some pieces of a dead record.
+/// Reassembles the header and key of each large record from the keys of its pieces. Reclaim passes leave pieces in any
+/// order and in several copies, and may have dropped only some pieces of a dead record.
 /// </summary>
 internal sealed class HeadAssembler
 {

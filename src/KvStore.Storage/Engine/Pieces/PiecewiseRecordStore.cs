@@ -3,15 +3,18 @@ using KvStore.Storage.Scrubbing;
 namespace KvStore.Storage.Engine.Pieces;
 
 /// <summary>
-/// Stores a record that is too large for a log page, or whose key is too long for a record of the log, as
-/// <see cref="RecordPieces"/>. Its callers see only whole records. Such a record has nothing under its own id, so the
-/// pieces are looked for after a miss, and other reads cost no more than without them.
+/// Splits a record into <see cref="RecordPieces"/> if it is too large for a log page or its key is too long. Callers
+/// see only whole records. Nothing is stored under a split record's own id, so its pieces are looked up only after a
+/// miss, and reads of ordinary records have no extra cost.
 /// </summary>
 internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
 {
     private readonly List<(RecordId, byte[])> _skipped = [];
 
-    /// <summary>A reclaim pass can meet the first pieces of this record before its key is complete.</summary>
+    /// <summary>
+    /// The record that is being appended. A reclaim pass can encounter its first pieces before its whole key is in the
+    /// log.
+    /// </summary>
     private volatile Appending? _appending;
 
     public byte[]? RecoveredState => log.RecoveredState;
@@ -27,7 +30,9 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
 
     public void ScanRecovered(RecordScan onRecord) => ScanRecovered(onRecord, static (_, _, _) => false);
 
-    /// <summary>No piece is skipped, because the caller does not know the stays of pieces.</summary>
+    /// <summary>
+    /// No piece is skipped, because the ids of pieces have modified range incarnations that the caller does not know.
+    /// </summary>
     public void ScanRecovered(RecordScan onRecord, CanSkip canSkip)
     {
         _skipped.Clear();
@@ -138,7 +143,9 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     private async ValueTask<byte[]?> JoinIfMissingAsync(RecordId id, ValueTask<byte[]?> read) =>
         await read.ConfigureAwait(false) ?? await JoinAsync(id).ConfigureAwait(false);
 
-    /// <summary>A pass decides once for all pieces of a record.</summary>
+    /// <summary>
+    /// Returns a liveness check for one reclaim pass, which makes a single decision for all pieces of a record.
+    /// </summary>
     private IsLive ForPass(IsLive isLive)
     {
         var decided = new Dictionary<RecordId, bool>();
@@ -150,7 +157,9 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
         };
     }
 
-    /// <summary>Asks about the piece's record without its value. A record that has lost its head is dead.</summary>
+    /// <summary>
+    /// Checks whether the piece's record is live, using only its header and key. A record that has lost either is dead.
+    /// </summary>
     private bool IsOwnerLive(in RecordId id, ReadOnlySpan<byte> piece, IsLive isLive)
     {
         var owner = RecordPieces.OwnerOf(id);
@@ -163,7 +172,10 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
         return isLive(owner, withoutValue);
     }
 
-    /// <summary>The given piece is not read again, because the scrubber asks about those that reads skip.</summary>
+    /// <summary>
+    /// Reads the header and key of a piece's record. The given piece is not read again, because the scrubber also
+    /// passes pieces that reads would skip.
+    /// </summary>
     private byte[]? ReadHead(in RecordId given, ReadOnlySpan<byte> piece)
     {
         var heads = new HeadAssembler();

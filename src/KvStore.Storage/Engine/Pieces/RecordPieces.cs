@@ -3,19 +3,26 @@ using KvStore.Raft;
 namespace KvStore.Storage.Engine.Pieces;
 
 /// <summary>
-/// The layout of a record that is stored in pieces (docs/internals/formats/engine.md). Each piece is an ordinary record
-/// under an id of its own. Its key is its share of the large record's head, which is the header and the key, so the
-/// stored index holds the head. Its value is its share of the rest.
+/// The layout of a large record that is stored in pieces (docs/internals/formats/engine.md). Each piece is an ordinary
+/// record with its own id. The large record's header and key are distributed over the keys of the pieces, so the stored
+/// index contains them. The remaining bytes are distributed over the values of the pieces.
 /// </summary>
 internal static class RecordPieces
 {
-    /// <summary>A share of the head must fit the two bytes of a key's length.</summary>
+    /// <summary>
+    /// The size of a piece. It must fit into the two-byte key length, because a whole piece can be stored as a key.
+    /// </summary>
     public const int PieceBytes = 60 << 10;
 
-    /// <summary>No record before cluster version 4 is larger, and a record of this size fits a log page.</summary>
+    /// <summary>
+    /// The largest record that is stored whole. It fits into a log page, and no record before cluster version 4 is
+    /// larger.
+    /// </summary>
     private const int WholeBytesMax = 3584 << 10;
 
-    /// <summary>A stay is a log index, which leaves its upper bits for the number of a piece.</summary>
+    /// <summary>
+    /// A range incarnation is a Raft log index, so its upper bits are free to hold the number of a piece.
+    /// </summary>
     private const int NumberShift = 48;
 
     public static bool AreNeededFor(ReadOnlySpan<byte> record) => record.Length > PieceBytes
@@ -26,7 +33,10 @@ internal static class RecordPieces
     /// <summary>The number of a piece, from 1, or 0 for a record that is stored whole.</summary>
     public static int NumberOf(in RecordId id) => (int)(id.Stay.Value >> NumberShift);
 
-    /// <summary>The number is also added to the sub, which spreads the pieces over the hash table.</summary>
+    /// <summary>
+    /// Returns the id of a piece. Its number is also added to the sub-revision, which spreads the pieces over the hash
+    /// table.
+    /// </summary>
     public static RecordId IdOf(in RecordId record, int number) =>
         new(new Stay(record.Stay.Value | (ulong)number << NumberShift), record.Revision, record.Sub + (uint)number);
 
@@ -58,7 +68,9 @@ internal static class RecordPieces
             .Select(number => IdOf(record, number)),
     ];
 
-    /// <summary>Returns the record, whose own checksum covers all shares, or null if a piece is missing.</summary>
+    /// <summary>
+    /// Returns the joined record, whose own checksum covers all pieces, or null if a piece is missing.
+    /// </summary>
     public static byte[]? Join(byte[] first, ReadOnlySpan<byte[]?> others)
     {
         int length = ShareOf(first).Length;

@@ -4,23 +4,23 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Storage.Engine.Index.Arena;
 
 /// <summary>
-/// Zeros that one page of the processor maps, where the kernel has such a page: to touch new memory takes far less time
-/// than in pages of 4 KiB, which is worth 14 % of the puts (docs/internals/decisions/record-store.md). Freed once
-/// nobody refers to it.
+/// A block of zeroed memory that is backed by one huge page if the kernel provides it. The first access is much faster
+/// than with 4 KiB pages, which raises put throughput by 14% (docs/internals/decisions/record-store.md). The memory is
+/// freed when the object is no longer referenced.
 /// </summary>
 internal sealed class HugePage : SafeHandle
 {
     public const int Bytes = 2 << 20;
 
-    /// <exception cref="OutOfMemoryException">The system has none left.</exception>
+    /// <exception cref="OutOfMemoryException">The memory could not be mapped.</exception>
     public HugePage() : base(-1, ownsHandle: true)
     {
-        // Twice as much has one that begins where it must; what lies around it is never touched, and costs nothing.
+        // A mapping of twice the size always contains an aligned block. The rest is never touched and costs nothing.
         SetHandle(Libc.MapMemory(0, 2 * Bytes, Libc.MemoryReadWrite, Libc.MemoryPrivate, -1, 0));
         if (IsInvalid)
             throw new OutOfMemoryException($"mmap of {2 * Bytes} bytes failed: {Marshal.GetLastPInvokeErrorMessage()}");
         Start = (handle + Bytes - 1) & -Bytes;
-        // Advice: without it these are small pages.
+        // This is only a hint. If it fails, the kernel uses normal pages.
         _ = Libc.AdviseMemory(Start, Bytes, Libc.AdviseHugePage);
     }
 

@@ -4,26 +4,28 @@ using KvStore.Raft;
 namespace KvStore.Storage.Engine.Index.Arena;
 
 /// <summary>
-/// Structs by number in chunks that never move, so that a million of them are a few thousand objects without references
-/// for the collector. One writer; readers may follow any number that the writer has published. Slot 0 is never given
-/// out: it means "none".
+/// Stores structs in numbered slots, in chunks that never move. The garbage collector therefore sees a million structs
+/// as a few thousand objects without references. There is one writer, and readers may access any slot whose number the
+/// writer has published. Slot 0 is never allocated and means "none".
 /// </summary>
 /// <remarks>
-/// Slots are found by address: by a reference to its array, the processor looks at that array's header first, in a
-/// cache line that nothing else needs (docs/internals/decisions/record-store.md). So whoever uses a slot keeps the
-/// arena alive until then.
+/// Slots are accessed through pointers, because an array access would first load the array's header from another cache
+/// line (docs/internals/decisions/record-store.md). The caller must therefore keep the arena alive while it uses a
+/// slot.
 /// </remarks>
 internal sealed unsafe class SlotArena<T> where T : unmanaged
 {
     private const int ChunkBits = 10;
     private const int ChunkMask = (1 << ChunkBits) - 1;
 
-    /// <summary>Where each chunk begins: at a cache line, in one of <see cref="_memory"/>.</summary>
+    /// <summary>
+    /// The start address of each chunk. It is aligned to a cache line and points into <see cref="_memory"/>.
+    /// </summary>
     private nint[] _chunks = new nint[1];
     private int _chunkCount;
     /// <summary>
-    /// Arrays that the collector leaves where they are, and behind them huge pages, which it keeps as long as the
-    /// arena.
+    /// Keeps the memory of the chunks alive as long as the arena: pinned arrays for the first chunks, and huge pages
+    /// for the rest.
     /// </summary>
     private readonly List<object> _memory = [];
     private int _next = 1;
@@ -31,10 +33,10 @@ internal sealed unsafe class SlotArena<T> where T : unmanaged
 
     public SlotArena() => Grow();
 
-    /// <summary>Slots in use.</summary>
+    /// <summary>The number of slots in use.</summary>
     public int Count => _next - 1 - _free.Count;
 
-    /// <summary>The number behind the greatest slot that was ever in use.</summary>
+    /// <summary>One more than the highest slot number that was ever allocated.</summary>
     public int End => _next;
 
     public ref T this[int slot] =>
@@ -55,7 +57,7 @@ internal sealed unsafe class SlotArena<T> where T : unmanaged
         return _next++;
     }
 
-    /// <summary>Fetches the slot that <see cref="Allocate"/> returns next, unless it needs a new chunk.</summary>
+    /// <summary>Prefetches the slot that <see cref="Allocate"/> returns next, unless that needs a new chunk.</summary>
     public void FetchNext()
     {
         int slot = _free.Count > 0 ? _free[^1] : _next;
@@ -63,7 +65,7 @@ internal sealed unsafe class SlotArena<T> where T : unmanaged
     }
 
     /// <summary>
-    /// Takes a slot back. The caller has made sure that a reader which still follows it notices
+    /// Frees a slot. The caller must ensure that a reader that is still using the slot detects its reuse
     /// (<see cref="KeyIndex"/>).
     /// </summary>
     public void Free(int slot) => _free.Add(slot);
@@ -72,7 +74,7 @@ internal sealed unsafe class SlotArena<T> where T : unmanaged
     {
         Invariant.That(CacheLine.Bytes % sizeof(T) == 0, "no slot lies in two cache lines");
         int chunkBytes = sizeof(T) << ChunkBits;
-        // Small arenas stay small.
+        // The first chunks are arrays, so that a small arena does not take a whole huge page.
         if ((long)_chunkCount * chunkBytes < HugePage.Bytes)
         {
             byte[] array = GC.AllocateArray<byte>(chunkBytes + CacheLine.Bytes - 1, pinned: true);

@@ -1,11 +1,13 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
-/// <summary>Numbers a store's checkpoints, so that its files know which runs a start could still need.</summary>
+/// <summary>
+/// Numbers a store's checkpoints, so that its page files can determine which runs a recovery could still need.
+/// </summary>
 internal sealed class CheckpointCounts
 {
     private long _durable;
 
-    /// <summary>The number of the last checkpoint that was cut. Only the writer uses it.</summary>
+    /// <summary>The number of the last checkpoint that was started. Only the writer uses it.</summary>
     public long Begun { get; set; }
 
     /// <summary>The number of the last checkpoint that has completed. Any thread may use it.</summary>

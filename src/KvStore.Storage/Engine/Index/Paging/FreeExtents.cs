@@ -3,10 +3,10 @@ namespace KvStore.Storage.Engine.Index.Paging;
 /// <summary>Allocates consecutive pages of a file. It takes the first gap that fits, so the file can shrink.</summary>
 internal sealed class FreeExtents
 {
-    /// <summary>The gaps before <see cref="End"/>, in order. No two touch, and none touches the end.</summary>
+    /// <summary>The gaps before <see cref="End"/>, in order. No gap is adjacent to another gap or to the end.</summary>
     private readonly List<(int First, int Pages)> _gaps = [];
 
-    /// <summary>The position behind the last allocated page.</summary>
+    /// <summary>The position after the last allocated page.</summary>
     public int End { get; private set; }
 
     public int Allocate(int pages)
@@ -23,7 +23,7 @@ internal sealed class FreeExtents
         return End - pages;
     }
 
-    /// <summary>Marks an extent at or behind <see cref="End"/> as allocated.</summary>
+    /// <summary>Marks an extent at or after <see cref="End"/> as allocated.</summary>
     public void Append(int first, int pages)
     {
         if (first > End) _gaps.Add((End, first - End));

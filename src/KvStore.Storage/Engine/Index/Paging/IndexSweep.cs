@@ -1,8 +1,9 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// One pass over the keys in memory, in key order and in short steps between which the range is written. It stores each
-/// key's newest version without history in the pages, and removes the keys that have no later version from memory.
+/// One pass that moves keys from memory to the index pages. It runs in key order and in short steps, between which
+/// writes are applied. For each key, it stores the newest version whose earlier history has been dropped, and it
+/// removes the key from memory if there is no later version.
 /// </summary>
 internal sealed class IndexSweep(KeyIndex resident, PagedKeys paged)
 {

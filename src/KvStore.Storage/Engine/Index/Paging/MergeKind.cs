@@ -4,7 +4,9 @@ internal enum MergeKind
 {
     /// <summary>Merges the smaller runs. If that includes the oldest run, tombstones are dropped.</summary>
     Tiered,
-    /// <summary>The same, but keeps all tombstones, because a later batch may bring older versions.</summary>
+    /// <summary>
+    /// Like <see cref="Tiered"/>, but keeps all tombstones, because a later batch may contain older versions.
+    /// </summary>
     Unordered,
     /// <summary>Merges all runs, and drops the tombstones.</summary>
     Whole,

@@ -1,12 +1,13 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// Reads the next keys of a scan from both parts of a range's index. It takes a page of candidates from one partition,
-/// then the keys that memory has in the same interval, and lets memory decide about every key that it has.
+/// Reads the next keys of a scan from both the in-memory and the paged part of a range's index. It reads a page of
+/// candidates from one partition, and then the in-memory keys of the same interval. If a key is in both, the in-memory
+/// entry takes precedence.
 /// </summary>
 /// <remarks>
-/// A key that enters memory meanwhile is found there or among the candidates, with the same version. A key leaves
-/// memory only after its partition has got new runs, and then the read starts again.
+/// A key that is loaded into memory during the read is found either there or among the candidates, with the same
+/// version. A key leaves memory only after its partition's runs have been replaced, which makes the read start again.
 /// </remarks>
 internal sealed class MergedScan
 {

@@ -79,7 +79,9 @@ internal sealed class PageCache
         }
     }
 
-    /// <summary>Returns a pinned frame to read into. It exceeds the limit only if all frames are pinned.</summary>
+    /// <summary>
+    /// Returns a pinned frame to read into. The cache exceeds its limit only if all frames are pinned.
+    /// </summary>
     public PageFrame Take(int pageBytes)
     {
         lock (_lock) return ClaimFree() ?? (HasRoom(pageBytes) ? null : Evict()) ?? NewFrame(pageBytes);
@@ -133,7 +135,10 @@ internal sealed class PageCache
 
     private bool HasRoom(int pageBytes) => _bytes + pageBytes + FrameOverheadBytes <= _limitBytes;
 
-    /// <summary>A free frame that a reader still pins is left to the clock, which runs only if none is free.</summary>
+    /// <summary>
+    /// Claims a free frame. One that a reader still pins is left to the clock algorithm, which runs only if no frame is
+    /// free.
+    /// </summary>
     private PageFrame? ClaimFree()
     {
         while (_free.TryPop(out var frame))

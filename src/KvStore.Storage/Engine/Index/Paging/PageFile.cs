@@ -164,8 +164,8 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
     }
 
     /// <summary>
-    /// Removes the file's name, so that the next start rebuilds the pages. The open file still serves the intact ones.
-    /// Any thread may call it.
+    /// Unlinks the file, so that the pages are rebuilt at the next startup. The open file continues to serve the intact
+    /// pages. Any thread may call it.
     /// </summary>
     public void Discard()
     {

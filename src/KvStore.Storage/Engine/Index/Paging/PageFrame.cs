@@ -7,10 +7,12 @@ internal sealed class PageFrame(int pageBytes)
 
     public byte[] Bytes { get; } = GC.AllocateUninitializedArray<byte>(pageBytes);
 
-    /// <summary>The run whose page it holds, if any. The cache's lock guards it and the next two.</summary>
+    /// <summary>
+    /// The run whose page the frame holds, if any. The cache's lock guards this property and the next two.
+    /// </summary>
     public Run? Run { get; set; }
     public int Page { get; set; }
-    /// <summary>Its index in the cache's list of frames.</summary>
+    /// <summary>The frame's index in the cache's list of frames.</summary>
     public int Position { get; set; }
 
     /// <summary>Whether the page has been read since the clock last passed it.</summary>

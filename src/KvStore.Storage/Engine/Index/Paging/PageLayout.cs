@@ -10,17 +10,17 @@ internal static class PageLayout
 {
     public const int RestartInterval = 16;
 
-    /// <summary>The most bytes that the three lengths before an entry take.</summary>
+    /// <summary>The maximum size of the three length fields at the start of an entry.</summary>
     public const int EntryHeaderBytesMax = 5;
 
     /// <summary>The bytes at the end of a page with this many restart points.</summary>
     public static int TrailerBytes(int restarts) => (2 + restarts) * sizeof(ushort);
 
-    /// <summary>The offset behind the last entry.</summary>
+    /// <summary>The offset at which the last entry ends.</summary>
     public static int EndOf(ReadOnlySpan<byte> page) => TrailerField(page, 0);
 
     /// <summary>Appends the page's entry with this number, and updates the trailer.</summary>
-    /// <returns>The offset behind the entry.</returns>
+    /// <returns>The offset at which the entry ends.</returns>
     public static int Append(Span<byte> page, int number, int shared, ReadOnlySpan<byte> suffix,
         ReadOnlySpan<byte> state)
     {
@@ -40,7 +40,10 @@ internal static class PageLayout
         return at;
     }
 
-    /// <summary>Reads the entry at an offset, and moves the offset behind it. Its state ends there.</summary>
+    /// <summary>
+    /// Reads the entry at an offset, and advances the offset to the entry's end. The entry's last bytes are its encoded
+    /// state.
+    /// </summary>
     /// <returns>The part of its key that follows the <paramref name="shared"/> bytes of the previous key.</returns>
     public static ReadOnlySpan<byte> Read(ReadOnlySpan<byte> page, scoped ref int at, out int shared,
         out int stateBytes)

@@ -3,12 +3,15 @@ using System.Runtime.InteropServices;
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// Builds a range's pages at a start that has none to load, within the memory budget. It is an external sort: whenever
-/// the versions that <see cref="IndexRecovery"/> keeps exceed their share, they are merged into the partitions.
+/// Builds a range's index pages at startup, within the memory budget, if no saved pages can be loaded. It is an
+/// external sort: whenever the versions that <see cref="IndexRecovery"/> keeps exceed their budget, they are merged
+/// into the partitions.
 /// </summary>
 internal sealed class PageRebuild(IndexSpace space, RangeDescription range)
 {
-    /// <summary>Larger batches than those of a sweep rewrite each key less often.</summary>
+    /// <summary>
+    /// The batches are this many times as large as those of a sweep, so that each key is rewritten less often.
+    /// </summary>
     private const int SweepsPerBatch = 4;
 
     /// <summary>The entries whose kept version has not been written yet.</summary>

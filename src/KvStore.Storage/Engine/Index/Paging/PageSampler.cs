@@ -1,12 +1,13 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// Samples the keys that are only in pages. The oldest run of each partition divides the keys into intervals of one
-/// page, and evenly spaced intervals stand for the rest. Beside the writer, some keys may be missed.
+/// Samples the keys that are stored only in index pages. The oldest run of each partition divides the keys into
+/// intervals of one page, and evenly spaced intervals represent the rest. Some keys may be missed during concurrent
+/// writes.
 /// </summary>
 internal static class PageSampler
 {
-    /// <summary>Visits keys in ascending order, each with its size and the number of keys that it stands for.</summary>
+    /// <summary>Visits keys in ascending order, each with its size and the number of keys that it represents.</summary>
     public static void Visit(RangeIndex index, KeyBounds keys, int pagesMax,
         Action<ReadOnlySpan<byte>, int, double> visit)
     {

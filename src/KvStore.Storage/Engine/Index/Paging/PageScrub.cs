@@ -5,8 +5,8 @@ using KvStore.Storage.Wal;
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// Verifies the index pages of a store on disk. The upper half of a position is the number of a file, and the lower
-/// half a page in it. Summaries are in memory, and a start verifies them.
+/// Verifies the index pages of a store on disk. The upper half of a position is a file number, and the lower half is a
+/// page in that file. Run summaries are not scrubbed, because they are kept in memory and verified at startup.
 /// </summary>
 internal sealed class PageScrub(IFileSystem fileSystem, Func<IEnumerable<PagedKeys>> ranges) : IScrubTarget
 {

@@ -5,13 +5,13 @@ namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
 /// The part of a range's index that is stored in pages: for each key, the newest version whose history has been
-/// dropped. It counts only for keys that the <see cref="KeyIndex"/> does not have. One writer; readers take no locks,
-/// and get a <see cref="SnapshotEndedException"/> after <see cref="Close"/>.
+/// dropped. It is consulted only for keys that are not in the <see cref="KeyIndex"/>. There is one writer. Readers take
+/// no locks, and get a <see cref="SnapshotEndedException"/> after <see cref="Close"/>.
 /// </summary>
 /// <param name="partitions">In key order. The first one has no lower bound.</param>
 internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bounds, Partition[] partitions)
 {
-    /// <summary>Replaced whole. Null after <see cref="Close"/>.</summary>
+    /// <summary>The array is replaced instead of changed. It is null after <see cref="Close"/>.</summary>
     private volatile Partition[]? _partitions = partitions;
     private volatile StrongBox<KeyBounds> _bounds = new(bounds);
 
@@ -26,7 +26,7 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
 
     public Partition[] Partitions => _partitions ?? throw new SnapshotEndedException(Settled);
 
-    /// <summary>The runs of all partitions. Beside the writer, some may be missing.</summary>
+    /// <summary>The runs of all partitions. Some may be missing during concurrent writes.</summary>
     public IEnumerable<Run> Runs => (_partitions ?? []).SelectMany(partition => partition.Runs ?? []);
 
     /// <summary>The partition to which a key belongs.</summary>
@@ -46,7 +46,7 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
             var view = ViewAt(key);
             var lookup = Find(view.Runs, key, hash, access, out version);
             if (lookup == PagedLookup.Found) partition = view.Partition;
-            // A reader that may wait has met a run that a merge has just replaced.
+            // A blocking lookup is retried if it encountered a run that a merge has just replaced.
             if (lookup != PagedLookup.Unread || access == DiskAccess.CachedOnly) return lookup;
         }
     }
@@ -68,7 +68,7 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
         }
         else
         {
-            // The interval of an empty partition goes to the one before it.
+            // The interval of an empty partition is merged into the previous partition.
             int at = Array.IndexOf(all, partition);
             _partitions = [.. all[..at], .. pieces.Where(piece => piece.Runs!.Length > 0), .. all[(at + 1)..]];
             partition.Runs = null;
@@ -77,7 +77,7 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
             if (!pieces[^1].Runs!.Contains(run)) file.Release(run);
     }
 
-    /// <summary>Gives up the keys outside the bounds. It reads only the partitions in which a bound lies.</summary>
+    /// <summary>Discards the keys outside the bounds. It reads only the partitions that contain a bound.</summary>
     public void Clip(KeyBounds kept, IndexTables resident)
     {
         _bounds = new StrongBox<KeyBounds>(kept);
@@ -99,7 +99,9 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
         Scratch<PartitionMerge>.Return(merge);
     }
 
-    /// <summary>Ends all reads and frees the memory. The file is unchanged, because a checkpoint may list it.</summary>
+    /// <summary>
+    /// Makes all further reads fail, and frees the memory. The file is unchanged, because a checkpoint may list it.
+    /// </summary>
     public void Close()
     {
         var all = Partitions;
@@ -127,7 +129,10 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
         return PagedLookup.Absent;
     }
 
-    /// <summary>The last partition whose lower bound compares to the key with at most this result.</summary>
+    /// <summary>
+    /// Returns the last partition for which comparing its lower bound with the key yields at most
+    /// <paramref name="orderMax"/>.
+    /// </summary>
     private PartitionView View(ReadOnlySpan<byte> key, int orderMax)
     {
         while (true)

@@ -1,4 +1,6 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
-/// <summary>A start could not write the pages of an index that it rebuilds. The file has logged the reason.</summary>
+/// <summary>
+/// The pages of an index that is being rebuilt at startup could not be written. The reason has already been logged.
+/// </summary>
 internal sealed class PagesNotWrittenException(string path) : IOException($"{path} cannot be written");

@@ -11,12 +11,15 @@ internal sealed class Partition(byte[] low, Run[] runs)
 
     public byte[] Low { get; } = low;
 
-    /// <summary>Newest first. The array is replaced whole. Null once the partition has been split or removed.</summary>
+    /// <summary>
+    /// The runs, newest first. The array is replaced instead of changed. It is null once the partition has been split
+    /// or removed.
+    /// </summary>
     public Run[]? Runs { get => _runs; set => _runs = value; }
 
     /// <summary>
-    /// The existing keys that are only here, and not in the <see cref="KeyIndex"/>. A scan skips the runs if this is 0,
-    /// so it is raised before a key leaves that index, and lowered after a key has entered it.
+    /// The number of existing keys that are only in this partition, and not in the <see cref="KeyIndex"/>. A scan skips
+    /// the runs if it is 0, so it is raised before a key leaves that index, and lowered after a key has entered it.
     /// </summary>
     public long Keys { get => Volatile.Read(ref _keys); set => Volatile.Write(ref _keys, value); }
 

@@ -1,9 +1,9 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// Adds a sorted batch to one partition. The batch is merged with the newest runs for as long as they are at most three
-/// times as large as what has been gathered. A partition therefore has about four runs, and under random writes a key
-/// is rewritten about ten times. A merge that reaches the oldest run splits a partition that has grown too large.
+/// Adds a sorted batch to one partition. The batch is merged with the newest runs, as long as the next run is at most
+/// three times as large as the data merged so far. A partition therefore has about four runs, and under random writes a
+/// key is rewritten about ten times. A merge that reaches the oldest run splits a partition that has grown too large.
 /// </summary>
 internal sealed class PartitionMerge
 {
@@ -68,7 +68,10 @@ internal sealed class PartitionMerge
         return count;
     }
 
-    /// <summary>Stores the output as the newest run of one more piece. A failure releases the earlier pieces.</summary>
+    /// <summary>
+    /// Stores the output as the newest run of a new partition, and adds that partition to <paramref name="pieces"/>. A
+    /// failure releases the earlier pieces.
+    /// </summary>
     private bool TryFinish(PageFile file, byte[] low, ReadOnlySpan<Run> older, List<Partition> pieces)
     {
         if (_output.Entries == 0) pieces.Add(new Partition(low, [.. older]));

@@ -1,6 +1,6 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
-/// <summary>A partition as a reader has found it.</summary>
+/// <summary>A reader's snapshot of a partition's runs and upper bound.</summary>
 /// <param name="High">The exclusive end of its keys, or null if it is the last one.</param>
 internal readonly record struct PartitionView(Partition Partition, Run[] Runs, byte[]? High)
 {

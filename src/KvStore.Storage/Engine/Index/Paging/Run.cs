@@ -8,7 +8,9 @@ namespace KvStore.Storage.Engine.Index.Paging;
 /// </summary>
 internal sealed class Run(PageFile file, RunLocation location, byte[] summary)
 {
-    /// <summary>A page's checksum, and the end of its lower bound.</summary>
+    /// <summary>
+    /// The summary stores two numbers per page: its checksum, and the offset at which its lower bound ends.
+    /// </summary>
     public const int SummaryBytesPerPage = 8;
 
     private readonly int _filterBytes = KeyFilter.BytesFor(location.Entries);
@@ -32,7 +34,10 @@ internal sealed class Run(PageFile file, RunLocation location, byte[] summary)
     public uint ChecksumOf(int page) =>
         BinaryPrimitives.ReadUInt32LittleEndian(summary.AsSpan(_filterBytes + page * SummaryBytesPerPage));
 
-    /// <summary>A key above all earlier pages, and at most the page's first key. Empty for the first page.</summary>
+    /// <summary>
+    /// Returns a page's lower bound, which is above all keys of earlier pages and at most the page's first key. It is
+    /// empty for the first page.
+    /// </summary>
     public ReadOnlySpan<byte> LowOf(int page) =>
         summary.AsSpan(_filterBytes + Pages * SummaryBytesPerPage)[(page == 0 ? 0 : LowEnd(page - 1))..LowEnd(page)];
 

@@ -85,7 +85,7 @@ internal sealed class RunWriter
         _pageEntries = 0;
     }
 
-    /// <summary>Returns zeroed room behind the last page.</summary>
+    /// <summary>Returns zeroed space after the last page.</summary>
     private Span<byte> Extend(int pages)
     {
         int end = (Pages + pages) * PageBytes;

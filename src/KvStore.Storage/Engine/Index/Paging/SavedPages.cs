@@ -1,6 +1,6 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
-/// <summary>What a checkpoint stores of one range's <see cref="PagedKeys"/>.</summary>
+/// <summary>The description of one range's <see cref="PagedKeys"/> that a checkpoint stores.</summary>
 /// <param name="File">The number of the <see cref="PageFile"/>.</param>
 internal sealed record SavedPages(Stay Stay, long File, Revision Settled, List<SavedPages.Part> Partitions)
 {

@@ -1,6 +1,8 @@
 namespace KvStore.Storage.Engine.Index.Stored;
 
-/// <summary>Remembers which stays and revisions each block has, so that a second pass can skip whole blocks.</summary>
+/// <summary>
+/// Records which range incarnations and revisions each block contains, so that a second pass can skip whole blocks.
+/// </summary>
 internal sealed class BlockOutlines
 {
     private readonly Dictionary<long, Dictionary<Stay, Outline>> _pages = [];

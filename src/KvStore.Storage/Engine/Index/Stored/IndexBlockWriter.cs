@@ -9,7 +9,9 @@ namespace KvStore.Storage.Engine.Index.Stored;
 /// </summary>
 internal sealed class IndexBlockWriter : IDisposable
 {
-    /// <summary>The flags and ten numbers of at most ten bytes.</summary>
+    /// <summary>
+    /// The maximum size of an entry without its key: the flags, and ten varints of at most ten bytes.
+    /// </summary>
     private const int FieldBytesMax = 101;
 
     private byte[] _bytes = ArrayPool<byte>.Shared.Rent(4096);
@@ -62,7 +64,7 @@ internal sealed class IndexBlockWriter : IDisposable
         return (ulong)((difference << 1) ^ (difference >> 63));
     }
 
-    /// <returns>The position behind the number.</returns>
+    /// <returns>The position after the number.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int Write(byte[] bytes, int at, ulong value)
     {

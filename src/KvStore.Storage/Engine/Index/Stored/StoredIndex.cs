@@ -6,10 +6,10 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Storage.Engine.Index.Stored;
 
 /// <summary>
-/// The index of a record log on disk: one block per finished log page, and one catalog per checkpoint that lists the
-/// blocks with their checksums. A start trusts a block only if the catalog of the recovered checkpoint lists it, so the
-/// files may be lost, torn or left behind by another release at any time (docs/internals/decisions/stored-index.md).
-/// Any thread may call this class.
+/// The on-disk index of a record log: one block per finished log page, and one catalog per checkpoint that lists the
+/// blocks with their checksums. Recovery trusts a block only if the catalog of the recovered checkpoint lists it, so it
+/// is harmless if the files are lost, torn or left behind by another release
+/// (docs/internals/decisions/stored-index.md). Thread-safe.
 /// </summary>
 /// <param name="pagesPerFile">The blocks of this many consecutive pages share a file.</param>
 /// <param name="reserveBytes">No block is written unless this much space stays free.</param>
@@ -24,7 +24,7 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
     /// <summary>Guards all fields, and the writes to the index files.</summary>
     private readonly Lock _lock = new();
     private readonly Dictionary<long, IndexBlockLocation> _blocks = [];
-    /// <summary>By file: the end of its last known block. The bytes behind it are overwritten.</summary>
+    /// <summary>For each file, the end of its last known block. Any bytes after it are overwritten.</summary>
     private readonly Dictionary<long, long> _fileEnds = [];
     private readonly Dictionary<long, long> _unsyncedBytes = [];
     private string _catalogProblem = "the checkpoint lists no index for a part of the log";
@@ -33,7 +33,7 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
     /// <summary>Adds the records of a page to its block.</summary>
     public delegate void PageIndexer(long page, IndexBlockWriter block);
 
-    /// <summary>Whether a block has been written since the start.</summary>
+    /// <summary>Whether a block has been written since startup.</summary>
     public bool HasNewBlocks { get; private set; }
 
     /// <summary>Whether <see cref="Read"/> has found a block missing or corrupt.</summary>
@@ -60,7 +60,7 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
 
     public bool Has(long page) => Find(page) is not null;
 
-    /// <summary>Whether the page had other records when it was indexed.</summary>
+    /// <summary>Whether the page had different records when it was indexed.</summary>
     public bool Contradicts(long page, ReadOnlySpan<byte> block) => Find(page) is { } known && !known.Matches(block);
 
     /// <summary>Visits the records of the pages [first, end) in order, and rebuilds the blocks it cannot use.</summary>
@@ -206,7 +206,9 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
         return null;
     }
 
-    /// <summary>Any failure but a full disk is passed on, because a disk that fails a sync cannot be trusted.</summary>
+    /// <summary>
+    /// Syncs a file. Every failure except a full disk is rethrown, because a disk that fails a sync cannot be trusted.
+    /// </summary>
     private void Sync(long number)
     {
         try
