@@ -3,7 +3,10 @@ using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine;
 
-/// <summary>A Raft <see cref="Configuration"/> in states and peer frames.</summary>
+/// <summary>
+/// Converts a Raft <see cref="Configuration"/> to and from the protobuf message used in the group state and in peer
+/// frames.
+/// </summary>
 internal static class ConfigurationRecords
 {
     public static ConfigurationRecord ToRecord(Configuration configuration) => new()

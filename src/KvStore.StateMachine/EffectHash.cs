@@ -6,7 +6,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine;
 
 /// <summary>
-/// What an effect is, in the running hash. Persisted numbers: replicas of two versions compare their hashes.
+/// The kinds of state changes in the running state hash. The numeric values must never change, because replicas of
+/// different releases compare their hashes.
 /// </summary>
 internal enum EffectKind : byte
 {
@@ -20,7 +21,7 @@ internal enum EffectKind : byte
     RangeCreated = 8,
     RangeCompacted = 9,
     MapInitialized = 10,
-    /// <summary>A record with a lease or that is not the first of its revision.</summary>
+    /// <summary>A record that has a lease, or that is not the first record of its revision.</summary>
     RecordAt = 11,
     TombstoneAt = 12,
     Response = 13,
@@ -75,9 +76,9 @@ internal enum EffectKind : byte
 }
 
 /// <summary>
-/// The running hash over effects (docs/internals/promises.md): equal on two replicas that applied the same entries to
-/// the same state, however the entries arrived and whatever restarts lay between. docs/internals/formats/state.md
-/// defines what is mixed in, in which order.
+/// The running hash of all state changes (docs/internals/promises.md). It is equal on two replicas that have applied
+/// the same entries to the same state, regardless of restarts and of how the entries arrived.
+/// docs/internals/formats/state.md defines which values are hashed, and in which order.
 /// </summary>
 internal sealed class EffectHash(ulong value)
 {

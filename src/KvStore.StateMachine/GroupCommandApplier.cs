@@ -20,7 +20,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine;
 
-/// <summary>Applies the commands that no range owns.</summary>
+/// <summary>Applies the commands that concern the whole group instead of one range.</summary>
 internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, SessionTable sessions, LeaseCommands leases,
     LockCommands locks, EffectHash hash, ClusterMap? map, ulong sessionBase, UserTable users, ExpiryCommands expiry)
 {
@@ -33,20 +33,20 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     private LogIndex _index;
     private ulong _sessionBase = sessionBase;
     /// <summary>
-    /// Added to a log index to make a client session's. Only grows, so that no session comes twice, nor one of a
-    /// cluster that this one is restored from.
+    /// The offset that is added to a log index to form a client session's index. It never decreases, so no session id
+    /// is reused, not even an id of the cluster that this cluster was restored from.
     /// </summary>
     public ulong SessionBase => Volatile.Read(ref _sessionBase);
 
     private ulong _groupTime;
-    // A session's id is the entry's index, so an entry opens at most one.
+    // A session's id is derived from the entry's index, so an entry can open at most one session.
     private bool _sessionOpened;
     private bool _hashComparison;
 
-    /// <summary>Any thread.</summary>
+    /// <summary>The cluster map, or null if the group has none. Safe to read from any thread.</summary>
     public ClusterMap? Map => Volatile.Read(ref _map);
 
-    /// <summary>Any thread.</summary>
+    /// <summary>The users and roles. Safe to read from any thread.</summary>
     public UserTable Users => Volatile.Read(ref _users);
 
     public required Reconciler Reconciler { get; init; }
@@ -66,7 +66,9 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         PartCommands.BeginEntry();
     }
 
-    /// <summary>Whether replicas compare their hashes after this entry.</summary>
+    /// <summary>
+    /// Returns whether the current entry requested a comparison of the replicas' hashes, and clears the request.
+    /// </summary>
     public bool TakeHashComparison()
     {
         var taken = _hashComparison;
@@ -132,7 +134,10 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         return Changed with { Id = id.Index };
     }
 
-    /// <summary>The first one wins; a later one, of another founder that led meanwhile, changes nothing.</summary>
+    /// <summary>
+    /// Stores the first cluster map. A later command, from another initial member that has become leader in the
+    /// meantime, changes nothing.
+    /// </summary>
     private CommandResult InitializeCluster(InitializeCluster command)
     {
         if (group != GroupId.Meta) return Refused;
@@ -194,7 +199,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         var range = RangeRecords.FromRecord(command.Range);
         if (ranges.Contains(range.Id)) return Unchanged;
         if (Keyspaces.IsDropped(range.Keyspace)) return Refused;
-        // A leader with an old map must not create a range again that has left.
+        // A leader with an outdated map must not recreate a range that has left the group.
         var stay = new Stay(_index.Value);
         if (!ranges.IsUnused(stay) || ranges.IsRetired(range.Id) || !ranges.MayCreate(range)) return Refused;
         ranges.Create(range, stay, EtcdRevisions.FirstOf(range));
@@ -215,7 +220,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (!command.BeyondHolds && range.Held.Floor is { } floor && floor < revision) revision = floor;
         if (!command.BeyondHolds && range.SnapshotHolds.FloorAt(_groupTime) is { } read && read < revision)
             revision = read;
-        // The copy of a hand-off needs every record after its position.
+        // A range is not compacted during a hand-off, because the copy needs every record after its position.
         if (revision <= range.Store.CompactRevision || range.Leaving is not null)
             return new CommandResult(CommandStatus.Ok, range.Revision);
         range.Store.Compact(revision);
@@ -231,7 +236,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         {
             ranges.StartAbove(new Revision(command.Number));
             HandOffs.Interrupt();
-            // A recovery, which skips lease numbers, concerns only its own group.
+            // Only a restore records floors in the map. A recovery, which sets LeaseGap, affects only its own group.
             if (command.LeaseGap == 0 && _map is { ClusterVersion: >= ClusterVersions.MovingRanges })
                 Volatile.Write(ref _map, ClusterMapRecords.WithFloors(_map, command));
         }

@@ -24,9 +24,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine;
 
 /// <summary>
-/// The replicated state of one group: a pure function of (state, entry). One apply worker owns it; what readers see is
-/// published through <see cref="RangeStore"/>s and immutable snapshots. Nothing here knows a clock, and nothing is
-/// iterated whose order could differ between replicas.
+/// The replicated state of one group. Each new state is a pure function of the previous state and an entry. One apply
+/// worker owns the state machine, and publishes data for readers through <see cref="RangeStore"/>s and immutable
+/// snapshots. The code reads no clock, and never depends on an iteration order that could differ between replicas.
 /// </summary>
 public sealed class GroupStateMachine
 {
@@ -49,8 +49,10 @@ public sealed class GroupStateMachine
     private ulong _groupTime;
     private HashPoint? _compared;
 
-    /// <param name="store">Empty, or as recovered together with <paramref name="state"/>.</param>
-    /// <param name="state">From the checkpoint; for a new group, the initial state (applied 0, configuration).</param>
+    /// <param name="store">An empty store, or the store that was recovered together with
+    /// <paramref name="state"/>.</param>
+    /// <param name="state">The state from the checkpoint. A new group passes its initial state, which has applied index
+    /// 0 and the Raft configuration.</param>
     public GroupStateMachine(GroupId group, GroupStore store, GroupState state)
     {
         ArgumentNullException.ThrowIfNull(store);
@@ -62,7 +64,7 @@ public sealed class GroupStateMachine
         _sessions.Restore(state.Sessions, state.SessionBytesMax);
         _leases = new LeaseTable(group, _hash, HasLockClaim);
         _ranges = new RangeTable(group, store, state);
-        // Without leases no record names one: the scan is spared.
+        // If there are no leases, no record can have a lease, so the scan for attached keys is skipped.
         _leases.Restore(state, state.Leases.Count == 0 ? [] : _ranges.Attached());
         _locks = new LockTable(_hash, lease => _leases.IsUsableIn(new LeaseId(lease), KeyspaceId.System));
         _locks.Restore(state.Locks.Select(LockRecords.FromRecord), state.LastFencingToken);
@@ -122,21 +124,23 @@ public sealed class GroupStateMachine
     public LogIndex Applied => new(Volatile.Read(ref _applied));
     public Term AppliedTerm => new(_appliedTerm);
     public ulong GroupTimeMicroseconds => _groupTime;
-    /// <summary>The running hash over effects, at <see cref="Applied"/>.</summary>
+    /// <summary>The running state hash as of <see cref="Applied"/>.</summary>
     public ulong Hash => _hash.Value;
     public int Sessions => _sessions.Count;
     /// <summary>The size of the client sessions and their results. Other threads may read it as an estimate.</summary>
     internal long SessionBytes => _sessions.Bytes;
-    /// <summary>Only on the apply worker, but for its agenda.</summary>
+    /// <summary>The lease table. Only the apply worker uses it, except for <see cref="LeaseTable.Agenda"/>.</summary>
     internal LeaseTable Leases => _leases;
     internal ExpirySchedule Expiries { get; }
     /// <summary>Only the apply worker uses it, except for <see cref="PartTable.Open"/>.</summary>
     internal PartTable Parts { get; }
-    /// <summary>Safe to read from any thread.</summary>
+    /// <summary>
+    /// The commit records of the transactions that this group coordinates. Safe to read from any thread.
+    /// </summary>
     internal CommitTable Commits { get; }
-    /// <summary>Only on the apply worker, but for the pending removals.</summary>
+    /// <summary>The lock table. Only the apply worker uses it, except for <see cref="LockTable.Removals"/>.</summary>
     internal LockTable Locks => _locks;
-    /// <summary>Only on the apply worker, but for what is known.</summary>
+    /// <summary>The fence table. Only the apply worker uses it, except for <see cref="FenceTable.Known"/>.</summary>
     internal FenceTable Fences => _fences;
     internal KeyspaceTable Keyspaces => _entry.Keyspaces;
     /// <summary>The hand-off that the group takes part in. Immutable; safe to read from any thread.</summary>
@@ -145,18 +149,18 @@ public sealed class GroupStateMachine
     internal ReconciliationAgenda Reconciliation => _reconciler.Agenda;
 
     /// <summary>
-    /// The hash after the newest CompareHash that was applied since the start, for replicas to compare; null before the
-    /// first.
+    /// The state hash after the most recent CompareHash command, which replicas compare with each other. Null if no
+    /// such command has been applied since this replica started.
     /// </summary>
     public HashPoint? Compared => _compared;
 
     /// <summary>
-    /// Applies one committed entry of any kind. <paramref name="results"/>, when not null (a leader with waiting
-    /// callers), receives one result per command, in order: first those of all RangeCommands, then those of the group
+    /// Applies one committed entry of any kind. A leader with waiting callers passes <paramref name="results"/>, which
+    /// receives one result per command, in order: first the results of all RangeCommands, then those of the group
     /// commands.
     /// </summary>
-    /// <exception cref="InvariantViolationException">The entry is not the next one, is malformed, or holds a command of
-    /// a newer version: the replica cannot go on.</exception>
+    /// <exception cref="InvariantViolationException">The entry is out of order, is malformed, or contains a command of
+    /// a newer release. The replica cannot continue.</exception>
     public void Apply(Entry entry, List<CommandResult>? results)
     {
         ArgumentNullException.ThrowIfNull(entry);
@@ -170,15 +174,19 @@ public sealed class GroupStateMachine
     }
 
     /// <summary>
-    /// Set by an applied configuration change or at start; stored in checkpoints. The replica tells it what the core
-    /// says.
+    /// The Raft configuration that is stored in checkpoints. It is loaded at startup, and the replica updates it from
+    /// the Raft core when a configuration change is applied.
     /// </summary>
     public Configuration Configuration { get; set; }
 
-    /// <summary>The cluster map as applied (meta group), or null. Immutable; safe to read from any thread.</summary>
+    /// <summary>
+    /// The applied cluster map, which only the meta group has, or null. Immutable; safe to read from any thread.
+    /// </summary>
     public ClusterMap? Map => _groupCommands.Map;
 
-    /// <summary>As applied (meta group). Immutable; safe to read from any thread.</summary>
+    /// <summary>
+    /// The applied users and roles, which only the meta group has. Immutable; safe to read from any thread.
+    /// </summary>
     internal UserTable Users => _groupCommands.Users;
 
     /// <summary>
@@ -187,12 +195,13 @@ public sealed class GroupStateMachine
     public OwnedRanges Owned => _ranges.Owned;
 
     /// <summary>
-    /// The command that raises the group's counters to the floors of a map, or null if they are there. Thread-safe.
+    /// Returns the command that raises the group's counters to the floors in a cluster map, or null if they have
+    /// already reached the floors. Thread-safe.
     /// </summary>
     internal GroupCommand? CommandToReach(CounterFloors floors) => _groupCommands.SessionBase >= floors.Number ? null
         : new() { StartAbove = new() { Number = floors.Number, LeaseNumber = floors.LeaseNumber, KeepsRanges = true } };
 
-    /// <summary>Everything but the records, as of <see cref="Applied"/>.</summary>
+    /// <summary>Returns the whole state except for the records, as of <see cref="Applied"/>.</summary>
     public GroupState CaptureState()
     {
         var state = new GroupState

@@ -3,6 +3,7 @@ using KvStore.Raft;
 namespace KvStore.StateMachine;
 
 /// <summary>
-/// The running hash over effects after an entry; two replicas of a group that differ at the same index have diverged.
+/// The running state hash after one entry. If two replicas of a group have different hashes at the same index, they
+/// have diverged.
 /// </summary>
 public sealed record HashPoint(LogIndex Index, ulong Hash);

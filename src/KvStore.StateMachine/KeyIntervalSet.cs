@@ -8,21 +8,26 @@ internal sealed class KeyIntervalSet
     private readonly KeyBounds[] _intervals;
 
     /// <summary>
-    /// A filter with one bit per single key, or all bits if the set has a wider interval. Sets with no common bit are
-    /// disjoint, which decides most comparisons without touching a key.
+    /// A 64-bit hash filter. Each single key sets one bit, and a wider interval sets all bits. Sets with no common bit
+    /// are disjoint, so most overlap checks need no key comparison.
     /// </summary>
     private readonly ulong _filter;
 
     private KeyIntervalSet(KeyBounds[] intervals, ulong filter) => (_intervals, _filter) = (intervals, filter);
 
-    /// <summary>In key order. They may touch, because their number decides the size of a prepared part.</summary>
+    /// <summary>
+    /// The intervals in key order. Adjacent intervals are not merged, because the number of intervals determines the
+    /// replicated size of a prepared part.
+    /// </summary>
     public IReadOnlyList<KeyBounds> Intervals => _intervals;
 
     public int Count => _intervals.Length;
 
     public ReadOnlyMemory<byte> FirstKey => Count == 0 ? default : _intervals[0].Start;
 
-    /// <summary>Computed once by a caller that looks a key up in many sets.</summary>
+    /// <summary>
+    /// Returns the filter bit of a key. A caller that looks up the key in many sets computes it only once.
+    /// </summary>
     public static ulong FilterOf(ReadOnlySpan<byte> key) => 1UL << (int)(RangeStore.HashOf(key) & 63);
 
     public bool Contains(ReadOnlySpan<byte> key, ulong filterOfKey) => (_filter & filterOfKey) != 0 && Contains(key);
@@ -34,7 +39,7 @@ internal sealed class KeyIntervalSet
     public bool Covers(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
     {
         var i = FirstEndingAfter(start);
-        // An empty interval may lie at the end of one of the set's.
+        // Try the preceding interval, because an empty [start, end) may lie exactly at its end.
         if (i == Count || _intervals[i].Start.Span.SequenceCompareTo(start) > 0) i--;
         if (i < 0) return false;
         for (; !KeyBounds.Reaches(_intervals[i].End.Span, end); i++)

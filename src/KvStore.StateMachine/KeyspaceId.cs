@@ -1,6 +1,6 @@
 namespace KvStore.StateMachine;
 
-/// <summary>A named set of ranges. Persisted numbers.</summary>
+/// <summary>The id of a keyspace. The numeric values are persisted.</summary>
 public readonly record struct KeyspaceId(ulong Value) : IComparable<KeyspaceId>
 {
     public static readonly KeyspaceId None;

@@ -1,6 +1,6 @@
 namespace KvStore.StateMachine;
 
-/// <summary>A range of the ordered keyspace; never reused.</summary>
+/// <summary>The id of a range. Ids are never reused.</summary>
 public readonly record struct RangeId(ulong Value) : IComparable<RangeId>
 {
     public int CompareTo(RangeId other) => Value.CompareTo(other.Value);

@@ -13,20 +13,21 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Commands;
 
 /// <summary>
-/// Executes one command on one range as a write transaction of its own: +1 revision when it changed something, no
-/// change otherwise. Each put of a load counts as such a command. Ownership and session have been checked.
+/// Executes one command on one range as a separate write transaction. The range's revision grows by one if the command
+/// changes anything. Each put of a load counts as a separate command. The caller has already checked range ownership
+/// and the client session.
 /// </summary>
 internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments leases, FenceGuard fences,
     PartTable parts, TransactionExecutor transactions, EntryContext entry)
 {
-    /// <summary>Most bytes of a long in decimal: 19 digits and a sign.</summary>
+    /// <summary>The maximum length of a long in decimal: 19 digits and a sign.</summary>
     private const int LongBytesMax = 20;
     private const uint OnlyRecord = 0;
 
     public CommandResult Execute(HostedRange range, in CommandView command)
     {
-        // A command of a newer version is proposed only when every node of the cluster knows it, so this replica is too
-        // old to go on.
+        // A new kind of command is proposed only after every node of the cluster supports it. An unknown command
+        // therefore means that this replica's release is too old to continue.
         Invariant.That(command.Kind != CommandKind.None, "the command is known to this version");
         if (range.IsMigrating) return MigrationCommands.Closed;
         if (command.Fence.IsPresent && fences.Check(range, command.Fence) is { } refused) return refused;
@@ -129,7 +130,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         return Put(range, key, digits[..length], ttl, success: new() { Sum = after });
     }
 
-    /// <summary>An optional minus and decimal digits, nothing else, within a long.</summary>
+    /// <summary>Parses a decimal long. Only an optional minus sign followed by digits is accepted.</summary>
     internal static bool TryParse(ReadOnlySpan<byte> text, out long number)
     {
         number = 0;

@@ -4,30 +4,35 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.Commands;
 
 /// <summary>
-/// What a node accepts from callers (docs/reference/limits.md). Etcd keyspaces have higher limits. They are never split
-/// or handed off, so range bounds stay short and hand-offs carry only ordinary records.
+/// The size limits for requests (docs/reference/limits.md). Etcd keyspaces have higher limits. They are never split or
+/// handed off, so range bounds stay short and hand-offs carry only ordinary records.
 /// </summary>
 public sealed record CommandLimits
 {
-    /// <summary>Frozen: apply checks it, too, so all replicas must agree.</summary>
+    /// <summary>
+    /// The maximum key length. It must never change, because apply checks it and all replicas must agree.
+    /// </summary>
     public const int KeyBytesMax = 4096;
     public const int BatchBytesMax = 4 << 20;
     public const int ValueBytesMaxDefault = 1536 << 10;
 
-    /// <summary>The largest value outside etcd keyspaces, whatever the setting says.</summary>
+    /// <summary>The maximum value size outside etcd keyspaces, regardless of the node's setting.</summary>
     public const int OrdinaryValueBytesMax = 3 << 20;
 
-    /// <summary>The highest setting, and so the longest key of an etcd keyspace. Frozen: apply checks keys.</summary>
+    /// <summary>
+    /// The highest allowed value of the size setting, which is also the maximum key length in an etcd keyspace. It must
+    /// never change, because apply checks key lengths.
+    /// </summary>
     public const int EtcdBytesMax = 10 << 20;
 
     public static readonly CommandLimits Default = new();
 
-    /// <summary>No node accepts more.</summary>
+    /// <summary>The highest limits that any node can be configured with.</summary>
     public static readonly CommandLimits Highest = ForEtcd(EtcdBytesMax) with { ValueBytesMax = int.MaxValue };
 
     private static readonly CommandLimits HighestOrdinary = new() { ValueBytesMax = int.MaxValue };
 
-    /// <summary>Largest value, in bytes; apply does not check it, so nodes may differ.</summary>
+    /// <summary>The maximum value size in bytes. Apply does not check it, so it may differ between nodes.</summary>
     public int ValueBytesMax { get; init; } = ValueBytesMaxDefault;
 
     public int LongestKey { get; private init; } = KeyBytesMax;
@@ -36,19 +41,22 @@ public sealed record CommandLimits
 
     public TransactionDialect Dialect { get; private init; }
 
-    /// <param name="valueBytesMax">The node's setting.</param>
+    /// <param name="valueBytesMax">The maximum value size that the node is configured with.</param>
     public static CommandLimits ForOrdinary(int valueBytesMax) =>
         new() { ValueBytesMax = Math.Min(valueBytesMax, OrdinaryValueBytesMax) };
 
-    /// <summary>A batch has room for a key and a value, or for both bounds of an interval.</summary>
-    /// <param name="valueBytesMax">The node's setting.</param>
+    /// <summary>
+    /// Returns the limits of an etcd keyspace. The batch limit leaves room for a key and a value, or for both bounds of
+    /// an interval.
+    /// </summary>
+    /// <param name="valueBytesMax">The maximum value size that the node is configured with.</param>
     public static CommandLimits ForEtcd(int valueBytesMax) => new()
     {
         ValueBytesMax = valueBytesMax, LongestKey = Math.Max(KeyBytesMax, valueBytesMax),
         LargestBatch = Math.Max(BatchBytesMax, 2 * valueBytesMax + (1 << 20)), Dialect = TransactionDialect.Etcd,
     };
 
-    /// <summary>The limits that do not depend on a setting, which are those that apply checks.</summary>
+    /// <summary>Returns the limits that apply checks. They do not depend on any setting.</summary>
     public static CommandLimits Frozen(bool isEtcd, uint clusterVersion) =>
         isEtcd && clusterVersion >= ClusterVersions.LargeEtcdRecords ? Highest : HighestOrdinary;
 }

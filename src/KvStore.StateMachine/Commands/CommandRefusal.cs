@@ -1,8 +1,8 @@
 namespace KvStore.StateMachine.Commands;
 
-/// <summary>Why commands may not be proposed.</summary>
+/// <summary>The reason why a batch of commands failed validation and must not be proposed.</summary>
 /// <param name="Status"><see cref="CommandStatus.NotColocated"/> or
 /// <see cref="CommandStatus.InvalidArgument"/>.</param>
-/// <param name="Message">Names the field and the limit.</param>
-/// <param name="Keys">Of <see cref="CommandStatus.NotColocated"/>: what is apart.</param>
+/// <param name="Message">The error message, which names the field and the limit.</param>
+/// <param name="Keys">For <see cref="CommandStatus.NotColocated"/>, the two keys that are not colocated.</param>
 public sealed record CommandRefusal(CommandStatus Status, string Message, KeysApart? Keys = null);

@@ -3,23 +3,24 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Commands;
 
-/// <summary>What one command did.</summary>
+/// <summary>The result of one command.</summary>
 /// <remarks>
-/// <see cref="Flag"/> and <see cref="Number"/> are the form that is stored, hashed and sent between nodes. Their
-/// meaning depends on the command, so all other code uses the named accessors. Rare content is behind one reference,
-/// because a result is copied several times on its way to the caller.
+/// <see cref="Flag"/> and <see cref="Number"/> are the fields that are stored, hashed and sent between nodes. Their
+/// meaning depends on the command, so all other code uses the named accessors. Rarely used content is kept behind a
+/// single reference, because the struct is copied several times on its way to the caller.
 /// </remarks>
 public readonly record struct CommandResult(CommandStatus Status, Revision Revision, bool Flag = false, long Number = 0)
 {
     /// <summary>
-    /// A <see cref="KeyValue"/> or a response's bytes: no result has both, the one that is set takes the other's place.
+    /// Either a <see cref="KeyValue"/> or the bytes of a response. No result has both, so setting one replaces the
+    /// other.
     /// </summary>
     private readonly object? _content;
 
-    /// <summary>Whether there is a <see cref="Current"/>, without a copy of it.</summary>
+    /// <summary>Whether <see cref="Current"/> is set. This check avoids copying the value.</summary>
     public bool HasCurrent => _content is KeyValue;
 
-    /// <summary>What is there instead of what was expected.</summary>
+    /// <summary>The key's current value, if it is not what the command expected.</summary>
     public KeyValue? Current
     {
         get => _content is KeyValue current ? current : null;
@@ -27,8 +28,8 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     }
 
     /// <summary>
-    /// A transaction's serialized <c>TransactionResponse</c> without header and revision; of a refused one: why, in
-    /// UTF-8.
+    /// A transaction's serialized <c>TransactionResponse</c> without header and revision. If the command was refused,
+    /// this is the reason in UTF-8.
     /// </summary>
     public byte[]? Response
     {
@@ -37,16 +38,16 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     }
 
     /// <summary>
-    /// Whether a client session keeps the result. Otherwise the command was certainly not applied, and the same
-    /// sequence number may be tried again.
+    /// Whether the client session stores the result. If not, the command was certainly not applied, and the client may
+    /// retry it with the same sequence number.
     /// </summary>
     internal bool IsFinal => Status is not (CommandStatus.ResourceExhausted or CommandStatus.FenceUnregistered
         or CommandStatus.KeyLocked or CommandStatus.Aborted or CommandStatus.EpochNotMatch);
 
-    /// <summary>The result of a command that met a key lock of the part with this number.</summary>
+    /// <summary>The result of a command that is blocked by a key lock of the prepared part with this number.</summary>
     internal static CommandResult LockedBy(long part) => new(CommandStatus.KeyLocked, default, Flag: true, part);
 
-    /// <summary>Bytes beyond the result itself.</summary>
+    /// <summary>The size of the referenced content in bytes, excluding the struct itself.</summary>
     internal long ContentBytes => _content switch
     {
         KeyValue current => current.Key.Length + current.Value.Length,
@@ -70,16 +71,16 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
 
     // Group commands
 
-    /// <summary>The command has changed something. This is the meaning where no other is listed.</summary>
+    /// <summary>Whether the command changed anything. This is the default meaning of the flag.</summary>
     internal bool HasChanged { get => Flag; init => Flag = value; }
 
-    /// <summary>The id of what the command has created or found, such as a session, a lease or a hand-off.</summary>
+    /// <summary>The id of the object that the command created or found, such as a session, lease or hand-off.</summary>
     internal ulong Id { get => (ulong)Number; init => Number = (long)value; }
 
-    /// <summary>How many keys were loaded or have expired, commit records were forgotten, or ranges adopted.</summary>
+    /// <summary>The number of loaded keys, expired keys, removed commit records or adopted ranges.</summary>
     internal long Count { get => Number; init => Number = value; }
 
-    /// <summary>ExpireKeys: more keys are due.</summary>
+    /// <summary>ExpireKeys: more keys have expired and are waiting to be deleted.</summary>
     internal bool HasMoreDue { get => Flag; init => Flag = value; }
 
     /// <summary>HoldHistory: the Unix second of the range's newest writes, or 0 if it is not known yet.</summary>
@@ -116,12 +117,14 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     /// <summary>AcquireLock and WithdrawClaim: the fencing token with which the lease holds the lock.</summary>
     internal ulong Token { get => (ulong)Number; init => Number = (long)value; }
 
-    /// <summary>AcquireLock: the lease's place in the queue from 1 on, or 0 if it does not wait.</summary>
+    /// <summary>AcquireLock: the lease's 1-based position in the queue, or 0 if the lease is not waiting.</summary>
     internal long QueuePosition { get => IsGranted ? 0 : Number; init => Number = value; }
 
     // Transactions across ranges
 
-    /// <summary>KeyLocked: the command met the lock itself, and is not merely behind one that did.</summary>
+    /// <summary>
+    /// KeyLocked: whether this command itself hit the key lock, as opposed to following such a command in its batch.
+    /// </summary>
     internal bool IsFirstLocked { get => Flag; init => Flag = value; }
 
     /// <summary>ResolvePart: the transaction has committed.</summary>
@@ -134,6 +137,6 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
         init => Number = value is { } second ? (long)second + 1 : 0;
     }
 
-    /// <summary>A prepare that a node has refused with ResourceExhausted: its NodeErrorReason.</summary>
+    /// <summary>The NodeErrorReason of a prepare that a node refused with ResourceExhausted.</summary>
     internal int NodeReason { get => (int)Number; init => Number = value; }
 }

@@ -1,21 +1,23 @@
 namespace KvStore.StateMachine.Commands;
 
-/// <summary>Persisted numbers (stored results).</summary>
+/// <summary>The status of a command's result. The numeric values are persisted in stored results.</summary>
 public enum CommandStatus : byte
 {
     Ok = 0,
-    /// <summary>CompareAndSwap: what was expected is not there; <see cref="CommandResult.Current"/> is.</summary>
+    /// <summary>
+    /// CompareAndSwap did not find the expected value. <see cref="CommandResult.Current"/> has the actual value.
+    /// </summary>
     Mismatch = 1,
-    /// <summary>The range is not owned by this group at that epoch: not applied.</summary>
+    /// <summary>This group does not own the range at the requested epoch. The command was not applied.</summary>
     EpochNotMatch = 2,
     /// <summary>
-    /// The client session has ended, or the sequence lies below what the client said it no longer awaits: outcome
-    /// unknown.
+    /// The client session has expired, or the client has already acknowledged this sequence number. The outcome of the
+    /// command is unknown.
     /// </summary>
     SessionExpired = 3,
     /// <summary>
-    /// Increment of something that is not a decimal number, or overflow; <see cref="CommandResult.Current"/> is what is
-    /// there.
+    /// Increment found a value that is not a decimal number, or the sum would overflow.
+    /// <see cref="CommandResult.Current"/> has the stored value.
     /// </summary>
     NotANumber = 4,
     Fenced = 5,
@@ -24,34 +26,38 @@ public enum CommandStatus : byte
     LeaseNotFound = 7,
     /// <summary>A transaction crosses colocation units: nothing was applied.</summary>
     NotColocated = 8,
-    /// <summary>A transaction needs a key that is not there: nothing was applied.</summary>
+    /// <summary>A transaction needs a key that does not exist. Nothing was applied.</summary>
     FailedPrecondition = 9,
-    /// <summary>A lease of the chosen id is there already: nothing was applied.</summary>
+    /// <summary>A lease with the requested id already exists. Nothing was applied.</summary>
     LeaseExists = 15,
     /// <summary>
-    /// A table of the group is full (leases and their keys, locks and their queues): not applied and not kept, so that
-    /// the same command may be tried again.
+    /// The group's lease table or lock table is full. The command was not applied, and the client session does not
+    /// store the result, so the command can be retried.
     /// </summary>
     ResourceExhausted = 16,
-    /// <summary>A token that no lock was ever given. Nothing was applied.</summary>
+    /// <summary>The fencing token was never issued for any lock. Nothing was applied.</summary>
     LockNotFound = 20,
     /// <summary>
-    /// The group has not been registered at the lock's home for this token: not applied and not kept; the same command
-    /// may be tried again after registering.
+    /// This group is not registered for the fencing token with the group that owns the lock. The command was not
+    /// applied, and the client session does not store the result, so the command can be retried after registering.
     /// </summary>
     FenceUnregistered = 22,
     /// <summary>
-    /// The lock's group grants no lock until it has been reconciled after a recovery: not applied and not kept.
+    /// The group that owns the lock grants no locks until it has been reconciled after a recovery. The command was not
+    /// applied, and the client session does not store the result.
     /// </summary>
     Reconciling = 23,
     /// <summary>The write would enlarge the keyspace beyond its storage quota: nothing was applied.</summary>
     QuotaExceeded = 30,
     /// <summary>
-    /// A prepared part holds a conflicting key lock. The command is not applied and not kept, and can be proposed again
-    /// when that part has been released.
+    /// A prepared part holds a conflicting key lock. The command was not applied, and the client session does not store
+    /// the result. The command can be proposed again when that part has been released.
     /// </summary>
     KeyLocked = 70,
-    /// <summary>An attempt of a transaction across groups was aborted. It is not kept, so another may follow.</summary>
+    /// <summary>
+    /// An attempt to run a transaction across groups was aborted. The client session does not store the result, so
+    /// another attempt may follow.
+    /// </summary>
     Aborted = 71,
     /// <summary>The command names a revision that has been compacted: nothing was applied.</summary>
     Compacted = 130,

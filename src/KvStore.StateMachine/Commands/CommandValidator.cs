@@ -11,16 +11,18 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.Commands;
 
 /// <summary>
-/// Checks the serialized commands of a caller before they are proposed (docs/reference/limits.md), without making
-/// objects. Its input is a <c>kvstore.statemachine.RangeCommands</c>, of which <c>kvstore.v1.Batch</c> is a superset.
-/// Fields that this version does not know are refused, not passed over: the bytes go into the log as they are, and what
-/// one replica passes over a newer one would obey.
+/// Validates a caller's serialized commands before they are proposed (docs/reference/limits.md), without deserializing
+/// the batch. The input is a <c>kvstore.statemachine.RangeCommands</c>, of which <c>kvstore.v1.Batch</c> is a superset.
+/// Unknown fields are rejected instead of ignored: the bytes go into the log unchanged, and a newer replica could act
+/// on a field that an older replica ignores.
 /// </summary>
 public static class CommandValidator
 {
     private const uint GetField = 2, ScanField = 7, OpenSessionField = 8, KeyspaceField = 1;
 
-    /// <summary>What the commands use that a cluster version or a full disk may not permit.</summary>
+    /// <summary>
+    /// Features that the commands use, and that an old cluster version or a full disk may not permit.
+    /// </summary>
     [Flags]
     private enum Features
     {
@@ -28,9 +30,9 @@ public static class CommandValidator
         Turn = 64, IntervalDelete = 128, Load = 256,
     }
 
-    /// <returns>Null when all is well.</returns>
-    /// <param name="colocation">Of the range that the caller named; null: not known here, so apply alone decides what
-    /// is colocated.</param>
+    /// <returns>Null if the commands are valid.</returns>
+    /// <param name="colocation">The colocation rule of the range that the caller named. If it is null, the rule is not
+    /// known here, and only apply checks colocation.</param>
     public static CommandRefusal? Check(ReadOnlyMemory<byte> rangeCommands, CommandLimits limits,
         out ValidatedCommands validated, Colocation? colocation = null)
     {
@@ -101,7 +103,10 @@ public static class CommandValidator
         };
     }
 
-    /// <summary>A load requires a cluster version that has every feature of a put.</summary>
+    /// <summary>
+    /// Validates a load. The features of its puts need no tracking, because every cluster version that supports loads
+    /// also supports them.
+    /// </summary>
     private static CommandRefusal? CheckLoad(scoped in CommandView load, int i, CommandLimits limits,
         ref SortedSet<LeaseId>? leases, ref Features features)
     {

@@ -5,12 +5,13 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Commands;
 
 /// <summary>
-/// Prefetches the keys of all batches of an entry together, whatever their ranges are (<see cref="KeyPrefetcher"/>).
-/// Otherwise a put spends most of its time on cache misses. It has no effect on the state.
+/// Prefetches the keys of all batches of an entry together, even if they are in different ranges
+/// (<see cref="KeyPrefetcher"/>). Otherwise a put spends most of its time on cache misses. Prefetching has no effect on
+/// the state.
 /// </summary>
 internal sealed class EntryPrefetcher(RangeTable ranges)
 {
-    /// <summary>So few keys are looked up as fast without a prefetch.</summary>
+    /// <summary>Up to this number of keys, prefetching does not make lookups faster.</summary>
     private const int KeysUnfetchedMax = 2;
 
     private readonly RangeId[] _rangeIds = new RangeId[RangeStore.TouchedMax];
@@ -58,7 +59,7 @@ internal sealed class EntryPrefetcher(RangeTable ranges)
             if (i == 0 || range != _ranges[i - 1]) KeyPrefetcher.Fetch(range.Descriptor.Keys);
         }
         KeyPrefetcher.Fetch(_stores.AsSpan(0, owned), _hashes.AsSpan(0, owned));
-        // A range that leaves the group must not be kept in memory.
+        // Clear the references, so that they do not keep a range in memory after it has left the group.
         Array.Clear(_ranges, 0, count);
         Array.Clear(_stores, 0, owned);
     }

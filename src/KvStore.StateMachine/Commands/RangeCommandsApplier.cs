@@ -6,15 +6,16 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.StateMachine.Commands;
 
 /// <summary>
-/// Applies the commands of one RangeCommands after the other. Order of checks: ownership, session, fence, then what
-/// each command compares.
+/// Applies the commands of a RangeCommands batch in order. It checks range ownership, then the client session, then the
+/// fence, and finally the command's own conditions.
 /// </summary>
 internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessions, CommandExecutor executor,
     EffectHash hash)
 {
     /// <summary>
-    /// Values and transaction results that the commands of one entry answer: a command that may answer with some is
-    /// refused beyond it. A small batch can ask for very much. Frozen.
+    /// The limit on the total size of the values and transaction results that one entry returns, because a small batch
+    /// can request a lot of data. Once the limit is reached, commands that may return data are refused. It must never
+    /// change, because all replicas must agree.
     /// </summary>
     public const long AnswerBytesMax = 16L << 20;
 
@@ -22,9 +23,9 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     private static readonly byte[] TooMuchAtOnce =
         "the results of the commands that were folded together would take too much memory; nothing changed"u8.ToArray();
 
-    /// <summary>Of the entry at hand.</summary>
+    /// <summary>The size of the data that the current entry has returned so far.</summary>
     private long _answerBytes;
-    /// <summary>Written since the last Publish, in order. A range may be listed more than once.</summary>
+    /// <summary>The ranges written since the last Publish, in order. A range may be listed more than once.</summary>
     private readonly List<HostedRange> _written = [];
 
     /// <summary>A recovered group applies no writes while it may still hold keys of leases that have expired.</summary>
@@ -37,7 +38,8 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
         var range = IsBlocked ? null : ranges.Find(batch.Route);
         if (range is null)
         {
-            // Certainly not applied and not kept: the same sequence is tried again at the range's owner.
+            // The commands are not applied and their results are not stored, so the client can retry the same sequence
+            // numbers at the range's owner.
             foreach (var command in batch.Commands)
                 Answer(command, new CommandResult(CommandStatus.EpochNotMatch, default), results);
             return;
@@ -49,14 +51,14 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
         foreach (var command in batch.Commands)
         {
             Invariant.That(!command.Malformed, "the command can be read");
-            // The commands of a batch apply in order, so those behind a locked key wait as well.
+            // The commands of a batch are applied in order, so all commands after a blocked one must wait too.
             if (result.Status == CommandStatus.KeyLocked) result = result with { IsFirstLocked = false };
             else result = command.Sequence == 0 ? Execute(range, command) : ExecuteOnce(range, session, command);
             Answer(command, result, results);
         }
     }
 
-    /// <summary>Ends an entry: makes what was written visible to readers, each range at once.</summary>
+    /// <summary>Makes the writes of the current entry visible to readers, atomically for each range.</summary>
     public void Publish()
     {
         _answerBytes = 0;
@@ -64,7 +66,9 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
         _written.Clear();
     }
 
-    /// <summary>The answer to a sequence number that must not be executed now, or null if it is new.</summary>
+    /// <summary>
+    /// Returns the result for a sequence number that must not be executed, or null if the number is new.
+    /// </summary>
     public static CommandResult? FindAnswer(HostedRange range, ClientSession? session, ulong sequence)
     {
         if (session is null) return new CommandResult(CommandStatus.SessionExpired, range.Revision);

@@ -1,12 +1,12 @@
 namespace KvStore.StateMachine.Commands;
 
 /// <summary>
-/// The texts that identify refusals which share a <see cref="CommandStatus"/>. A stored result has no other field for
-/// the cause. The texts are part of the state hash, so they must never change.
+/// The message texts that distinguish errors with the same <see cref="CommandStatus"/>. A stored result has no other
+/// field for the cause. The texts are part of the state hash, so they must never change.
 /// </summary>
 internal static class RefusalTexts
 {
-    /// <summary>Ends the text of every refused transaction in a result.</summary>
+    /// <summary>The suffix of the error message of every refused transaction.</summary>
     public const string NothingChanged = "; nothing changed";
     public const string DuplicateKey = "is written twice in one branch";
     public const string KeyNotFound = "could be kept";

@@ -5,32 +5,35 @@ using KvStore.StateMachine.Sessions;
 
 namespace KvStore.StateMachine.Commands;
 
-/// <summary>Commands that may be proposed: <see cref="CommandValidator"/> alone makes them.</summary>
+/// <summary>
+/// Commands that have passed validation and may be proposed. Only <see cref="CommandValidator"/> creates them.
+/// </summary>
 public readonly record struct ValidatedCommands
 {
     internal ValidatedCommands(ReadOnlyMemory<byte> bytes, RangeRoute route, SessionId session, int count) =>
         (Bytes, Route, Session, Count) = (bytes, route, session, count);
 
-    /// <summary>A serialized <c>kvstore.statemachine.RangeCommands</c>, which nobody writes to any more.</summary>
+    /// <summary>A serialized <c>kvstore.statemachine.RangeCommands</c>. The buffer must not be modified.</summary>
     public ReadOnlyMemory<byte> Bytes { get; }
     public RangeRoute Route { get; }
-    /// <summary>None for commands outside a client session.</summary>
+    /// <summary>The client session, or none if the commands do not belong to one.</summary>
     public SessionId Session { get; }
-    /// <summary>How many commands it holds, never 0.</summary>
+    /// <summary>The number of commands, which is at least 1.</summary>
     public int Count { get; }
-    /// <summary>The fences of all commands, each once; null without any.</summary>
+    /// <summary>The distinct fences of all commands, or null if there are none.</summary>
     public IReadOnlyList<WriteFence>? Fences { get; internal init; }
-    /// <summary>The leases that puts name, each once and in order; null without any.</summary>
+    /// <summary>The distinct leases of all puts, in order of id, or null if there are none.</summary>
     public IReadOnlyList<LeaseId>? Leases { get; internal init; }
     /// <summary>
-    /// Puts, loads and deletes alone: no command compares or answers a value, for which apply might have to wait.
+    /// Whether the batch has only puts, loads and deletes. Such commands neither compare nor return a stored value, so
+    /// apply does not have to wait for a value to be read.
     /// </summary>
     public bool OnlyStore { get; internal init; }
-    /// <summary>Whether any command may store a value. The others only read and delete.</summary>
+    /// <summary>Whether any command may store a value. If not, the commands only read and delete.</summary>
     public bool StoresValues { get; internal init; }
     /// <summary>Whether any transaction may delete an interval.</summary>
     public bool DeletesIntervals { get; internal init; }
-    /// <summary>Some put says which version its key has afterwards.</summary>
+    /// <summary>Whether any put explicitly sets the version of its key.</summary>
     public bool GivesVersions { get; internal init; }
     /// <summary>Whether any write sets or keeps a TTL.</summary>
     public bool UsesTtl { get; internal init; }

@@ -6,7 +6,7 @@ namespace KvStore.StateMachine.CrossRange;
 /// <summary>Identifies one attempt to run a transaction across groups.</summary>
 /// <param name="Coordinator">The group whose log decides the outcome.</param>
 /// <param name="Term">The term in which the coordinator's leader began the attempt.</param>
-/// <param name="Counter">Grows with each attempt of that leader.</param>
+/// <param name="Counter">A number that the leader increments for each attempt.</param>
 internal readonly record struct AttemptId(GroupId Coordinator, ulong Term, ulong Counter) : IComparable<AttemptId>
 {
     public static AttemptId From(AttemptRecord? record) =>

@@ -12,10 +12,10 @@ internal sealed class CommitRecord(CommitState state)
     /// <summary>The entry that committed the transaction.</summary>
     public LogIndex Index => new(state.Index);
 
-    /// <summary>The timestamp of all its writes.</summary>
+    /// <summary>The timestamp of all writes of the transaction, in Unix seconds.</summary>
     public ulong Second => state.UnixSecond;
 
-    /// <summary>The lowest key of the coordinator's part, by which messages name the transaction.</summary>
+    /// <summary>The lowest key of the coordinator's part. Messages use it to identify the transaction.</summary>
     public ReadOnlyMemory<byte> FirstKey => state.FirstKey.Memory;
 
     /// <summary>The groups other than the coordinator.</summary>

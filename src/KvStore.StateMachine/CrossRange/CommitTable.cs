@@ -13,12 +13,14 @@ internal sealed class CommitTable(EffectHash hash)
         ImmutableSortedDictionary<AttemptId, CommitRecord>.Empty;
     private volatile Protos.Commands.AttemptRecord? _floor;
 
-    /// <summary>An immutable snapshot, in order of id.</summary>
+    /// <summary>An immutable snapshot of the commit records, in order of attempt id.</summary>
     public IEnumerable<CommitRecord> All => _records.Values;
 
     public int Count => _records.Count;
 
-    /// <summary>The greatest attempt that a participant was told is aborted. It only grows.</summary>
+    /// <summary>
+    /// The abort floor: the greatest attempt id that has been reported to a participant as aborted. It never decreases.
+    /// </summary>
     public AttemptId Floor => AttemptId.From(_floor);
 
     public CommitRecord? Find(AttemptId id) => _records.TryGetValue(id, out var record) ? record : null;

@@ -4,27 +4,32 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// What is known about the conditions of a transaction after some of its shares have been evaluated. It has one byte
-/// per condition, in the order of <see cref="KeyUse.AllOf"/>, and is passed from each part to the next.
+/// Tracks the results of a transaction's conditions while its per-range shares are evaluated one after the other. The
+/// state has one byte per condition, in the order of <see cref="KeyUse.AllOf"/>, and is passed from each part to the
+/// next.
 /// </summary>
 internal static class ConditionTruths
 {
-    /// <summary>No share has refuted the condition.</summary>
+    /// <summary>The condition holds in all shares that have been evaluated so far.</summary>
     private const byte Unrefuted = 0;
 
     /// <summary>The condition does not hold, whatever the other shares contain.</summary>
     private const byte Refuted = 1;
 
-    /// <summary>The states of a condition that asks for any key in an interval, which one share can satisfy.</summary>
+    /// <summary>
+    /// The states of a condition that tests whether any key exists in an interval. A single share can satisfy it.
+    /// </summary>
     private const byte NotFoundYet = 2, Found = 3;
 
     public static byte[] Initial(Transaction transaction) => new byte[Count(transaction)];
 
-    /// <summary>Adds what one share knows.</summary>
+    /// <summary>Evaluates the conditions of one share and updates their states.</summary>
     public static void Evaluate(Transaction share, CompareEvaluation compares, Span<byte> truths) =>
         Visit(share, compares, ref truths);
 
-    /// <summary>The branches that run if the remaining shares change nothing.</summary>
+    /// <summary>
+    /// Returns the branches that will run, unless a remaining share changes the result of a condition.
+    /// </summary>
     public static TransactionPath PathOf(Transaction transaction, ReadOnlySpan<byte> truths) =>
         Choose(transaction, ref truths);
 
@@ -35,8 +40,9 @@ internal static class ConditionTruths
         operations.Select(operation => operation.Transaction).Where(nested => nested is not null);
 
     /// <param name="share">The share, or a transaction nested in it.</param>
-    /// <param name="compares">Null in a branch that is known not to run.</param>
-    /// <param name="truths">Is advanced past the conditions of this transaction and those nested in it.</param>
+    /// <param name="compares">The evaluator, or null in a branch that is known not to run.</param>
+    /// <param name="truths">The states of the conditions. The span is advanced past the conditions of this transaction
+    /// and of its nested transactions.</param>
     private static void Visit(Transaction share, CompareEvaluation? compares, ref Span<byte> truths)
     {
         var own = truths[..share.Compares.Count];

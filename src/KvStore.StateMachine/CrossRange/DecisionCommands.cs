@@ -16,7 +16,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
 {
     private static readonly CommandResult Aborted = new(CommandStatus.Aborted, default);
 
-    /// <summary>Returns null for any other command.</summary>
+    /// <summary>Applies a command that concerns a transaction's outcome. Returns null for any other command.</summary>
     public CommandResult? Apply(GroupCommand command) => command.CommandCase switch
     {
         GroupCommand.CommandOneofCase.DecideTransaction => Decide(command.DecideTransaction),
@@ -25,7 +25,9 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         _ => null,
     };
 
-    /// <summary>Always releases the coordinator's own part, so an attempt is decided only once.</summary>
+    /// <summary>
+    /// Commits or aborts an attempt. It always releases the coordinator's own part, so an attempt is decided only once.
+    /// </summary>
     private CommandResult Decide(DecideTransaction command)
     {
         var id = AttemptId.From(command.Attempt);
@@ -62,9 +64,10 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
     }
 
     /// <summary>
-    /// A participant releases a part only after this log has told it to abort. <see cref="Resolve"/> does that either
-    /// by raising the floor, or in an entry of an earlier term. The attempt's leader was elected before that entry was
-    /// appended, so no entry of the attempt's term can follow it.
+    /// Whether all participants still hold their key locks. A participant releases a part only after the coordinator's
+    /// log has told it to abort. <see cref="Resolve"/> does that either by raising the abort floor, or in an entry of
+    /// an earlier term. In the second case, the attempt's leader was elected before that entry was appended, so no
+    /// entry of the attempt's term can follow the entry.
     /// </summary>
     private bool HoldsAllLocks(AttemptId id) => id.CompareTo(commits.Floor) > 0 && id.Term == entry.Term.Value;
 
@@ -90,8 +93,8 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         var group = new GroupId(command.Group);
         var record = commits.Find(id);
         var isCommitted = record is not null && record.Names(group, command.Ticket);
-        // After a recovery, a participant may ask about a term that this group has lost. A floor in that term would
-        // abort every transaction until the group's term has caught up.
+        // After a recovery, a participant may ask about a term that this group has lost. An abort floor in that term
+        // would abort every transaction until the group's term has caught up.
         if (record is null && id.Term <= entry.Term.Value) commits.RaiseFloor(id);
         var finish = isCommitted
             ? record!.Finish(group).FinishPart

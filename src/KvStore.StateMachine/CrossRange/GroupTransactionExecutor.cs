@@ -9,7 +9,9 @@ namespace KvStore.StateMachine.CrossRange;
 /// <summary>Executes a transaction over several ranges of one group, within one entry.</summary>
 internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable parts, ShareRunner runner)
 {
-    /// <summary>No part may hold a conflicting lock.</summary>
+    /// <summary>
+    /// Executes the transaction. The caller has checked that no prepared part holds a conflicting key lock.
+    /// </summary>
     /// <exception cref="TransactionRefusedException">Nothing was written.</exception>
     public TransactionResponse Execute(KeyspaceId keyspace, Transaction transaction)
     {
@@ -28,7 +30,10 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
         return response;
     }
 
-    /// <summary>The leader's map may not know yet that one of the ranges is closed, has left or is to arrive.</summary>
+    /// <summary>
+    /// Divides the transaction among the group's open ranges. The leader's cluster map may not show yet that a range is
+    /// closed, has left the group or has yet to arrive.
+    /// </summary>
     private TransactionPlan Cut(KeyspaceId keyspace, Transaction transaction)
     {
         var open = ranges.All.Where(range => !range.IsClosed).Select(range => range.Descriptor);

@@ -5,8 +5,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// The key locks that a command needs: shared for what it reads and exclusive for what it writes. A transaction needs
-/// the locks of all its branches. Immutable.
+/// The key locks that a command needs: shared locks for the keys that it reads, and exclusive locks for the keys that
+/// it writes. A transaction needs the locks of all its branches. Immutable.
 /// </summary>
 internal sealed class KeyLocks
 {
@@ -20,7 +20,7 @@ internal sealed class KeyLocks
 
     public KeyIntervalSet Exclusive { get; }
 
-    /// <summary>The lowest locked key, by which messages name a transaction.</summary>
+    /// <summary>The lowest locked key. Messages use it to identify a transaction.</summary>
     public ReadOnlyMemory<byte> FirstKey => All.FirstKey;
 
     public static KeyLocks Of(PreparePart part) => Of(part, ShareRunner.Parse(part));
@@ -28,7 +28,7 @@ internal sealed class KeyLocks
     public static KeyLocks Of(PreparePart part, IEnumerable<Transaction> shares)
     {
         var locks = Of(new KeyspaceId(part.KeyspaceId), shares);
-        // Two shared reservations of one key would each wait for the other when they commit.
+        // Reservations are exclusive, because two shared reservations of one key would deadlock at commit.
         return part.Kind == PartKind.Reservation ? locks.AsExclusive() : locks;
     }
 

@@ -10,7 +10,9 @@ namespace KvStore.StateMachine.CrossRange;
 /// <param name="Lease">The lease of a put, or 0.</param>
 internal readonly record struct KeyUse(ByteString Key, ByteString? End, bool Writes = false, ulong Lease = 0)
 {
-    /// <summary>Lists the uses of all branches: conditions first, then `success`, then `failure`.</summary>
+    /// <summary>
+    /// Lists the keys and intervals of all branches: conditions first, then `success`, then `failure`.
+    /// </summary>
     public static List<KeyUse> AllOf(Transaction transaction)
     {
         var uses = new List<KeyUse>();

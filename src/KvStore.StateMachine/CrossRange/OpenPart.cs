@@ -6,7 +6,9 @@ using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.CrossRange;
 
-/// <summary>A prepared part, which holds its key locks until it is released. Any thread may use it.</summary>
+/// <summary>
+/// The prepared part of a transaction in one group. It holds its key locks until it is released. Any thread may use it.
+/// </summary>
 internal sealed class OpenPart(PartState state, KeyLocks locks)
 {
     private const long FixedBytes = 512, BytesPerLock = 64;
@@ -16,7 +18,10 @@ internal sealed class OpenPart(PartState state, KeyLocks locks)
     private bool _isClosed;
     private volatile bool _isReleased;
 
-    /// <summary>Counts the parts of the group. A command that meets a lock is told the number of its holder.</summary>
+    /// <summary>
+    /// The part's sequence number within the group. A command that is blocked by a key lock receives the number of the
+    /// part that holds the lock.
+    /// </summary>
     public long Number { get; } = (long)state.Number;
 
     public AttemptId Id { get; } = AttemptId.From(state.Command.Attempt);
@@ -33,26 +38,33 @@ internal sealed class OpenPart(PartState state, KeyLocks locks)
     /// <summary>The token of a reservation, and otherwise empty.</summary>
     public ByteString Reservation => Command.Reservation;
 
-    /// <summary>In group time.</summary>
+    /// <summary>The group time at which the part was prepared.</summary>
     public ulong PreparedAt { get; } = state.PreparedAtUs;
 
-    /// <summary>The group time at which the part ends by itself. A part of a transaction never does.</summary>
+    /// <summary>
+    /// The group time at which a snapshot part or a reservation expires. A transaction's part never expires.
+    /// </summary>
     public ulong Deadline => Kind == PartKind.Transaction
         ? ulong.MaxValue : PreparedAt + Math.Min(Command.LifetimeUs, ulong.MaxValue - PreparedAt);
 
     /// <summary>The part's writes will have this Unix second as their timestamp, or a later one.</summary>
     public ulong Second { get; } = state.UnixSecond;
 
-    /// <summary>What the part counts for in the group's limit. Frozen, because apply checks that limit.</summary>
+    /// <summary>
+    /// The size that counts towards the group's limit on prepared parts. The formula must never change, because apply
+    /// checks that limit.
+    /// </summary>
     public long Bytes { get; } = FixedBytes + state.Command.CalculateSize() + BytesPerLock * locks.All.Count;
 
     /// <summary>The leases whose records are kept for the part's puts. Only the apply thread uses it.</summary>
     public SortedSet<ulong>? PinnedLeases { get; set; }
 
-    /// <summary>The room that is reserved for the part in the lease table. Only the apply thread uses it.</summary>
+    /// <summary>The bytes reserved for the part in the lease table. Only the apply thread uses it.</summary>
     public long ReservedLeaseBytes { get; set; }
 
-    /// <summary>Whether the locks are gone. If the part was committed, readers see its writes by then.</summary>
+    /// <summary>
+    /// Whether the locks have been released. If the part was committed, its writes are visible by then.
+    /// </summary>
     public bool IsReleased => _isReleased;
 
     /// <summary>The command that the part's group applies once the coordinator has answered.</summary>
@@ -66,11 +78,13 @@ internal sealed class OpenPart(PartState state, KeyLocks locks)
     /// <summary>The command that releases the part without applying it.</summary>
     public GroupCommand Abort() => new() { FinishPart = new FinishPart { Attempt = Command.Attempt, Ticket = Ticket } };
 
-    /// <summary>Whether the part prevents the Prepare of another one, which may take over a reservation.</summary>
+    /// <summary>Whether this part blocks the Prepare of another part, which may take over a reservation.</summary>
     public bool BlocksPrepare(KeyLocks wanted, ByteString takesOver) =>
         Locks.ConflictsWith(wanted) && !IsReservation(takesOver);
 
-    /// <summary>The same for a transaction in one entry, which may read reserved keys.</summary>
+    /// <summary>
+    /// Whether this part blocks a transaction that runs in a single entry. Such a transaction may read reserved keys.
+    /// </summary>
     public bool BlocksTransaction(KeyLocks wanted, ByteString takesOver) => BlocksPrepare(wanted, takesOver)
         && (Kind != PartKind.Reservation || wanted.Exclusive.Overlaps(Locks.All));
 
@@ -83,8 +97,8 @@ internal sealed class OpenPart(PartState state, KeyLocks locks)
     public bool IsReservation(ByteString token) => Kind == PartKind.Reservation && Reservation.Equals(token);
 
     /// <summary>
-    /// Calls back once, when the part is released or its state machine is abandoned. The callback runs on the apply
-    /// thread, or immediately if the part is closed already.
+    /// Invokes the callback once, when the part is released or its state machine is abandoned. The callback runs on the
+    /// apply thread, or immediately if that has already happened.
     /// </summary>
     public void WhenClosed(Action callback)
     {

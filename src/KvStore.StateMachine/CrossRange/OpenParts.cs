@@ -3,12 +3,13 @@ using Google.Protobuf;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// An immutable snapshot of the prepared parts of a group. A linearizable read looks at it before it takes its
-/// revision, and waits for the writers that it finds: they may have been committed in another group.
+/// An immutable snapshot of the prepared parts of a group. A linearizable read checks the snapshot before it chooses
+/// its revision, and waits for the parts that may write its keys, because their transactions may already have committed
+/// in another group.
 /// </summary>
 internal sealed class OpenParts(OpenPart[] parts, ulong nextDeadline)
 {
-    /// <summary>Oldest first, which is also the order of <see cref="OpenPart.Number"/>.</summary>
+    /// <summary>The parts, oldest first, which is also the order of <see cref="OpenPart.Number"/>.</summary>
     public IReadOnlyList<OpenPart> All => parts;
 
     /// <summary>The earliest <see cref="OpenPart.Deadline"/>.</summary>
@@ -19,7 +20,7 @@ internal sealed class OpenParts(OpenPart[] parts, ulong nextDeadline)
 
     public OpenPart? Find(AttemptId id) => Array.Find(parts, part => part.Id == id);
 
-    /// <summary>The part of a transaction that may write the key. There is at most one.</summary>
+    /// <summary>Returns the prepared part that may write the key, or null. There is at most one such part.</summary>
     public OpenPart? FindWriter(KeyspaceId keyspace, ReadOnlySpan<byte> key)
     {
         var filter = KeyIntervalSet.FilterOf(key);
@@ -37,7 +38,9 @@ internal sealed class OpenParts(OpenPart[] parts, ulong nextDeadline)
         return writers;
     }
 
-    /// <summary>The parts that prevent a Prepare, which may take over a reservation.</summary>
+    /// <summary>
+    /// Returns the parts that block a Prepare. A reservation that the Prepare takes over does not block it.
+    /// </summary>
     public IEnumerable<OpenPart> Conflicts(KeyLocks wanted, ByteString takesOver) =>
         parts.Where(part => part.BlocksPrepare(wanted, takesOver));
 

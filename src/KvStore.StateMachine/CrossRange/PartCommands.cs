@@ -10,7 +10,7 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// Applies the commands that a participant of a transaction receives. Each of them may arrive twice, and late.
+/// Applies the commands that a participant of a transaction receives. Each command may be duplicated or delayed.
 /// </summary>
 internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunner runner, RangeCommandsApplier writes,
     ExpiryCommands expiry, LeaseCommands leases, EntryContext entry)
@@ -26,7 +26,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
 
     public void BeginEntry() => _answerBytes = 0;
 
-    /// <summary>Returns null for any other command.</summary>
+    /// <summary>Applies a command for a participant. Returns null for any other command.</summary>
     public CommandResult? Apply(GroupCommand command) => command.CommandCase switch
     {
         GroupCommand.CommandOneofCase.PreparePart => Prepare(command.PreparePart),
@@ -48,7 +48,8 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
             var isRepeated = earlier.Kind == command.Kind && earlier.Command.Shares.Equals(command.Shares);
             return isRepeated ? Report(earlier, command, shares) : CommandResult.LockedBy(earlier.Number);
         }
-        // Otherwise a busy range would always have a prepared part, and could never be closed.
+        // A range that is being handed off accepts no new parts. Otherwise a busy range would always have a prepared
+        // part, and could never be closed.
         if (shares.Exists(share => share.Range.Leaving == SourcePhase.Draining))
             return new CommandResult(CommandStatus.EpochNotMatch, default);
         var locks = KeyLocks.Of(command, shares.Select(share => share.Transaction));
@@ -56,7 +57,8 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
             return CommandResult.LockedBy(blocker.Number);
         var part = parts.Describe(command, locks, ranges.RaiseDate(command.UnixSecond));
         if (!parts.HasRoomFor(part)) return Full;
-        // A key that passes from one transaction straight to the next would otherwise never expire.
+        // Delete overdue keys before locking. A key that passes from one transaction straight to the next would
+        // otherwise never expire.
         expiry.ExpireOverdue(entry.Now);
         leases.CollectKeys();
         parts.ReleaseReservation(command.TakesOver);
@@ -88,11 +90,14 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
         return Answer(runner.Try(shares, PathEncoding.Decode(shares[0].Transaction, command.Path), part));
     }
 
-    /// <summary>Never fails. It is applied even in a group that serves no requests after a recovery.</summary>
+    /// <summary>
+    /// Commits or aborts a part. This never fails, and runs even in a group that refuses requests after a recovery.
+    /// </summary>
     private CommandResult Finish(FinishPart command)
     {
         if (parts.Find(AttemptId.From(command.Attempt)) is not { } part) return Done;
-        // A late Prepare may have made a new part of the same attempt, which no outcome applies to but an abort.
+        // A delayed Prepare may have created a new part for the same attempt, with a different ticket. Such a part can
+        // only be aborted.
         if ((command.Commit || command.Ticket is not null) && !part.Ticket.Equals(command.Ticket)) return Done;
         if (command.Commit) runner.Write(runner.Locate(part), command.Path, command.UnixSecond);
         parts.Release(part);

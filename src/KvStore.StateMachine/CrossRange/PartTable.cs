@@ -9,19 +9,23 @@ using KvStore.StateMachine.Protos.State;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// The prepared parts of a group, and with them its key locks. A locked key does not change until its part is released:
-/// plain writes are turned back, and expiry and lease collection skip it. Only the apply thread uses the table, except
-/// for <see cref="Open"/>.
+/// The prepared parts of a group and their key locks. A locked key does not change until its part is released: plain
+/// writes are rejected with KeyLocked, and TTL expiry and lease expiry skip the key. Only the apply thread uses the
+/// table, except for <see cref="Open"/>.
 /// </summary>
 internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext entry)
 {
-    /// <summary>The limit on the total <see cref="OpenPart.Bytes"/> of a group. Frozen.</summary>
+    /// <summary>
+    /// The limit on the total <see cref="OpenPart.Bytes"/> of a group. It must never change, because apply checks it.
+    /// </summary>
     public const long BytesMax = 64L << 20;
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The prepared parts, oldest first.</summary>
     private readonly List<OpenPart> _parts = [];
     private readonly Dictionary<AttemptId, OpenPart> _byId = [];
-    /// <summary>Released by the current entry. Their waiters are woken when it ends.</summary>
+    /// <summary>
+    /// The parts that the current entry has released. Their waiters are woken after the entry is applied.
+    /// </summary>
     private readonly List<OpenPart> _released = [];
     private OpenParts? _open;
     private bool _hasChanged;
@@ -29,10 +33,10 @@ internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext
     private ulong _lastNumber;
     private long _bytes;
 
-    /// <summary>Raised inside apply after each release.</summary>
+    /// <summary>Raised during apply whenever a part has been released.</summary>
     public event Action? Unlocked;
 
-    /// <summary>Null if there are no parts. Safe to read from any thread.</summary>
+    /// <summary>A snapshot of the prepared parts, or null if there are none. Safe to read from any thread.</summary>
     public OpenParts? Open => Volatile.Read(ref _open);
 
     public bool IsEmpty => _parts.Count == 0;
@@ -59,7 +63,7 @@ internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext
     public OpenPart? FindBlockerOfTransaction(KeyLocks wanted, ByteString takesOver) =>
         _parts.Find(part => part.BlocksTransaction(wanted, takesOver));
 
-    /// <summary>Describes a part that the current entry would prepare. It holds nothing until it is added.</summary>
+    /// <summary>Creates a part for the current entry. The part holds no locks until it is added to the table.</summary>
     public OpenPart Describe(PreparePart command, KeyLocks locks, ulong second) => new(new PartState
     {
         Number = _lastNumber + 1, Command = command, PreparedAtUs = entry.Now, UnixSecond = second,
@@ -80,8 +84,8 @@ internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext
     }
 
     /// <summary>
-    /// Keeps what a dry run of the part needs of the lease table. Nothing is given back before the part is released, so
-    /// a late repetition of a command cannot take away what Finish relies on.
+    /// Pins the leases and reserves the space in the lease table that a dry run of the part needs. Nothing is freed
+    /// before the part is released, so a delayed duplicate of a command cannot remove anything that Finish relies on.
     /// </summary>
     public void Reserve(OpenPart part, IEnumerable<ulong> leaseIds, long leaseBytes)
     {
@@ -127,7 +131,9 @@ internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext
             ReleaseAll(part => part.Kind != PartKind.Transaction && part.Deadline <= entry.Now);
     }
 
-    /// <summary>Shows the locks to readers. The writes of all released parts must have been published.</summary>
+    /// <summary>
+    /// Makes the locks visible to readers. The writes of all released parts must already have been published.
+    /// </summary>
     public void Publish()
     {
         if (!_hasChanged) return;
@@ -155,7 +161,7 @@ internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext
         state.Parts.AddRange(_parts.Select(part => part.Capture()));
     }
 
-    /// <summary>The lease table must have been restored.</summary>
+    /// <summary>Restores the parts from a stored state. The lease table must be restored first.</summary>
     public void Restore(GroupState state)
     {
         _lastNumber = state.LastPartNumber;

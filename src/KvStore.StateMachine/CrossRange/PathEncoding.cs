@@ -5,8 +5,8 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// The stored form of a <see cref="TransactionPath"/>: one byte for each transaction that runs, in order of execution,
-/// which is 1 if its conditions hold.
+/// Encodes a <see cref="TransactionPath"/> for storage. There is one byte for each transaction that runs, including
+/// nested ones, in order of execution. The byte is 1 if that transaction's conditions hold.
 /// </summary>
 internal static class PathEncoding
 {
@@ -17,7 +17,9 @@ internal static class PathEncoding
         return UnsafeByteOperations.UnsafeWrap(bytes.ToArray());
     }
 
-    /// <summary>All shares have the nesting of their transaction, so any of them can decode its path.</summary>
+    /// <summary>
+    /// Decodes a path. Every share has the same nesting as the whole transaction, so any share can be passed.
+    /// </summary>
     public static TransactionPath Decode(Transaction share, ByteString path)
     {
         var rest = path.Span;

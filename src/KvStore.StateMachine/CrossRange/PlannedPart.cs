@@ -25,13 +25,13 @@ internal sealed class PlannedPart
 
     public IReadOnlyList<RangeDescriptor> Ranges { get; }
 
-    /// <summary>Parallel to <see cref="Ranges"/>.</summary>
+    /// <summary>The piece of the transaction for each range, in the same order as <see cref="Ranges"/>.</summary>
     public IReadOnlyList<Transaction> Shares { get; }
 
-    /// <summary>The leases that its puts name. The group must know them before the part is prepared.</summary>
+    /// <summary>The leases that the part's puts use. The group must know them before the part is prepared.</summary>
     public IReadOnlyList<LeaseId> Leases { get; }
 
-    /// <summary>Whether it names an interval, so that running it may take seconds.</summary>
+    /// <summary>Whether the part accesses a key interval, in which case running it may take seconds.</summary>
     public bool IsLong { get; }
 
     public static IReadOnlyList<LeaseId> LeasesOf(IEnumerable<KeyUse> uses) =>

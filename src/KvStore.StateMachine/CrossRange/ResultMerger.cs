@@ -7,7 +7,9 @@ namespace KvStore.StateMachine.CrossRange;
 /// <summary>Combines the dry runs of a transaction's parts into the response that one range would have given.</summary>
 internal static class ResultMerger
 {
-    /// <summary>By how much a returned key can grow when its two revisions are filled in.</summary>
+    /// <summary>
+    /// The maximum number of bytes by which a returned key grows when its two revisions are filled in.
+    /// </summary>
     private const int RevisionBytesMax = 24;
 
     /// <param name="plan">The transaction.</param>
@@ -19,7 +21,7 @@ internal static class ResultMerger
         ulong keysVisited)
     {
         CheckVisited(keysVisited);
-        // In one range, the first failing operation would have ended the transaction.
+        // Report the earliest failure, because in a single range the first failing operation ends the transaction.
         if (runs.Select(run => run?.Refusal).Where(refusal => refusal is not null)
             .MinBy(refusal => refusal!.Position) is { } first)
             throw new TransactionRefusedException((CommandStatus)first.Status, first.Message);
@@ -48,7 +50,7 @@ internal static class ResultMerger
                 $"the transaction would look at more than {TransactionLimits.KeysVisitedMax} keys");
     }
 
-    /// <summary>The shares are in key order.</summary>
+    /// <summary>Merges the responses of the shares, which must be in key order.</summary>
     private static TransactionResponse Merge(Transaction transaction, TransactionPath path,
         List<TransactionResponse> shares)
     {

@@ -7,9 +7,9 @@ using KeyBounds = KvStore.Storage.Engine.KeyBounds;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// Cuts out the share of a transaction that lies in one range. A share has the shape of the whole transaction:
-/// conditions and operations outside the range become empty placeholders, and intervals are clipped. A position
-/// therefore means the same in every share, in its results and in its error messages.
+/// Extracts the piece of a transaction that lies in one range, which is called a share. A share has the same structure
+/// as the whole transaction: conditions and operations outside the range become empty placeholders, and intervals are
+/// clipped. An operation therefore has the same position in every share, in the results and in error messages.
 /// </summary>
 internal sealed class ShareCutter(RangeDescriptor range)
 {
@@ -19,7 +19,8 @@ internal sealed class ShareCutter(RangeDescriptor range)
     private readonly ByteString _start = UnsafeByteOperations.UnsafeWrap(range.Start);
     private readonly ByteString _end = UnsafeByteOperations.UnsafeWrap(range.End);
 
-    /// <exception cref="TransactionRefusedException">An `unchanged_since` interval leaves the range.</exception>
+    /// <exception cref="TransactionRefusedException">An `unchanged_since` interval extends beyond the
+    /// range.</exception>
     public Transaction Cut(Transaction transaction) => new()
     {
         Compares = { transaction.Compares.Select(Cut) },
@@ -37,8 +38,9 @@ internal sealed class ShareCutter(RangeDescriptor range)
                 $"unchanged_since: the interval from {KeyText.Of(compare.Key.Span)} must lie within one range");
         var copy = compare.Clone();
         (copy.Key, copy.End) = (clipped.Key, clipped.End);
-        // A split may have cut the interval since it was read, and nothing says which range the revision belongs to.
-        // Only keys that were never written are certainly unchanged. Otherwise the caller reads them again.
+        // A split may have divided the interval since it was read, and it is unknown which range the revision belongs
+        // to. With revision 0, the condition holds only if the keys were never written. Otherwise the caller reads them
+        // again.
         if (compare.HasUnchangedSince) copy.UnchangedSince = 0;
         return copy;
     }
@@ -57,7 +59,7 @@ internal sealed class ShareCutter(RangeDescriptor range)
         return copy;
     }
 
-    /// <summary>Returns null if no key of the use lies in the range.</summary>
+    /// <summary>Clips a key or interval to the range. Returns null if it lies entirely outside the range.</summary>
     private KeyUse? Clip(KeyUse use)
     {
         if (use.End is not { } end) return range.Contains(use.Key.Span) ? use : null;

@@ -8,17 +8,22 @@ using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.CrossRange;
 
-/// <summary>Evaluates, tries and writes the shares of one part.</summary>
+/// <summary>
+/// Runs one group's part of a transaction, which consists of one share per range. It evaluates the conditions, makes
+/// dry runs and writes the records.
+/// </summary>
 internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWriter records, LeaseAttachments leases,
     EntryContext entry)
 {
-    /// <summary>A share with the range in which it runs.</summary>
+    /// <summary>The piece of a transaction that lies in one range, together with that range.</summary>
     public readonly record struct Share(HostedRange Range, Transaction Transaction);
 
     public static IEnumerable<Transaction> Parse(PreparePart part) =>
         part.Shares.Select(share => Transaction.Parser.ParseFrom(share.Transaction));
 
-    /// <summary>Returns null if the group does not own all of the part's ranges.</summary>
+    /// <summary>
+    /// Finds the range of each share. Returns null if the group does not own all of the part's ranges.
+    /// </summary>
     public List<Share>? Locate(PreparePart part)
     {
         var shares = new List<Share>(part.Shares.Count);
@@ -34,7 +39,9 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
     public List<Share> Locate(OpenPart part) =>
         Locate(part.Command) ?? throw new InvariantViolationException("a range stays while it has a prepared part");
 
-    /// <summary>Adds what the shares know to the truths, and stops when too many keys have been visited.</summary>
+    /// <summary>
+    /// Evaluates the conditions of the shares and updates their states. Stops when too many keys have been visited.
+    /// </summary>
     /// <returns>How many keys were visited.</returns>
     public ulong EvaluateConditions(List<Share> shares, Span<byte> truths)
     {
@@ -49,7 +56,7 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
             }
             catch (TransactionRefusedException)
             {
-                // The count is above the limit, so the merge refuses the transaction.
+                // The returned count exceeds the limit, so the transaction is refused when the results are merged.
                 return (ulong)(visited + reads.Visited);
             }
             visited += reads.Visited;
@@ -59,7 +66,8 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
 
     /// <summary>
     /// Runs the shares without writing. If that succeeds, <see cref="Write"/> cannot fail on the same path while the
-    /// part is held: its keys are locked, and it keeps its leases and its room in the lease table.
+    /// part is held, because the part's keys are locked, its leases are pinned and its space in the lease table is
+    /// reserved.
     /// </summary>
     /// <param name="shares">The part's shares.</param>
     /// <param name="path">The branches to run.</param>
@@ -90,7 +98,7 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
                 if (staged.InOrder[i].Put is { Value.Lease: not LeaseAttachments.None and var lease }) named.Add(lease);
             if (result.KeysVisited > TransactionLimits.KeysVisitedMax) break;
         }
-        // The result travels to the coordinator in one message.
+        // The size is limited because the result is sent to the coordinator in one message.
         if (result.Responses.Sum(response => (long)response.CalculateSize()) > TransactionLimits.ResponseBytesMax)
             Refuse(result, TransactionExecutor.TooLarge(), uint.MaxValue);
         if (result.Refusal is not null) result.Responses.Clear();
@@ -98,7 +106,7 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
         return result;
     }
 
-    /// <summary>Writes each share at one new revision of its range, and shows it to readers.</summary>
+    /// <summary>Writes each share at one new revision of its range, and makes the writes visible to readers.</summary>
     /// <param name="shares">The part's shares.</param>
     /// <param name="path">The branches to run.</param>
     /// <param name="second">The timestamp of the writes, which may be older than those of other recent writes.</param>
@@ -135,7 +143,7 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
         return hasChanged;
     }
 
-    /// <summary>Keeps the refusal of the earliest operation.</summary>
+    /// <summary>Records an error, unless an earlier operation has already failed.</summary>
     private static void Refuse(DryRun run, TransactionRefusedException reason, uint position)
     {
         if (run.Refusal is null || position < run.Refusal.Position)

@@ -12,8 +12,9 @@ using Revision = KvStore.Storage.Engine.Revision;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// The coordinator's memory of one attempt. It builds the commands of each step from the results of the earlier ones,
-/// and sends nothing itself. Parts are named by their index in <see cref="TransactionPlan.Parts"/>. Not thread-safe.
+/// The coordinator's in-memory state of one attempt. It builds the commands of each step from the results of the
+/// earlier steps, and sends nothing itself. Parts are identified by their index in <see cref="TransactionPlan.Parts"/>.
+/// Not thread-safe.
 /// </summary>
 internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
 {
@@ -22,12 +23,12 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
 
     public AttemptId Id => id;
 
-    /// <summary>Final once all parts are prepared.</summary>
+    /// <summary>The branches that will run. The path is final once all parts are prepared.</summary>
     private TransactionPath Path => ConditionTruths.PathOf(plan.Transaction, _truths.Span);
 
     /// <summary>
-    /// Whether a Decide has committed writes. Its commit record is then kept until it is forgotten. A transaction that
-    /// only reads leaves no record, because its parts do the same on commit and on abort.
+    /// Whether a Decide has committed writes. Its commit record is then kept until ForgetCommits removes it. A
+    /// read-only transaction leaves no record, because commit and abort have the same effect on its parts.
     /// </summary>
     public static bool HasCommitRecord(in CommandResult decided) => decided.CommitSecond is not null;
 
@@ -35,7 +36,9 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
     public static IReadOnlyList<LeaseId> LeasesOf(PreparePart command) =>
         PlannedPart.LeasesOf(ShareRunner.Parse(command).SelectMany(KeyUse.AllOf));
 
-    /// <summary>All earlier parts must have been prepared. The command may be repeated.</summary>
+    /// <summary>
+    /// Builds the command that prepares a part. All earlier parts must have been prepared. The command may be repeated.
+    /// </summary>
     public GroupCommand Prepare(int part, ulong unixSecond)
     {
         Invariant.That(part == 0 || _prepared[part - 1] is not null, "parts are prepared in order of group id");
@@ -44,7 +47,9 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
         return new GroupCommand { PreparePart = command };
     }
 
-    /// <summary>Takes shared locks that end by themselves. They need no Decide.</summary>
+    /// <summary>
+    /// Builds the command that takes shared locks for a snapshot. The locks expire, so they need no Decide.
+    /// </summary>
     public GroupCommand PrepareSnapshot(int part, ulong lifetimeMicroseconds)
     {
         var command = plan.Parts[part].ToCommand(id, PartKind.Snapshot);
@@ -52,7 +57,10 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
         return new GroupCommand { PreparePart = command };
     }
 
-    /// <summary>Keeps writers away until a transaction with the token takes over, or the lifetime is over.</summary>
+    /// <summary>
+    /// Builds the command that reserves the part's keys. It blocks writers until a transaction with the token takes
+    /// over the reservation, or until the reservation expires.
+    /// </summary>
     public GroupCommand PrepareReservation(int part, ByteString token, ulong lifetimeMicroseconds,
         ByteString? takesOver = null)
     {
@@ -127,7 +135,9 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
     public GroupCommand Abandon() =>
         new() { DecideTransaction = new DecideTransaction { Attempt = id.ToRecord(), Abandon = true } };
 
-    /// <summary>Commits or aborts a part, as the result of <see cref="Decide"/> says.</summary>
+    /// <summary>
+    /// Builds the command that commits or aborts a part, according to the result of <see cref="Decide"/>.
+    /// </summary>
     public GroupCommand Finish(int part, in CommandResult decided) => new()
     {
         FinishPart = HasCommitRecord(decided)
@@ -140,7 +150,10 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
             : new FinishPart { Attempt = id.ToRecord() },
     };
 
-    /// <summary>Releases a snapshot part or a reservation. The flag of the result tells if it was still held.</summary>
+    /// <summary>
+    /// Builds the command that releases a snapshot part or a reservation. The result's flag is set if the part was
+    /// still held.
+    /// </summary>
     public GroupCommand Release(int part) =>
         new() { FinishPart = new FinishPart { Attempt = id.ToRecord(), Ticket = _prepared[part]?.Ticket } };
 

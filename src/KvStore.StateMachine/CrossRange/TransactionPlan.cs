@@ -5,7 +5,7 @@ using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.CrossRange;
 
-/// <summary>A transaction that has been cut into one part per group. Immutable.</summary>
+/// <summary>A transaction that has been divided into one part per group. Immutable.</summary>
 internal sealed class TransactionPlan
 {
     private TransactionPlan(Transaction transaction, RangeDescriptor firstRange, IReadOnlyList<PlannedPart> parts) =>
@@ -16,12 +16,12 @@ internal sealed class TransactionPlan
     /// <summary>The range of the first key that the transaction names. Its group is the coordinator.</summary>
     public RangeDescriptor FirstRange { get; }
 
-    /// <summary>In order of group id. Preparing them in this order excludes deadlocks.</summary>
+    /// <summary>The parts in order of group id. Preparing them in this order prevents deadlocks.</summary>
     public IReadOnlyList<PlannedPart> Parts { get; }
 
-    /// <param name="transaction">It must have passed <see cref="TransactionRules"/>.</param>
+    /// <param name="transaction">A transaction that has passed <see cref="TransactionRules"/>.</param>
     /// <param name="keyspace">The transaction's keyspace.</param>
-    /// <param name="ranges">In any order. Ranges of other keyspaces are ignored.</param>
+    /// <param name="ranges">The available ranges, in any order. Ranges of other keyspaces are ignored.</param>
     /// <exception cref="TransactionRefusedException">
     /// A key lies in none of the ranges, or an `unchanged_since` interval lies in several.
     /// </exception>
@@ -47,7 +47,9 @@ internal sealed class TransactionPlan
         return new TransactionPlan(transaction, sorted[IndexOf(sorted, uses[0].Key.Span)], [.. parts]);
     }
 
-    /// <summary>Plans the locks of a snapshot or a reservation. Only the key and end of each interval count.</summary>
+    /// <summary>
+    /// Plans the locks of a snapshot or a reservation. Only the key and the end of each get are used.
+    /// </summary>
     /// <exception cref="TransactionRefusedException">There is no interval, or one is invalid.</exception>
     public static TransactionPlan ForIntervals(IEnumerable<TransactionGet> intervals, KeyspaceId keyspace,
         IEnumerable<RangeDescriptor> ranges, CommandLimits? limits = null)

@@ -1,6 +1,6 @@
 namespace KvStore.StateMachine.Entries;
 
-/// <summary>Which command a message holds. The numbers are the field numbers of the oneof in commands.proto.</summary>
+/// <summary>The type of a command. The values are the field numbers of the oneof in commands.proto.</summary>
 internal enum CommandKind : byte
 {
     None = 0,

@@ -3,7 +3,9 @@ using KvStore.StateMachine.Expiry;
 
 namespace KvStore.StateMachine.Entries;
 
-/// <summary>One <c>kvstore.statemachine.Command</c> as it lies in the entry: the spans point into its bytes.</summary>
+/// <summary>
+/// A zero-copy view of a serialized <c>kvstore.statemachine.Command</c>. The spans point into the entry's bytes.
+/// </summary>
 internal ref struct CommandView
 {
     private const uint IdTag = (1 << 3) | WireReader.Varint;
@@ -30,32 +32,36 @@ internal ref struct CommandView
 
     public CommandKind Kind { get; private set; }
     public ulong Sequence { get; private set; }
-    /// <summary>Of a Load: its first key.</summary>
+    /// <summary>The command's key. For a Load, this is the key of its first put.</summary>
     public ReadOnlySpan<byte> Key { get; private set; }
-    /// <summary>What Put or CompareAndSwap stores. Of a Load: its whole message.</summary>
+    /// <summary>
+    /// The value that a Put or CompareAndSwap stores. For a Load, this is the whole serialized message.
+    /// </summary>
     public ReadOnlySpan<byte> Value { get; private set; }
-    /// <summary>CompareAndSwap without a new value deletes.</summary>
+    /// <summary>Whether the command has a value. A CompareAndSwap without a new value deletes the key.</summary>
     public bool HasValue { get; private set; }
     public ReadOnlySpan<byte> Expected { get; private set; }
     public bool HasExpected { get; private set; }
     public ulong ExpectedModRevision { get; private set; }
     public bool HasExpectedModRevision { get; private set; }
     public long Delta { get; private set; }
-    /// <summary>Of a Put; 0: none.</summary>
+    /// <summary>The lease of a Put, or 0 for none.</summary>
     public ulong Lease { get; private set; }
-    /// <summary>Of a Put: the version that the key has afterwards; 0: one more than before.</summary>
+    /// <summary>The version that a Put gives its key, or 0 to increment the version as usual.</summary>
     public ulong Version { get; private set; }
-    /// <summary>Of a Put, CompareAndSwap or Increment.</summary>
+    /// <summary>The TTL fields of a Put, CompareAndSwap or Increment.</summary>
     public TtlRequest Ttl { get; private set; }
-    /// <summary>The serialized <c>kvstore.statemachine.Transaction</c>, which has a view of its own.</summary>
+    /// <summary>The serialized <c>kvstore.statemachine.Transaction</c>, which is parsed separately.</summary>
     public ReadOnlySpan<byte> Transaction { get; private set; }
-    /// <summary>The serialized puts of a Load, each for <see cref="ReadPut"/>. Empty for other commands.</summary>
+    /// <summary>The serialized puts of a Load, which <see cref="ReadPut"/> parses. Empty for other commands.</summary>
     public readonly PartEnumerator Puts => new(Kind == CommandKind.Load ? Value : default, LoadPutsTag);
     public FenceView Fence { get; private set; }
 
-    /// <summary>The first field beside the oneof that this version does not know; 0: none.</summary>
+    /// <summary>The number of the first unknown field of the Command message, or 0 if there is none.</summary>
     public uint UnknownField { get; private set; }
-    /// <summary>The first field within the command's own message that this version does not know; 0: none.</summary>
+    /// <summary>
+    /// The number of the first unknown field of a nested message, such as Put, or 0 if there is none.
+    /// </summary>
     public uint UnknownBodyField { get; private set; }
     public bool Malformed { get; private set; }
 
@@ -83,7 +89,7 @@ internal ref struct CommandView
                 case SequenceTag:
                     view.Sequence = reader.ReadVarint();
                     break;
-                case IdTag: // the caller's own number for the operation, which says nothing to the state
+                case IdTag: // the caller's id for the operation, which does not affect the state
                     reader.ReadVarint();
                     break;
                 default:
@@ -105,7 +111,8 @@ internal ref struct CommandView
     }
 
     /// <summary>
-    /// The key alone, of a command that has one; of one that is malformed, or names its key twice, any of its bytes.
+    /// Reads only the key of a command, if it has one. If the command is malformed or repeats its key field, the result
+    /// may be any part of its bytes.
     /// </summary>
     public static ReadOnlySpan<byte> KeyOf(ReadOnlySpan<byte> command)
     {
@@ -127,7 +134,7 @@ internal ref struct CommandView
         return default;
     }
 
-    /// <summary>Returns the <see cref="Kind"/> without reading the command's own message.</summary>
+    /// <summary>Returns the <see cref="Kind"/> without parsing the command's nested message.</summary>
     public static CommandKind KindOf(ReadOnlySpan<byte> command)
     {
         var kind = CommandKind.None;
@@ -141,7 +148,9 @@ internal ref struct CommandView
         return kind;
     }
 
-    /// <summary>Protobuf merges a message that comes several times, which equals reading its joined bytes.</summary>
+    /// <summary>
+    /// Protobuf merges repeated occurrences of a message field, which is the same as parsing their concatenated bytes.
+    /// </summary>
     private void ReadTransaction(ReadOnlySpan<byte> bytes, scoped ref ArrayBufferWriter<byte>? merged)
     {
         BeginBody(CommandKind.Transaction);
@@ -174,7 +183,8 @@ internal ref struct CommandView
 
     private void BeginBody(CommandKind kind)
     {
-        // A load must be the only member of the oneof. Earlier releases skip it, and would merge the others instead.
+        // A load must be the only member of the oneof. Earlier releases skip it as an unknown field, and would merge
+        // the other members instead.
         Malformed |= Kind != CommandKind.None && (Kind == CommandKind.Load || kind == CommandKind.Load);
         if (Kind != kind && Kind != CommandKind.None)
             this = new CommandView
@@ -185,7 +195,10 @@ internal ref struct CommandView
         Kind = kind;
     }
 
-    /// <summary>As protobuf has it: the last member of a oneof wins, and the same one twice is merged.</summary>
+    /// <summary>
+    /// Follows the protobuf rules: the last member of a oneof wins, and repeated occurrences of the same member are
+    /// merged.
+    /// </summary>
     private void ReadBody(CommandKind kind, ReadOnlySpan<byte> bytes)
     {
         BeginBody(kind);

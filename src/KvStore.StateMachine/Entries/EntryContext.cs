@@ -4,7 +4,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Entries;
 
-/// <summary>The properties of the entry being applied that its commands depend on.</summary>
+/// <summary>The properties of the entry that is being applied, for use by its commands.</summary>
 internal sealed class EntryContext
 {
     public LogIndex Index { get; private set; }
@@ -15,12 +15,12 @@ internal sealed class EntryContext
     public ulong Now { get; private set; }
 
     /// <summary>
-    /// Follows from the cluster version that the entry names. A replica's own copy of the cluster map cannot decide
-    /// this, because replicas learn of an upgrade at different entries.
+    /// How a key's version overflows, which depends on the cluster version in the entry. A replica's own copy of the
+    /// cluster map cannot decide this, because replicas learn of an upgrade at different entries.
     /// </summary>
     public VersionOverflow VersionOverflow { get; private set; }
 
-    /// <summary>The cluster version that the entry names, which is 0 below version 3.</summary>
+    /// <summary>The cluster version recorded in the entry, or 0 if that version is below 3.</summary>
     public uint ClusterVersion { get; private set; }
 
     /// <summary>The quotas under which the entry's writes are applied.</summary>

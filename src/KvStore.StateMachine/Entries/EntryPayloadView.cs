@@ -1,7 +1,7 @@
 namespace KvStore.StateMachine.Entries;
 
 /// <summary>
-/// The head of one <c>kvstore.statemachine.EntryPayload</c> and its parts, each as it lies in the entry.
+/// A zero-copy view of a serialized <c>kvstore.statemachine.EntryPayload</c>, with its header fields and its commands.
 /// </summary>
 internal ref struct EntryPayloadView
 {
@@ -14,9 +14,9 @@ internal ref struct EntryPayloadView
     private ReadOnlySpan<byte> _bytes;
 
     public ulong GroupTime { get; private set; }
-    /// <summary>0: the entry names none.</summary>
+    /// <summary>The leader's wall clock in Unix seconds, or 0 if the entry has no timestamp.</summary>
     public ulong UnixSecond { get; private set; }
-    /// <summary>0 if the entry was proposed below cluster version 3.</summary>
+    /// <summary>The cluster version recorded in the entry, or 0 if it was proposed below cluster version 3.</summary>
     public uint ClusterVersion { get; private set; }
     public int RangeCommandsCount { get; private set; }
     public int GroupCommandsCount { get; private set; }
@@ -43,8 +43,8 @@ internal ref struct EntryPayloadView
         return view;
     }
 
-    /// <summary>The serialized messages of RangeCommands, in order.</summary>
+    /// <summary>The serialized RangeCommands messages, in order.</summary>
     public readonly PartEnumerator RangeCommands => new(_bytes, RangeCommandsTag);
-    /// <summary>The serialized messages of GroupCommand, in order.</summary>
+    /// <summary>The serialized GroupCommand messages, in order.</summary>
     public readonly PartEnumerator GroupCommands => new(_bytes, GroupCommandTag);
 }

@@ -5,10 +5,10 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Entries;
 
 /// <summary>
-/// Writes a <c>kvstore.statemachine.EntryPayload</c> from parts that are already serialized, so that a leader folds the
-/// batches of its callers into one entry by copying bytes. One writer serves one loop: <see cref="Begin"/>, any number
-/// of Add, <see cref="Finish"/>, and again. At most one OpenSession and one CreateRange an entry (their ids are its log
-/// index).
+/// Writes a <c>kvstore.statemachine.EntryPayload</c> from messages that are already serialized, so that a leader can
+/// combine the batches of its callers into one entry by copying bytes. Each replica loop reuses one writer: it calls
+/// <see cref="Begin"/>, then Add any number of times, then <see cref="Finish"/>. An entry may contain at most one
+/// OpenSession and one CreateRange, because their ids are derived from its log index.
 /// </summary>
 public sealed class EntryPayloadWriter
 {
@@ -18,8 +18,8 @@ public sealed class EntryPayloadWriter
     /// <summary>Bytes written since Begin.</summary>
     public int Length => _buffer.WrittenCount;
 
-    /// <param name="groupTimeMicroseconds">The previous entry's group time plus the proposer's own monotonic time since
-    /// it appended or received that one.</param>
+    /// <param name="groupTimeMicroseconds">The previous entry's group time, plus the time that has passed on the
+    /// proposer's monotonic clock since it appended or received that entry.</param>
     public void Begin(ulong groupTimeMicroseconds)
     {
         _buffer.ResetWrittenCount();
@@ -27,7 +27,9 @@ public sealed class EntryPayloadWriter
         WriteVarint(groupTimeMicroseconds);
     }
 
-    /// <summary>Tells backups when the entry was proposed.</summary>
+    /// <summary>
+    /// Records the time at which the entry is proposed. Continuous backups use it as the timestamp of the writes.
+    /// </summary>
     public void Date(ulong unixSecond)
     {
         WriteVarint(EntryPayloadView.UnixSecondTag);
@@ -41,7 +43,7 @@ public sealed class EntryPayloadWriter
         WriteVarint(version);
     }
 
-    /// <param name="rangeCommands">Serialized <c>RangeCommands</c>, validated.</param>
+    /// <param name="rangeCommands">A serialized <c>RangeCommands</c> that has passed validation.</param>
     public void Add(ReadOnlySpan<byte> rangeCommands)
     {
         WriteVarint(EntryPayloadView.RangeCommandsTag);
@@ -59,7 +61,7 @@ public sealed class EntryPayloadWriter
         _buffer.Advance(size);
     }
 
-    /// <summary>The payload, a copy that the entry may keep.</summary>
+    /// <summary>Returns a copy of the payload, which the entry may keep.</summary>
     public byte[] Finish() => _buffer.WrittenSpan.ToArray();
 
     private void WriteVarint(ulong value)

@@ -2,26 +2,29 @@ using System.Text.Unicode;
 
 namespace KvStore.StateMachine.Entries;
 
-/// <summary>The <c>kvstore.statemachine.Fence</c> of a command as it lies in the entry.</summary>
+/// <summary>A zero-copy view of a command's serialized <c>kvstore.statemachine.Fence</c>.</summary>
 internal ref struct FenceView
 {
     private const uint LockTag = (1 << 3) | WireReader.LengthDelimited;
     private const uint TokenTag = (2 << 3) | WireReader.Varint;
 
-    /// <summary>False: the command carries none.</summary>
+    /// <summary>Whether the command has a fence.</summary>
     public bool IsPresent { get; private set; }
-    /// <summary>The lock's name, as its bytes.</summary>
+    /// <summary>The lock's name in UTF-8.</summary>
     public ReadOnlySpan<byte> Lock { get; private set; }
     public ulong Token { get; private set; }
     public uint UnknownField { get; private set; }
     public bool Malformed { get; private set; }
     /// <summary>
-    /// A name was given that is not UTF-8, be it one that a later field replaced. The generated code refuses such
-    /// bytes, so callers may not propose them; what is in a log applies by the last name.
+    /// Whether any occurrence of the name field is invalid UTF-8, even if a later occurrence replaces it. The generated
+    /// parser rejects such bytes, so validation rejects them too. If they are already in a log, apply uses the last
+    /// name.
     /// </summary>
     public bool HasMalformedName { get; private set; }
 
-    /// <summary>Merges into what an earlier field of the same command said, as protobuf has it.</summary>
+    /// <summary>
+    /// Reads a fence and merges it into an earlier occurrence of the same field, as protobuf requires.
+    /// </summary>
     public static FenceView Read(ReadOnlySpan<byte> bytes, scoped in FenceView earlier)
     {
         var view = new FenceView

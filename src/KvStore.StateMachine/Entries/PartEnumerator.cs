@@ -1,8 +1,8 @@
 namespace KvStore.StateMachine.Entries;
 
 /// <summary>
-/// The messages that a serialized message holds in one field, as they lie in its bytes, in order. Ends early where the
-/// bytes are malformed.
+/// Enumerates the serialized messages of one repeated protobuf field, in order and without copying. The enumeration
+/// stops early at malformed bytes.
 /// </summary>
 internal ref struct PartEnumerator(ReadOnlySpan<byte> bytes, uint wanted)
 {

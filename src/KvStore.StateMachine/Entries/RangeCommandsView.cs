@@ -5,8 +5,8 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.StateMachine.Entries;
 
 /// <summary>
-/// The head of one <c>kvstore.statemachine.RangeCommands</c> (wire form: also a <c>kvstore.v1.Batch</c>); its commands
-/// come by <see cref="Commands"/>.
+/// A zero-copy view of the header fields of a serialized <c>kvstore.statemachine.RangeCommands</c>, or of a
+/// <c>kvstore.v1.Batch</c>, which has the same wire format. <see cref="Commands"/> enumerates its commands.
 /// </summary>
 internal ref struct RangeCommandsView
 {
@@ -22,13 +22,13 @@ internal ref struct RangeCommandsView
     private ReadOnlySpan<byte> _bytes;
 
     public RangeRoute Route { get; private set; }
-    /// <summary>Index 0: no session.</summary>
+    /// <summary>The client session. Its index is 0 if the batch has no session.</summary>
     public SessionId Session { get; private set; }
     public ulong LowestAwaited { get; private set; }
     public int Count { get; private set; }
-    /// <summary>The first field that this version does not know; 0: none.</summary>
+    /// <summary>The number of the first unknown field, or 0 if there is none.</summary>
     public uint UnknownField { get; private set; }
-    /// <summary>The head could not be read; a command may still be malformed in itself.</summary>
+    /// <summary>Whether the header fields are malformed. A command can be malformed even if this is false.</summary>
     public bool Malformed { get; private set; }
 
     public static RangeCommandsView Read(ReadOnlySpan<byte> bytes)
@@ -48,7 +48,7 @@ internal ref struct RangeCommandsView
                     reader.ReadBytes();
                     view.Count++;
                     break;
-                case TimeoutTag: reader.ReadVarint(); break; // was for the node that took the batch
+                case TimeoutTag: reader.ReadVarint(); break; // only the receiving node uses the timeout
                 default:
                     view.NoteUnknown(tag);
                     reader.Skip(tag);
@@ -71,10 +71,10 @@ internal ref struct RangeCommandsView
 
     public readonly CommandEnumerator Commands => new(CommandBytes);
 
-    /// <summary>Each command as it lies in the bytes. Only over a head that was not malformed.</summary>
+    /// <summary>The serialized commands. Valid only if the header is not malformed.</summary>
     public readonly PartEnumerator CommandBytes => CommandBytesOf(_bytes);
 
-    /// <summary>The same for who has no use for the head.</summary>
+    /// <summary>Enumerates the serialized commands of a batch without parsing its header.</summary>
     public static PartEnumerator CommandBytesOf(ReadOnlySpan<byte> bytes) => new(bytes, CommandTag);
 
     private void ReadRoute(ReadOnlySpan<byte> route)
@@ -102,7 +102,7 @@ internal ref struct RangeCommandsView
         if (UnknownField == 0) UnknownField = tag >> 3;
     }
 
-    /// <summary>The commands in order. Only over a head that was not malformed.</summary>
+    /// <summary>Enumerates the commands in order. Valid only if the header is not malformed.</summary>
     public ref struct CommandEnumerator(PartEnumerator parts)
     {
         private PartEnumerator _parts = parts;

@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 namespace KvStore.StateMachine.Entries;
 
 /// <summary>
-/// Reads the protobuf wire format from a span without making objects. What it cannot read sets <see cref="Malformed"/>
-/// and ends every loop; nothing throws. It accepts and refuses the same bytes as the generated code (a test compares
-/// them), but leaves it to its callers whether text is UTF-8.
+/// Reads the protobuf wire format from a span without allocating. It never throws: invalid input sets
+/// <see cref="Malformed"/> and skips to the end. It accepts and rejects the same bytes as the generated parser, which a
+/// test verifies, except that callers must check that strings are valid UTF-8.
 /// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 {
@@ -16,7 +16,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     private const uint EndGroup = 4;
     public const uint Fixed32 = 5;
 
-    /// <summary>The nesting at which protobuf's own parser gives up.</summary>
+    /// <summary>The nesting depth at which protobuf's own parser fails.</summary>
     private const int GroupDepthMax = 100;
     private const int VarintBytesMax = 10;
 
@@ -25,10 +25,10 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     public bool Malformed { get; private set; }
 
-    /// <summary>How much was read; the end of the bytes when they are malformed.</summary>
+    /// <summary>The number of bytes read. After malformed input, this is the length of the input.</summary>
     public readonly int Position => _position;
 
-    /// <summary>False at the end, and after anything malformed.</summary>
+    /// <summary>Reads the next tag. Returns false at the end of the input, and after malformed input.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryReadTag(out uint tag)
     {
@@ -73,7 +73,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return 0;
     }
 
-    /// <summary>A sint64.</summary>
+    /// <summary>Reads a sint64 value.</summary>
     public long ReadZigZag()
     {
         var value = ReadVarint();
@@ -93,7 +93,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return result;
     }
 
-    /// <summary>Passes over the value of a field that nobody here knows.</summary>
+    /// <summary>Skips the value of an unknown field.</summary>
     public void Skip(uint tag) => Skip(tag, 0);
 
     private void Skip(uint tag, int depth)

@@ -8,12 +8,15 @@ namespace KvStore.StateMachine.Expiry;
 /// <summary>Applies <see cref="ExpireKeys"/>.</summary>
 internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, ExpirySchedule schedule)
 {
-    /// <summary>How many keys <see cref="ExpireOverdue"/> deletes. Frozen.</summary>
+    /// <summary>
+    /// The maximum number of keys that <see cref="ExpireOverdue"/> deletes. It must never change, because all replicas
+    /// must agree.
+    /// </summary>
     private const uint OverdueKeysMax = 100;
 
     /// <summary>
-    /// Deletes due keys, starting with the range that has the earliest deadline. Each range gains one revision at most.
-    /// Locked keys are skipped.
+    /// Deletes expired keys, starting with the range that has the earliest deadline. Each range gains at most one
+    /// revision. Locked keys are skipped.
     /// </summary>
     public CommandResult Expire(ExpireKeys command, ulong now)
     {
@@ -24,7 +27,7 @@ internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, Ex
         return new CommandResult(CommandStatus.Ok, default) { HasMoreDue = NextDue(now) is not null, Count = deleted };
     }
 
-    /// <summary>Deletes the keys that have been due for the longest time. It costs little if there are none.</summary>
+    /// <summary>Deletes the keys that expired longest ago. The call is cheap if no key has expired.</summary>
     public void ExpireOverdue(ulong now)
     {
         if (NextDue(now) is not null) Expire(new ExpireKeys { KeysMax = OverdueKeysMax }, now);

@@ -10,14 +10,16 @@ namespace KvStore.StateMachine.Expiry;
 internal sealed class ExpiryIndex
 {
     private readonly SortedSet<Item> _items = new(new ByDeadline());
-    /// <summary>Due keys that are locked. They are set aside so that the leader does not spin.</summary>
+    /// <summary>
+    /// Expired keys that are locked. They are set aside so that the leader does not propose their expiry in a loop.
+    /// </summary>
     private readonly SortedSet<Item> _deferred = new(new ByDeadline());
     /// <summary>Holds the key of a lookup, so that a removal allocates nothing.</summary>
     private byte[] _lookupKey = [];
 
     public ExpiryIndex(IEnumerable<(byte[] Key, ulong Deadline)> keys)
     {
-        // The set's own constructor would first copy all items into an array.
+        // Add the items one by one, because the set's constructor would first copy them all into an array.
         foreach (var (key, deadline) in keys) _items.Add(new Item(deadline, key));
     }
 
@@ -47,7 +49,7 @@ internal sealed class ExpiryIndex
         _deferred.Clear();
     }
 
-    /// <summary>Removes the keys that have left with the other part of a split.</summary>
+    /// <summary>Removes the keys outside the part of the range that stays in this group after a split.</summary>
     public void KeepOnly(RangeDescriptor kept)
     {
         _items.RemoveWhere(item => !kept.Contains(item.Key.Span));

@@ -4,7 +4,7 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.StateMachine.Expiry;
 
 /// <summary>
-/// Keeps the expiry indexes of a group's ranges up to date, and publishes to the leader when the next key is due.
+/// Keeps the expiry indexes of a group's ranges up to date, and publishes the next key deadline for the leader.
 /// </summary>
 internal sealed class ExpirySchedule
 {
@@ -25,7 +25,8 @@ internal sealed class ExpirySchedule
     public ulong NextDeadline => Volatile.Read(ref _nextDeadline);
 
     /// <summary>
-    /// How often a key without a TTL was given one since this replica started. Not replicated state. Thread-safe.
+    /// How many times a key without a TTL has received a TTL since this replica started. The count is not replicated.
+    /// Thread-safe.
     /// </summary>
     public long KeysAdded => Volatile.Read(ref _keysAdded);
 
@@ -39,8 +40,8 @@ internal sealed class ExpirySchedule
     }
 
     /// <summary>
-    /// Sets aside the locked keys at the head of the range's due keys. Which keys are set aside is not replicated: a
-    /// replica that has restarted finds them locked again, and so deletes the same keys as the others.
+    /// Sets aside the range's earliest expired keys as long as they are locked. The set of deferred keys is not
+    /// replicated: a restarted replica finds the same keys locked, and so deletes the same keys as the other replicas.
     /// </summary>
     public void DeferLockedKeys(HostedRange range, ulong now)
     {
@@ -53,7 +54,9 @@ internal sealed class ExpirySchedule
         }
     }
 
-    /// <summary>Key locks have been released, so deferred keys may be due again.</summary>
+    /// <summary>
+    /// Called after key locks were released. Returns the deferred keys that are now unlocked to the schedule.
+    /// </summary>
     public void ResumeUnlockedKeys()
     {
         if (!_hasDeferredKeys) return;
@@ -62,13 +65,15 @@ internal sealed class ExpirySchedule
             _hasDeferredKeys |= range.Expiries.Resume(key => _parts.IsLocked(range.Descriptor.Keyspace, key.Span));
     }
 
-    /// <summary>Frees the indexes of a state that a snapshot replaces, before the new state builds its own.</summary>
+    /// <summary>
+    /// Frees the indexes when a Raft snapshot replaces the state, before the new state builds its own indexes.
+    /// </summary>
     public void Abandon()
     {
         foreach (var range in _ranges.All) range.Expiries.Clear();
     }
 
-    /// <summary>A range has been closed, reopened, added or removed.</summary>
+    /// <summary>Called when a range has been closed, reopened, added or removed.</summary>
     public void RangesChanged() => _hasChanged = true;
 
     /// <summary>Called at the end of each entry.</summary>

@@ -6,7 +6,7 @@ namespace KvStore.StateMachine.Expiry;
 /// </summary>
 public static class KeyTtl
 {
-    /// <summary>The longest TTL, about 285 years. Frozen, because apply checks it.</summary>
+    /// <summary>The longest TTL, about 285 years. It must never change, because apply checks it.</summary>
     public const ulong MillisecondsMax = 9_000_000_000_000;
 
     /// <summary>A deadline that group time never reaches.</summary>

@@ -1,6 +1,6 @@
 namespace KvStore.StateMachine.Expiry;
 
-/// <summary>What a write asks for its key's TTL. The default value clears the TTL.</summary>
+/// <summary>The TTL that a write requests for its key. The default value clears the TTL.</summary>
 /// <param name="Milliseconds">The new TTL; 0 for none.</param>
 /// <param name="Keep">Whether an existing deadline takes precedence over <paramref name="Milliseconds"/>.</param>
 internal readonly record struct TtlRequest(ulong Milliseconds, bool Keep)

@@ -6,26 +6,32 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>
-/// Reads the moving records of a source range, with their history, as chunks for the target. The source does not
-/// compact meanwhile, so a reader on any replica can continue at the target's position. One thread at a time uses it,
-/// and it may wait for the disk.
+/// Reads the records that a hand-off moves, with their history, as chunks for the target group. The source does not
+/// compact during the hand-off, so a reader on any replica can continue at the target's position. Only one thread may
+/// use the reader at a time, and a read may block on the disk.
 /// </summary>
 internal sealed class ChunkReader(OutgoingHandOff source) : IDisposable
 {
     private RangeSnapshot? _snapshot;
-    /// <summary>Its current record is the first one at or after <see cref="_position"/>.</summary>
+    /// <summary>
+    /// The record enumerator. Its current record is the first one at or after <see cref="_position"/>.
+    /// </summary>
     private IEnumerator<(RecordId Id, byte[] Record)>? _records;
     private RecordPosition? _position;
 
-    /// <summary>Whether the target has every record that the source has published. After Close, that is all.</summary>
+    /// <summary>
+    /// Whether the target has every record that the source has published. After Close, no more records follow.
+    /// </summary>
     public bool IsCaughtUp(RecordPosition target) => target.Revision > source.Store.Revision.Value;
 
-    /// <summary>Reads the chunk that starts at a position. Reading on at the end of the last chunk is cheap.</summary>
+    /// <summary>
+    /// Reads the chunk that starts at a position. Continuing at the end of the previous chunk is cheap.
+    /// </summary>
     /// <param name="from">The target's position, or the end of the previous chunk.</param>
     /// <param name="sourceTime">The current group time of the source.</param>
     /// <param name="bytesMax">The chunk ends with the record that reaches this size.</param>
     /// <exception cref="SnapshotEndedException">The hand-off has ended, or the store was replaced.</exception>
-    /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
+    /// <exception cref="RecordDamagedException">A record is corrupt.</exception>
     public StageRecords Read(RecordPosition from, ulong sourceTime, int bytesMax = HandOffSteps.ChunkBytes)
     {
         var hasMore = (_records is not null && from.Equals(_position)) || Seek(from);
@@ -33,7 +39,7 @@ internal sealed class ChunkReader(OutgoingHandOff source) : IDisposable
         {
             From = from, CompactRevision = _snapshot!.Description.CompactRevision.Value, SourceTimeUs = sourceTime,
         };
-        // An exception must not leave the reader in the middle of a chunk.
+        // Clear the position, so that the next call seeks again if an exception interrupts this chunk.
         _position = null;
         for (var bytes = 0; hasMore && bytes < bytesMax; hasMore = _records.MoveNext())
         {

@@ -12,14 +12,15 @@ using Step = KvStore.StateMachine.Protos.Commands.HandOffStep.StepOneofCase;
 namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>
-/// Passes the steps of a hand-off to the group's role in it, and ignores late ones (docs/internals/ranges.md).
+/// Dispatches the steps of a hand-off to the source or target logic, and ignores steps of hand-offs that have ended
+/// (docs/internals/ranges.md).
 /// </summary>
 internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTable leases, ExpirySchedule expiries,
     EffectHash hash, HandOffSource source, HandOffTarget target)
 {
     private HandOffStatus _status = HandOffStatus.None;
     private ulong _lastEnded;
-    /// <summary>No client session with a greater index has left this group with a range.</summary>
+    /// <summary>An upper bound on the indexes of the client sessions that have left this group with a range.</summary>
     private ulong _lastDeparture;
     /// <summary>
     /// The incoming hand-off whose Finish and later writes a recovery may have lost, or zero. Its range must not reuse
@@ -27,14 +28,15 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
     /// </summary>
     private ulong _recoveredArrival;
 
-    /// <summary>Safe to read from any thread.</summary>
+    /// <summary>The current status of the group's hand-offs. Safe to read from any thread.</summary>
     public HandOffStatus Status => Volatile.Read(ref _status);
 
     private HandOff? Current => source.Current?.HandOff ?? target.Current;
 
     /// <param name="step">The step.</param>
-    /// <param name="sessionIndex">The index that a client session has if this entry opens it.</param>
-    /// <param name="floor">The number above which the newest recovery or restore has started the group.</param>
+    /// <param name="sessionIndex">The index that a client session would get if this entry opened it.</param>
+    /// <param name="floor">The value above which the most recent recovery or restore restarted the group's
+    /// counters.</param>
     public CommandResult Apply(HandOffStep step, ulong sessionIndex, Revision floor)
     {
         if (step.HandOff is not { Sources.Count: 1 or 2, Moved: not null }) return StepResults.Invalid;
@@ -46,7 +48,9 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
         return result;
     }
 
-    /// <summary>A recovery or a restore has raised the revisions of all ranges and compacted their history.</summary>
+    /// <summary>
+    /// Called after a recovery or a restore has raised the revisions of all ranges and compacted their history.
+    /// </summary>
     public void Interrupt()
     {
         if (target.Current is { } incoming) _recoveredArrival = incoming.Id;
@@ -55,7 +59,9 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
         Publish();
     }
 
-    /// <summary>Null if the group has never taken part in a hand-off, so that its state keeps its encoding.</summary>
+    /// <summary>
+    /// Returns null if the group has never taken part in a hand-off, so that the encoding of its state is unchanged.
+    /// </summary>
     public HandOffsState? Capture() => !ranges.HasHandOffs ? null : new HandOffsState
     {
         LastEnded = _lastEnded, LastDeparture = _lastDeparture, Outgoing = source.Capture(),
@@ -114,7 +120,7 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
         var result = isSource ? source.Release(handOff)
             : finish.Force ? target.OpenRemains(handOff, sessionIndex)
             : target.Open(handOff, _lastDeparture, _recoveredArrival == handOff.Id ? floor : Revision.Zero);
-        // Only a recovery leaves the target of a committed hand-off without a complete copy.
+        // The target of a committed hand-off can lack a complete copy only after a recovery.
         if (!isSource && result.Status != CommandStatus.Ok) _recoveredArrival = handOff.Id;
         if (result.Status != CommandStatus.Ok) return result;
         if (isSource && !handOff.IsMerge) _lastDeparture = sessionIndex;

@@ -23,7 +23,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         if (Refusal(handOff, leaving) is { } reason) return StepResults.Failed(reason);
         if (Current is not null)
         {
-            // The seal of a second copy must show the target that the hand-off is committed.
+            // If a committed hand-off is copied again, its Seal step must tell the target that it is committed.
             if (handOff.Phase == HandOffPhase.Committed) Current = Current with { HandOff = handOff };
             return StepResults.Unchanged;
         }
@@ -53,14 +53,17 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         return StepResults.Changed;
     }
 
-    /// <summary>Applies an abort.</summary>
+    /// <summary>Applies an aborted hand-off by reopening the source ranges.</summary>
     public void Reopen()
     {
         ranges.SetLeaving(Locate(Current!.HandOff) ?? [], null);
         Current = null;
     }
 
-    /// <summary>Applies a commit. The meta group's decision holds even if a recovery has lost the Close here.</summary>
+    /// <summary>
+    /// Applies a committed hand-off. The meta group's decision is binding even if this group has lost the Close step in
+    /// a recovery.
+    /// </summary>
     public CommandResult Release(HandOff handOff)
     {
         if (Locate(handOff) is { } leaving)
@@ -110,7 +113,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         (state.Revision, state.CompactRevision) = (range.Revision.Value, range.Store.CompactRevision.Value);
         state.Sessions.AddRange(sessions.Export(range));
         state.Interrupted = outgoing.IsInterrupted;
-        // The target's leader copies the quota from the cluster map as well, but the range may open before that.
+        // The target's leader also copies the quota from the cluster map, but the range may open before it does.
         if (entry.ClusterVersion >= ClusterVersions.CompleteHandOffs)
             state.Quota = entry.Keyspaces.Quotas.GetValueOrDefault(range.Descriptor.Keyspace);
         if (outgoing.HandOff.Kept is null) (state.Keys, state.Bytes) = (range.Store.Keys, range.Store.Bytes);
@@ -130,7 +133,10 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         merge.Run(pair[0], pair[1], handOff.Moved);
     }
 
-    /// <summary>A committed hand-off is copied again only after a recovery, and nothing may prevent that.</summary>
+    /// <summary>
+    /// Returns why the hand-off cannot proceed, or null. A committed hand-off is copied again only after a recovery,
+    /// and that copy must not be refused.
+    /// </summary>
     private string? Refusal(HandOff handOff, HostedRange[] leaving)
     {
         if (handOff.Phase == HandOffPhase.Committed) return null;

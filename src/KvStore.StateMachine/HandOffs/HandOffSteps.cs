@@ -10,20 +10,24 @@ namespace KvStore.StateMachine.HandOffs;
 /// <summary>Builds the commands that the driver of a hand-off proposes, and reads their results.</summary>
 internal static class HandOffSteps
 {
-    /// <summary>The size at which a chunk of records, or a piece of the closed state, is cut.</summary>
+    /// <summary>The size at which records, or the state of a closed range, are split into chunks.</summary>
     public const int ChunkBytes = 256 << 10;
 
-    /// <summary>For the source group.</summary>
+    /// <summary>Builds the Start step for the source group.</summary>
     public static GroupCommand Start(HandOff handOff) => Step(handOff, new() { Start = new StartHandOff() });
 
-    /// <summary>For the target group. Without a chunk, the step only asks for the target's progress.</summary>
+    /// <summary>
+    /// Builds the Stage step for the target group. Without a chunk, the step only asks for the target's progress.
+    /// </summary>
     public static GroupCommand Stage(HandOff handOff, StageRecords? chunk = null) =>
         Step(handOff, new() { Stage = chunk ?? new StageRecords() });
 
-    /// <summary>For the target group. The first step of a round has no answers.</summary>
+    /// <summary>
+    /// Builds the AdmitLeases step for the target group. The first step of a round has no answers from lease owners.
+    /// </summary>
     /// <param name="handOff">The hand-off.</param>
     /// <param name="asked">The announced leases whose owners have answered <see cref="RegisterLeases"/>.</param>
-    /// <param name="ended">Those of them that are not alive.</param>
+    /// <param name="ended">The leases among them that are no longer alive.</param>
     public static GroupCommand AdmitLeases(HandOff handOff, IEnumerable<LeaseTicket> asked,
         IReadOnlyCollection<ulong> ended) => Step(handOff, new()
     {
@@ -45,10 +49,12 @@ internal static class HandOffSteps
     public static IReadOnlyCollection<ulong> EndedLeases(in CommandResult registered) =>
         EndLeases.Parser.ParseFrom(registered.Response ?? []).Leases;
 
-    /// <summary>For the source group.</summary>
+    /// <summary>Builds the Close step for the source group.</summary>
     public static GroupCommand Close(HandOff handOff) => Step(handOff, new() { Close = new CloseRange() });
 
-    /// <summary>For the target group, once it has all records and no unsettled lease.</summary>
+    /// <summary>
+    /// Builds a Seal step for the target group. The target must already have all records and no unsettled lease.
+    /// </summary>
     /// <param name="closed">The source's hand-off after Close.</param>
     /// <param name="offset">The target's <see cref="HandOffProgress.StateBytes"/>.</param>
     /// <param name="sourceTime">The current group time of the source.</param>
@@ -66,22 +72,30 @@ internal static class HandOffSteps
         });
     }
 
-    /// <summary>For the target group and then the source group, with the outcome from the cluster map.</summary>
+    /// <summary>
+    /// Builds the Finish step, which carries the outcome from the cluster map to the target group and then to the
+    /// source group.
+    /// </summary>
     public static GroupCommand Finish(HandOff decided)
     {
         Invariant.That(decided.Phase != HandOffPhase.Copying, "only the meta group decides a hand-off");
         return Step(decided, new() { Finish = new FinishHandOff() });
     }
 
-    /// <summary>For the meta group, once the target is sealed or the ranges of a merge are closed.</summary>
+    /// <summary>
+    /// Builds the Commit command for the meta group. It is proposed once the target is sealed or the ranges of a merge
+    /// are closed.
+    /// </summary>
     public static GroupCommand Commit(HandOff handOff) =>
         new() { ChangeClusterMap = new() { CommitHandOff = handOff.Id } };
 
-    /// <summary>For the meta group.</summary>
+    /// <summary>Builds the Abort command for the meta group.</summary>
     public static GroupCommand Abort(HandOff handOff, string reason) =>
         new() { ChangeClusterMap = new() { AbortHandOff = new() { Id = handOff.Id, Reason = reason } } };
 
-    /// <summary>For the meta group, once both groups have applied <see cref="Finish"/>.</summary>
+    /// <summary>
+    /// Builds the End command for the meta group. It is proposed once both groups have applied <see cref="Finish"/>.
+    /// </summary>
     public static GroupCommand End(HandOff handOff) => new() { ChangeClusterMap = new() { EndHandOff = handOff.Id } };
 
     /// <summary>Reads the successful result of Stage, AdmitLeases or Seal.</summary>

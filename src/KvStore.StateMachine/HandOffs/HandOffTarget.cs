@@ -20,12 +20,15 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
 
     public HandOff? Current => _staging?.HandOff;
 
-    /// <summary>Everything that has arrived of one hand-off.</summary>
+    /// <summary>The data that the target has received for one hand-off.</summary>
     private sealed record Staging(HandOff HandOff, StagedRecords Records, StagedLeases Leases)
     {
         public List<ByteString> Pieces { get; } = [];
 
-        /// <summary>Null until all pieces have arrived. Its times are in this group's time.</summary>
+        /// <summary>
+        /// The state of the closed source range, or null until all its pieces have arrived. Its times have been
+        /// converted to this group's time.
+        /// </summary>
         public ClosedRangeState? Closed { get; set; }
 
         public ulong PieceBytes => (ulong)Pieces.Sum(piece => (long)piece.Length);
@@ -42,7 +45,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         if (!staging.Records.Position.Equals(chunk.From)) return Report(StepResults.Unchanged);
         if (staging.Records.Refusal(chunk) is { } reason) return StepResults.Failed(reason);
         staging.Records.Add(chunk, new TimeShift(chunk.SourceTimeUs, entry.Now));
-        // Only after a recovery does the source have revisions beyond a closed state that it has sent.
+        // Records newer than the received closed state make that state obsolete. This happens only after a recovery.
         if (staging.Closed?.Revision < staging.Records.Range.Revision.Value) staging.Closed = null;
         return Report(StepResults.Changed);
     }
@@ -86,22 +89,23 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         return Report(StepResults.Changed);
     }
 
-    /// <summary>Applies an abort.</summary>
+    /// <summary>Applies an aborted hand-off by discarding the staged data.</summary>
     public void Discard()
     {
         ranges.DiscardStaged();
         _staging = null;
     }
 
-    /// <summary>Applies a commit.</summary>
+    /// <summary>Applies a committed hand-off by opening the staged range.</summary>
     /// <param name="handOff">The committed hand-off.</param>
     /// <param name="sessionFloor">See <see cref="RangeProperties.SessionFloor"/>.</param>
-    /// <param name="revisionFloor">No revision that the range may have had in this group is greater.</param>
+    /// <param name="revisionFloor">An upper bound on the revisions that the range may have had in this group.</param>
     public CommandResult Open(HandOff handOff, ulong sessionFloor, Revision revisionFloor)
     {
         if (_staging is not { IsSealed: true, Closed: { } closed } staging)
         {
-            // The source may have been recovered as well, so its records need not continue those that are here.
+            // Discard the partial copy. The source may have been recovered too, so its records may not continue the
+            // staged ones.
             Discard();
             return StepResults.Failed($"group {group} has lost records of hand-off {handOff.Id} in a recovery");
         }
@@ -109,11 +113,13 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
     }
 
     /// <summary>
-    /// Applies a commit after a recovery has lost steps that the source can no longer repeat. The range opens with the
-    /// records that are left, above every revision that it may have had, and no earlier session counts for it.
+    /// Applies a committed hand-off after a recovery has lost steps that the source can no longer repeat. The range
+    /// opens with the remaining records, above every revision that it may have had. No earlier client session is valid
+    /// for it.
     /// </summary>
     /// <param name="handOff">The committed hand-off.</param>
-    /// <param name="sessionIndex">This entry's index plus the number above which the recovery has started.</param>
+    /// <param name="sessionIndex">This entry's index plus the value above which the recovery restarted the
+    /// counters.</param>
     public CommandResult OpenRemains(HandOff handOff, ulong sessionIndex)
     {
         if (Begin(handOff) is { } refused) return refused;
@@ -222,7 +228,10 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         }
     }
 
-    /// <summary>Returns null if the pieces do not belong together, which only a recovery can cause.</summary>
+    /// <summary>
+    /// Joins and parses the pieces of the closed state. Returns null if they do not belong together, which can happen
+    /// only after a recovery.
+    /// </summary>
     private static ClosedRangeState? Assemble(List<ByteString> pieces, TimeShift shift)
     {
         var bytes = new MemoryStream();

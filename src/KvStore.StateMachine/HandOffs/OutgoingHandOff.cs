@@ -4,10 +4,10 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.HandOffs;
 
-/// <summary>A hand-off as its source group has applied it. Immutable.</summary>
-/// <param name="HandOff">As it was begun. Only the cluster map knows the outcome.</param>
-/// <param name="Phase">How far the source is.</param>
-/// <param name="Store">The source range, or the lower one of a merge.</param>
+/// <summary>The state of a hand-off in its source group. Immutable.</summary>
+/// <param name="HandOff">The hand-off as it was when it began. Only the cluster map has the outcome.</param>
+/// <param name="Phase">The progress of the source group.</param>
+/// <param name="Store">The store of the source range. In a merge, this is the lower range.</param>
 internal sealed record OutgoingHandOff(HandOff HandOff, SourcePhase Phase, RangeReader Store)
 {
     /// <summary>The serialized ClosedRangeState. It is empty before Close and in a merge.</summary>

@@ -17,7 +17,10 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
     /// <summary>False if this entry has already created a range.</summary>
     public bool CanRunNow => ranges.IsUnused(NewStay);
 
-    /// <summary>Whether <see cref="Prepare"/> comes first, so that a refused merge turns no transaction away.</summary>
+    /// <summary>
+    /// Whether <see cref="Prepare"/> runs before the ranges stop accepting prepared parts. In that order, a refused
+    /// merge causes no transaction to be rejected.
+    /// </summary>
     public bool IsCheckedBeforeDraining => RecordsSkips;
 
     private bool RecordsSkips => entry.ClusterVersion >= ClusterVersions.CompleteHandOffs;
@@ -25,8 +28,9 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
     private Stay NewStay => new(entry.Index.Value);
 
     /// <summary>
-    /// Without <see cref="SkippedRevisions"/>, watchers lose nothing only if both ranges reach the same revision well
-    /// before the merge. Earlier cluster versions therefore raise the lower one at every attempt.
+    /// Begins a merge. Without <see cref="SkippedRevisions"/>, watchers can miss events unless both ranges reach the
+    /// same revision well before the merge. Cluster versions without that feature therefore raise the lower revision at
+    /// every attempt.
     /// </summary>
     public void Start(HostedRange[] pair)
     {
@@ -103,7 +107,9 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
         }
     }
 
-    /// <summary>The properties of a range after it has skipped to the revision.</summary>
+    /// <summary>
+    /// Returns the properties that a range has after its revision is raised to the given one without a write.
+    /// </summary>
     private RangeProperties PropertiesAt(Revision revision, HostedRange range) => !RecordsSkips ? range.Properties
         : range.Properties with
         {

@@ -4,8 +4,8 @@ using KvStore.StateMachine.Leases;
 namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>
-/// The leases of the staged keys. Another group's lease is settled once this group has confirmed it or has learned that
-/// it ended. From then on, the lease table alone says whether the lease is alive.
+/// The leases of the keys that a hand-off has staged. Another group's lease is settled once this group has confirmed it
+/// or has learned that it ended. From then on, only the lease table determines whether the lease is alive.
 /// </summary>
 internal sealed class StagedLeases(GroupId group)
 {
@@ -14,13 +14,15 @@ internal sealed class StagedLeases(GroupId group)
     private readonly SortedSet<LeaseId> _settled = [];
     private readonly SortedSet<LeaseId> _unsettled = [];
 
-    /// <summary>In key order.</summary>
+    /// <summary>The staged keys that have a lease, in key order.</summary>
     public IReadOnlyCollection<KeyValuePair<AttachedKey, LeaseId>> Keys => _keys;
 
-    /// <summary>In order of id.</summary>
+    /// <summary>The settled leases, in order of id.</summary>
     public IReadOnlyCollection<LeaseId> Settled => _settled;
 
-    /// <summary>In order of id. Each of them has at least one staged key.</summary>
+    /// <summary>
+    /// The leases that are not settled yet, in order of id. Each of them has at least one staged key.
+    /// </summary>
     public IReadOnlyCollection<LeaseId> Unsettled => _unsettled;
 
     /// <summary>Records the lease of a key's newest version, which may be none.</summary>

@@ -7,12 +7,14 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>
-/// Fills the staged range from chunks. Checkpoints and Raft snapshots cut a range between revisions, so the records of
-/// a revision wait in the group's state until that revision is complete.
+/// Fills the staged range from chunks. Checkpoints and Raft snapshots contain only complete revisions of a range, so
+/// the records of a revision are buffered in the group's state until that revision is complete.
 /// </summary>
 internal sealed class StagedRecords(HostedRange range, StagedLeases leases, EffectHash hash)
 {
-    /// <summary>The most bytes of one revision that may wait. Frozen.</summary>
+    /// <summary>
+    /// The maximum size of the buffered records of one revision. It must never change, because all replicas must agree.
+    /// </summary>
     private const long PendingBytesMax = 64L << 20;
 
     private readonly List<ByteString> _pending = [];
@@ -20,14 +22,14 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
 
     public HostedRange Range => range;
 
-    /// <summary>The first record that has not arrived. Must not be modified.</summary>
+    /// <summary>The position of the first record that has not arrived. The message must not be modified.</summary>
     public RecordPosition Position { get; private set; } = new() { Revision = 1 };
 
     public IReadOnlyList<ByteString> Pending => _pending;
 
     /// <summary>
-    /// The compaction revision of the first chunk, or null before it. If the source compacts later, the copy can miss
-    /// the tombstones of keys that it has staged.
+    /// The source's compaction revision in the first chunk, or null until that chunk arrives. If the source compacts
+    /// later, the copy can miss the tombstones of keys that are already staged.
     /// </summary>
     public ulong? SourceCompactRevision { get; private set; }
 
@@ -88,7 +90,7 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
             else Keep(record);
         }
         range.RaiseTo(new Revision(Position.Revision - 1));
-        // Compacting along the way lets the keys without history leave memory during the copy.
+        // Compact during the copy, so that keys whose history is no longer needed do not stay in memory.
         range.Store.Compact(new Revision(Math.Min(chunk.CompactRevision, range.Revision.Value)));
     }
 

@@ -6,10 +6,10 @@ namespace KvStore.StateMachine.HandOffs;
 /// </summary>
 internal readonly record struct TimeShift(ulong SourceNow, ulong TargetNow)
 {
-    /// <summary>The result is never 0, which means that there is no deadline.</summary>
+    /// <summary>Converts a deadline. The result is never 0, because 0 stands for no deadline.</summary>
     public ulong Deadline(ulong time) => time == ulong.MaxValue
         ? time : (ulong)Int128.Clamp((Int128)time + TargetNow - SourceNow, 1, ulong.MaxValue);
 
-    /// <summary>For a time in the past.</summary>
+    /// <summary>Converts a past time. The result is never later than the target's current time.</summary>
     public ulong Past(ulong time) => Math.Min(Deadline(time), TargetNow);
 }

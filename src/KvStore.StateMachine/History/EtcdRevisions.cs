@@ -14,12 +14,13 @@ internal sealed class EtcdRevisions(RangeTable ranges, EffectHash hash, EntryCon
 {
     private bool IsEnabled => entry.ClusterVersion >= ClusterVersions.Etcd;
 
-    /// <summary>The revision with which the current entry creates a range.</summary>
+    /// <summary>Returns the initial revision of a range that the current entry creates.</summary>
     public Revision FirstOf(RangeDescriptor range) => range.IsEtcd && IsEnabled ? Revision.Zero.Next : Revision.Zero;
 
     /// <summary>
-    /// The continuous backup of an earlier release would take a revision without a write for a gap in its log, so the
-    /// revision stays until that backup has been upgraded or removed.
+    /// Whether the revision may be raised without a write. The continuous backup of an earlier release would mistake
+    /// such a revision for a gap in its log, so the revision is not raised until that backup has been upgraded or
+    /// removed.
     /// </summary>
     public static bool MaySkipRevision(HeldHistory held) => held.Holds.All(hold => hold.FollowsMoves || hold.IsLost);
 

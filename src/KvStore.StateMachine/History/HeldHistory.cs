@@ -6,13 +6,17 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.History;
 
 /// <summary>
-/// The backups that hold a range's history, and the second of each write that one of them has not saved. Immutable.
+/// The retention holds of continuous backups on a range, and the timestamps of the writes that some backup has not
+/// saved yet. Immutable.
 /// </summary>
 internal sealed record HeldHistory
 {
     public const int HoldsMax = 8;
 
-    /// <summary>Seconds with writes that may wait to be saved: more than a day. They are in each checkpoint.</summary>
+    /// <summary>
+    /// The maximum number of distinct seconds with unsaved writes, which is more than a day. The limit is needed
+    /// because every checkpoint stores the marks.
+    /// </summary>
     public const int MarksMax = 100_000;
 
     public const ulong Undated = 0;
@@ -21,40 +25,48 @@ internal sealed record HeldHistory
 
     private static readonly Comparer<Mark> ByRevision = Comparer<Mark>.Create((a, b) => a.After.CompareTo(b.After));
 
-    /// <summary>Writes after a revision, up to that of the next mark, are of one second.</summary>
+    /// <summary>
+    /// The timestamp of all writes after a revision, up to and including the revision of the next mark.
+    /// </summary>
     private readonly record struct Mark(Revision After, ulong Second);
 
     public ImmutableList<HistoryHold> Holds { get; private init; } = [];
 
-    /// <summary>History after this is needed; null: none is.</summary>
+    /// <summary>The revision after which history must be retained, or null if no hold needs any history.</summary>
     public Revision? Floor { get; private init; }
 
-    /// <summary>The newest that an entry has named. Never goes back, whatever the next leader's clock says.</summary>
+    /// <summary>
+    /// The newest timestamp of any entry. It never decreases, even if a new leader's clock is behind.
+    /// </summary>
     public ulong Second { get; private init; }
 
     /// <summary>The newest timestamp with which a transaction across ranges has written to the range.</summary>
     public ulong TransactionSecond { get; private init; }
 
     /// <summary>
-    /// In order of revision, the first at or before <see cref="Floor"/>. Only the last may be undated: its writes get
-    /// the next second that an entry names, so that no write passes for older than it is. The seconds are in order,
-    /// except for those of transactions across groups.
+    /// The timestamp marks in order of revision. The first mark is at or before <see cref="Floor"/>. Only the last mark
+    /// may lack a timestamp. Its writes get the timestamp of the next entry that has one, so that no write appears
+    /// older than it is. The timestamps are ascending, except for those of transactions across groups.
     /// </summary>
     private ImmutableList<Mark> Marks { get; init; } = [];
 
-    /// <summary>The second of what is written now; <see cref="Undated"/> while that is not known.</summary>
+    /// <summary>The timestamp that a write would get now, or <see cref="Undated"/> if it is not known yet.</summary>
     public ulong Present => Marks[^1].Second;
 
     public HistoryHold? Find(string name) => Holds.Find(hold => hold.Name == name);
 
-    /// <summary>When a revision after <see cref="Floor"/> was proposed, or <see cref="Undated"/>.</summary>
+    /// <summary>
+    /// Returns the Unix second at which a revision after <see cref="Floor"/> was proposed, or <see cref="Undated"/>.
+    /// </summary>
     public ulong SecondOf(Revision revision)
     {
         Invariant.That(revision > Floor, "only revisions under a retention hold have a timestamp");
         return Marks[MarkAtOrBefore(Marks, new Revision(revision.Value - 1))].Second;
     }
 
-    /// <summary>The lowest timestamp of the revisions in (after, through], which must not be empty.</summary>
+    /// <summary>
+    /// Returns the lowest timestamp of the revisions in (after, through]. The interval must not be empty.
+    /// </summary>
     public ulong EarliestSecond(Revision after, Revision through)
     {
         var earliest = SecondOf(after.Next);
@@ -64,8 +76,8 @@ internal sealed record HeldHistory
     }
 
     /// <summary>
-    /// A transaction across ranges is about to write the next revision. That revision gets the transaction's timestamp
-    /// even if the range is further already, and the revisions after it continue with the range's own.
+    /// Called before a transaction across ranges writes the next revision. That revision gets the transaction's
+    /// timestamp, even if the range's timestamp is already later. Subsequent revisions get the range's timestamp again.
     /// </summary>
     public HeldHistory DatedForTransaction(ulong second, Revision newest)
     {
@@ -79,7 +91,9 @@ internal sealed record HeldHistory
         return dated with { Marks = marks.Add(new Mark(newest.Next, dated.Present)) };
     }
 
-    /// <summary>An entry begins, which names a second or none.</summary>
+    /// <summary>
+    /// Returns the state with the timestamp of a new entry. An entry without a timestamp passes <see cref="Undated"/>.
+    /// </summary>
     public HeldHistory Dated(ulong named, Revision newest)
     {
         var second = named == Undated ? Undated : Math.Max(named, Second);
@@ -94,21 +108,26 @@ internal sealed record HeldHistory
         return dated.Marks.Count > MarksMax ? dated.CompactedTo(floor.Next) : dated;
     }
 
-    /// <summary>With a hold in the place of the one of its name.</summary>
+    /// <summary>Returns a copy that includes the hold. It replaces any hold with the same name.</summary>
     public HeldHistory With(HistoryHold hold) =>
         With(Find(hold.Name) is { } before ? Holds.Replace(before, hold) : Holds.Add(hold));
 
     public HeldHistory Without(string name) => With(Holds.RemoveAll(hold => hold.Name == name));
 
-    /// <summary>Holds below the revision are lost.</summary>
+    /// <summary>
+    /// Returns the state after a compaction. Holds whose saved revision is below the compaction revision are marked as
+    /// lost.
+    /// </summary>
     public HeldHistory CompactedTo(Revision revision) =>
         Floor < revision
             ? With(Holds.ConvertAll(hold => hold.Saved < revision ? hold with { IsLost = true } : hold)) : this;
 
-    /// <summary>All holds are lost, so their backups must start again with a full backup.</summary>
+    /// <summary>Marks all holds as lost, so their backups must start again with a full backup.</summary>
     public HeldHistory Lost() => CompactedTo(new Revision(ulong.MaxValue));
 
-    /// <summary>The holds of a range that is merged from two, and has no history up to the revision.</summary>
+    /// <summary>
+    /// Combines the holds of two merged ranges. The merged range has no history up to the given revision.
+    /// </summary>
     public static HeldHistory Merge(HeldHistory lower, HeldHistory upper, Revision revision)
     {
         var holds = lower.Holds.Concat(upper.Holds).GroupBy(hold => hold.Name).Select(same => same.First() with

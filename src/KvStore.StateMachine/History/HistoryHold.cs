@@ -2,13 +2,19 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.History;
 
-/// <summary>How far a continuous backup has saved a range: history after that is not compacted.</summary>
-/// <param name="Name">The backup's.</param>
-/// <param name="Log">Its chain of saved writes, which has been held since it was begun.</param>
-/// <param name="Run">Who saves. Only grows, so that one who was replaced moves nothing.</param>
-/// <param name="Saved">Only grows; at least the range's compaction revision unless the hold is lost.</param>
-/// <param name="SavedSecond">The newest moment that the backup says it can restore, in Unix time.</param>
-/// <param name="IsLost">History went that was not saved. It holds nothing, and stays to be seen.</param>
+/// <summary>
+/// A retention hold, which records how far a continuous backup has saved a range. Later history is not compacted.
+/// </summary>
+/// <param name="Name">The name of the backup.</param>
+/// <param name="Log">The id of the backup's log, a gapless sequence of saved writes. The hold has existed since that
+/// log began.</param>
+/// <param name="Run">The id of the backup process. It never decreases, so a process that has been replaced cannot
+/// advance the hold.</param>
+/// <param name="Saved">The last saved revision. It never decreases, and is at least the range's compaction revision
+/// unless the hold is lost.</param>
+/// <param name="SavedSecond">The newest recovery point that the backup has reported, in Unix seconds.</param>
+/// <param name="IsLost">Whether unsaved history has been discarded. A lost hold retains nothing, and is kept only so
+/// that the loss can be reported.</param>
 internal sealed record HistoryHold(string Name, ulong Log, ulong Run, Revision Saved, ulong SavedSecond, bool IsLost)
 {
     /// <summary>Whether the backup can continue after a hand-off. Any other live hold prevents hand-offs.</summary>

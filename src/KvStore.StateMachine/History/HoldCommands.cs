@@ -7,7 +7,10 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.History;
 
-/// <summary>Applies what continuous backups say. Each command may come twice, and late.</summary>
+/// <summary>
+/// Applies the commands with which continuous backups manage their retention holds. Each command may be duplicated or
+/// delayed.
+/// </summary>
 internal static class HoldCommands
 {
     public static CommandResult Hold(RangeTable ranges, HoldHistory command, PartTable parts, EffectHash hash)
@@ -21,7 +24,7 @@ internal static class HoldCommands
         {
             if (!command.Begin) return Refused(HoldRefusal.Unknown);
             if (hold is null && range.Held.Holds.Count == HeldHistory.HoldsMax) return Refused(HoldRefusal.TooMany);
-            // One that begins again and again has saved nothing newer by that.
+            // Keep the previous SavedSecond, because restarting a backup does not save any newer data.
             hold = new HistoryHold(command.Name, command.Log, command.Run, range.Revision,
                 hold?.SavedSecond ?? command.SavedSecond, IsLost: false);
         }
@@ -44,15 +47,17 @@ internal static class HoldCommands
     }
 
     /// <summary>
-    /// Every write with an earlier timestamp than this is at or below the revision in the result of a hold. It is less
-    /// than the result's own second only while a prepared part may still write to the range.
+    /// Returns the second up to which the result of a HoldHistory command is complete: every write with an earlier
+    /// timestamp is at or below the result's revision. It is less than the result's own timestamp only while a prepared
+    /// part may still write to the range.
     /// </summary>
     public static ulong CoveredSecond(in CommandResult held) =>
         held.Response is { } oldestPart ? BinaryPrimitives.ReadUInt64LittleEndian(oldestPart) : held.HeldSecond;
 
     /// <summary>
-    /// A closed range keeps the hold, because Close has captured it for the target. The result is then
-    /// <see cref="CommandStatus.EpochNotMatch"/>, and the command must be repeated after the hand-off.
+    /// Releases a backup's holds. A closed range keeps its hold, because Close has captured the hold for the target
+    /// group. The result is then <see cref="CommandStatus.EpochNotMatch"/>, and the command must be repeated after the
+    /// hand-off.
     /// </summary>
     public static CommandResult Release(RangeTable ranges, ReleaseHistory command)
     {

@@ -1,14 +1,16 @@
 namespace KvStore.StateMachine.History;
 
-/// <summary>Why history is not held. Persisted numbers: results are hashed.</summary>
+/// <summary>
+/// The reason why a retention hold was refused. The numeric values must never change, because results are hashed.
+/// </summary>
 internal enum HoldRefusal
 {
-    /// <summary>Nothing is held for that log: it was released, or another log has the name.</summary>
+    /// <summary>This backup log has no hold. The hold was released, or its name now belongs to another log.</summary>
     Unknown = 1,
-    /// <summary>A later run has the name.</summary>
+    /// <summary>A newer backup process has taken over the hold.</summary>
     Replaced = 2,
-    /// <summary>History went that was not saved.</summary>
+    /// <summary>History was discarded before the backup had saved it.</summary>
     Lost = 3,
-    /// <summary>The range has as many holds as it may.</summary>
+    /// <summary>The range already has the maximum number of holds.</summary>
     TooMany = 4,
 }

@@ -7,8 +7,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.History;
 
 /// <summary>
-/// Applies a caller's Compact. It only moves the limit for readers. The leader discards the history afterwards, in
-/// steps that are short enough not to delay writes, and as far as backups permit.
+/// Applies a client's Compact request, which only raises the oldest revision that clients can read. The leader discards
+/// the history afterwards, as far as backups permit, in steps that are short enough not to delay writes.
 /// </summary>
 internal static class RequestedCompaction
 {

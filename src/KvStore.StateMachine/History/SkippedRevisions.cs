@@ -7,17 +7,20 @@ namespace KvStore.StateMachine.History;
 
 /// <summary>
 /// The revisions that a merge has skipped for some keys. A merged range continues at the greater revision of its two
-/// ranges and has no earlier history. The keys of the other range did not change in between, so a read or a watch at
-/// that range's last revision continues at the merged range's first one. Immutable.
+/// source ranges and has no earlier history. The keys of the range with the lower revision did not change in between,
+/// so a read or a watch at that range's last revision can continue at the merged range's first revision. Immutable.
 /// </summary>
 internal sealed class SkippedRevisions
 {
-    /// <summary>How many intervals are remembered through a series of merges. Frozen.</summary>
+    /// <summary>
+    /// The maximum number of skips that are kept through a series of merges. It must never change, because all replicas
+    /// must agree.
+    /// </summary>
     private const int SkipsMax = 64;
 
     public static readonly SkippedRevisions None = new([], Revision.Zero);
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The skips, oldest first.</summary>
     private readonly ImmutableArray<Skip> _skips;
 
     /// <summary>The revision at which all skips end.</summary>
@@ -25,7 +28,9 @@ internal sealed class SkippedRevisions
 
     private SkippedRevisions(ImmutableArray<Skip> skips, Revision through) => (_skips, _through) = (skips, through);
 
-    /// <summary>None of the keys was written after the revision and up to <see cref="_through"/>.</summary>
+    /// <summary>
+    /// An interval of keys that had no writes after the given revision, up to and including <see cref="_through"/>.
+    /// </summary>
     private readonly record struct Skip(KeyBounds Keys, Revision After);
 
     /// <summary>Returns the end of the skip that contains the revision, or else the revision itself.</summary>
@@ -35,10 +40,13 @@ internal sealed class SkippedRevisions
     public Revision Forward(ReadOnlySpan<byte> key, Revision at) =>
         at < _through ? Forward(KeyBounds.Single(key), at) : at;
 
-    /// <summary>Returns the revision that a range had before it skipped to its newest one, or else that one.</summary>
+    /// <summary>
+    /// If the range reached its newest revision by a skip, returns the revision before the skip. Otherwise returns the
+    /// newest revision.
+    /// </summary>
     public Revision BeforeSkip(KeyBounds range, Revision newest) => newest == _through ? EarliestFor(range) : newest;
 
-    /// <summary>The skips of a range whose revision rises without a write.</summary>
+    /// <summary>Returns the skips of a range after its revision is raised without a write.</summary>
     public SkippedRevisions RaisedTo(Revision revision, KeyBounds range, Revision newest)
     {
         if (revision == newest) return this;
@@ -48,7 +56,9 @@ internal sealed class SkippedRevisions
         return Of([.. extended, new Skip(range, newest)], revision);
     }
 
-    /// <summary>Both ranges have been raised to the revision at which the merged range starts.</summary>
+    /// <summary>
+    /// Combines the skips of two ranges. Both must already have been raised to the merged range's first revision.
+    /// </summary>
     public static SkippedRevisions Merge(SkippedRevisions lower, SkippedRevisions upper, Revision revision) =>
         Of([.. new[] { lower, upper }.Where(each => each._through == revision).SelectMany(each => each._skips)],
             revision);

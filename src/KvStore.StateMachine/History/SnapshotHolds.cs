@@ -5,8 +5,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.History;
 
 /// <summary>
-/// The history of one range that exports and full backups are reading. A hold expires unless its client renews it, so a
-/// killed client retains nothing for long. An expired hold has no effect and is removed by a later command. Immutable.
+/// The snapshot holds of one range, which retain the history that exports and full backups are reading. A hold expires
+/// unless its client renews it, so a crashed client cannot retain history for long. An expired hold has no effect and
+/// is removed by a later command. Immutable.
 /// </summary>
 internal sealed class SnapshotHolds
 {
@@ -16,9 +17,10 @@ internal sealed class SnapshotHolds
 
     private SnapshotHolds(ImmutableArray<Hold> holds) => _holds = holds;
 
-    /// <param name="Id">Chosen at random by the client.</param>
-    /// <param name="Revision">The oldest revision that stays readable. It is never below the compaction.</param>
-    /// <param name="Deadline">In group time.</param>
+    /// <param name="Id">A random id that the client chooses.</param>
+    /// <param name="Revision">The oldest revision that stays readable. It is never below the compaction
+    /// revision.</param>
+    /// <param name="Deadline">The group time at which the hold expires.</param>
     private readonly record struct Hold(ulong Id, Revision Revision, ulong Deadline);
 
     /// <summary>The oldest revision that must stay readable at a group time, or null if there is none.</summary>

@@ -14,8 +14,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Keyspaces;
 
 /// <summary>
-/// Applies a data group's share of creating and dropping a keyspace and of changing its quota. Each command may arrive
-/// twice, and late (docs/internals/keyspaces.md).
+/// Applies the commands with which a data group creates or drops a keyspace, or changes its quota. Each command may be
+/// duplicated or delayed (docs/internals/keyspaces.md).
 /// </summary>
 internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, RangeTable ranges, LeaseTable leases,
     PartTable parts, ExpirySchedule expiries, RangeRelease release, HandOffCommands handOffs, EffectHash hash)
@@ -28,11 +28,11 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
     /// <summary>Prepares the first range of a keyspace, which has just been created.</summary>
     /// <param name="range">The empty range.</param>
     /// <param name="origin">The keyspace's record in the cluster map.</param>
-    /// <param name="sessionIndex">The index that a client session has if this entry opens it.</param>
+    /// <param name="sessionIndex">The index that a client session would get if this entry opened it.</param>
     public void Begin(HostedRange range, KeyspaceOrigin origin, ulong sessionIndex)
     {
         range.StartAbove(new Revision(origin.RevisionFloor));
-        // An etcd keyspace is always ahead of its compaction.
+        // The revision of an etcd keyspace must always be above its compaction revision.
         if (range.Descriptor.IsEtcd) range.RaiseTo(new Revision(origin.RevisionFloor).Next);
         // A write that may have been applied in an earlier keyspace of this name must not be retried in this one.
         if (origin.RevisionFloor > 0) ranges.Set(range, range.Properties with { SessionFloor = sessionIndex });
@@ -65,7 +65,7 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
         return Done with { HasChanged = owned.Length > 0, Response = dropped.ToByteArray() };
     }
 
-    /// <summary>The holds whose backups may lack a write from before the given second.</summary>
+    /// <summary>Returns the holds whose backups may not have saved all writes before the given second.</summary>
     private IEnumerable<HistoryHold> UnsavedHolds(HostedRange range, ulong second)
     {
         var hasWriter = parts.All.Any(part => part.IsWriterIn(range.Descriptor.Keyspace));
@@ -73,7 +73,10 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
             hold.IsLost || ((hasWriter || hold.Saved < range.Revision) && hold.SavedSecond < second));
     }
 
-    /// <summary>A transaction stays within one keyspace, so releasing its parts tears nothing that remains.</summary>
+    /// <summary>
+    /// Removes the keyspace's ranges. A transaction stays within one keyspace, so releasing the keyspace's prepared
+    /// parts cannot break atomicity for any remaining data.
+    /// </summary>
     private void Remove(KeyspaceId id, HostedRange[] owned)
     {
         release.Release(Array.ConvertAll(owned, range => range.Descriptor));

@@ -20,8 +20,8 @@ internal sealed class KeyspaceTable
         ImmutableSortedDictionary<KeyspaceId, RangesDropped>.Empty;
 
     /// <summary>
-    /// For each keyspace, the growth of the last write that its quota refused. It serves only for alarms, and is not
-    /// part of the replicated state. Any thread may change it.
+    /// For each keyspace, the bytes that the last write refused by the quota would have added. This is used only for
+    /// alarms, and is not part of the replicated state. Any thread may change it.
     /// </summary>
     private readonly ConcurrentDictionary<KeyspaceId, long> _refused = [];
 
@@ -47,7 +47,7 @@ internal sealed class KeyspaceTable
         ForgetRefusal(id);
     }
 
-    /// <summary>Whether the quota allows a put. It always allows one that does not enlarge the range.</summary>
+    /// <summary>Whether the quota allows a put. A put that does not enlarge the range is always allowed.</summary>
     public bool AllowsPut(HostedRange range, ReadOnlySpan<byte> key, int valueBytes)
     {
         if (_quotas.IsEmpty) return true;
@@ -92,7 +92,10 @@ internal sealed class KeyspaceTable
 
     private void Set(KeyspaceQuota quota) => _quotas = _quotas.SetItem(new KeyspaceId(quota.KeyspaceId), quota);
 
-    /// <summary>Returns whether a write fits. Records a refusal, or forgets one whose write would fit by now.</summary>
+    /// <summary>
+    /// Returns whether a write fits within the quota, and records it if not. An earlier recorded refusal is cleared if
+    /// that write would now fit.
+    /// </summary>
     private bool Admit(KeyspaceId keyspace, long growth, long room)
     {
         if (growth > room) _refused[keyspace] = growth;

@@ -1,7 +1,8 @@
 namespace KvStore.StateMachine.Leases;
 
 /// <summary>
-/// A key that is deleted when its lease ends. Named by keyspace, not by range: ranges split and move, keys stay.
+/// A key that is deleted when its lease ends. It is identified by its keyspace instead of its range, because ranges
+/// split and move.
 /// </summary>
 internal readonly record struct AttachedKey(KeyspaceId Keyspace, ReadOnlyMemory<byte> Key) : IComparable<AttachedKey>
 {

@@ -2,24 +2,25 @@ using KvStore.Raft;
 
 namespace KvStore.StateMachine.Leases;
 
-/// <summary>Where a lease stands. Persisted numbers.</summary>
+/// <summary>The lifecycle phase of a lease. The numeric values are persisted.</summary>
 internal enum LeasePhase : byte
 {
     Live = 0,
     /// <summary>
-    /// It has ended: no keep-alive, no attachment; its record stays until its keys are deleted and no other group holds
-    /// keys of it.
+    /// The lease has expired or was revoked, so it accepts no keep-alives and no new keys. Its record remains until its
+    /// keys have been deleted in all groups.
     /// </summary>
     Ending = 1,
     /// <summary>
-    /// Another group's lease that was announced here and whose owner has not yet agreed: nothing can be attached to it.
+    /// The lease belongs to another group and has been announced here, but its owner has not confirmed it yet. No keys
+    /// can be attached to it.
     /// </summary>
     Pending = 2,
 }
 
 /// <summary>
-/// One lease as its group knows it: its own one, or what it knows of another group's lease that keys here are attached
-/// to.
+/// A group's record of one lease. The lease is either owned by this group, or is owned by another group and used for
+/// keys of this group.
 /// </summary>
 internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
 {
@@ -29,36 +30,44 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     private SortedSet<GroupId>? _users;
 
     public LeaseId Id { get; } = id;
-    /// <summary>Microseconds; 0 in another group's.</summary>
+    /// <summary>The TTL in microseconds, or 0 if another group owns the lease.</summary>
     public ulong TimeToLive { get; } = timeToLive;
-    /// <summary>Whether this group decides when it ends.</summary>
+    /// <summary>Whether this group owns the lease, and therefore decides when it ends.</summary>
     public bool IsOwn { get; } = isOwn;
     /// <summary>The etcd keyspace to which the lease belongs, or none for an ordinary lease.</summary>
     public KeyspaceId Keyspace { get; init; }
     public LeasePhase Phase { get; set; }
     /// <summary>
-    /// Group time, microseconds. Of a pending one: when it is forgotten. Another group's live lease has none.
+    /// The group time at which the lease expires, in microseconds. For a pending lease, this is when the announcement
+    /// expires. A confirmed lease of another group has no deadline here.
     /// </summary>
     public ulong Deadline { get; set; } = ulong.MaxValue;
-    /// <summary>Names the announcement that a confirmation has to answer; 0 in own ones.</summary>
+    /// <summary>
+    /// The id of the announcement, which the confirmation must match. It is 0 if this group owns the lease.
+    /// </summary>
     public ulong Ticket { get; init; }
-    /// <summary>The id of the user who granted it; 0: none. Apply decides nothing by it.</summary>
+    /// <summary>The id of the user who granted the lease, or 0 for none. No decision in apply depends on it.</summary>
     public uint Granter { get; init; }
     /// <summary>Whether the lease ends when its last key is overwritten or deleted.</summary>
     public bool EndsWithKeys { get; init; }
-    /// <summary>False after a recovery if it had a claim on a lock: it then expires at its deadline.</summary>
+    /// <summary>
+    /// Whether the lease can be renewed. A recovery clears this for leases that hold or wait for a lock, so they expire
+    /// at their current deadline.
+    /// </summary>
     public bool IsRenewable { get; set; } = true;
-    /// <summary>How many prepared parts may still attach keys. The record stays for them even if it ends.</summary>
+    /// <summary>
+    /// The number of prepared parts that may still attach keys. The record is kept for them even after the lease ends.
+    /// </summary>
     public int Pins { get; set; }
-    /// <summary>It has left the table.</summary>
+    /// <summary>Whether the lease has been removed from the lease table.</summary>
     public bool IsGone { get; set; }
     public long Bytes { get; private set; } = LeaseLimits.LeaseBytes;
 
-    /// <summary>In order; keys of this group only.</summary>
+    /// <summary>The attached keys in this group, in key order.</summary>
     public SortedSet<AttachedKey> Keys => _keys ?? NoKeys;
     /// <summary>
-    /// The other groups that may hold keys of it, in order. A group leaves only when it has said that it holds none any
-    /// more and never will.
+    /// The other groups that may have keys attached to the lease, in order of id. A group is removed only after it has
+    /// reported that it has no such keys and will not attach any.
     /// </summary>
     public SortedSet<GroupId> Users => _users ?? NoUsers;
 

@@ -2,19 +2,22 @@ using KvStore.Raft;
 
 namespace KvStore.StateMachine.Leases;
 
-/// <summary>What the leases of a group want its leader to do: immutable, published by apply.</summary>
-/// <param name="NextDeadline">When, in group time, the next lease ends or the next announcement is forgotten; the
-/// greatest number: never.</param>
-/// <param name="IsCollecting">Leases that ended still have keys to delete here.</param>
-/// <param name="Releases">Other groups that have to be told of leases that ended, in order of group, each with its
-/// first leases in order.</param>
+/// <summary>The lease work that is pending for a group's leader. Immutable, and published by apply.</summary>
+/// <param name="NextDeadline">The group time at which the next lease or announcement expires, or the maximum value if
+/// there is none.</param>
+/// <param name="IsCollecting">Whether ended leases still have keys to delete in this group.</param>
+/// <param name="Releases">The other groups that must be notified of ended leases, in order of group id. Each has its
+/// next batch of leases, in order of id.</param>
 internal sealed record LeaseAgenda(ulong NextDeadline, bool IsCollecting, IReadOnlyList<LeaseRelease> Releases)
 {
     public static readonly LeaseAgenda Empty = new(ulong.MaxValue, false, []);
 
-    /// <summary>The leader of any later term has leases to extend, for which it needs an entry.</summary>
+    /// <summary>
+    /// The term in which the leases of etcd keyspaces were last extended. The leader of a later term must propose an
+    /// entry to extend them again.
+    /// </summary>
     public Term ExtendedIn { get; init; } = new(ulong.MaxValue);
 }
 
-/// <summary>Leases that have ended and that a group may still hold keys of.</summary>
+/// <summary>Ended leases to which another group may still have keys attached.</summary>
 internal sealed record LeaseRelease(GroupId User, IReadOnlyList<LeaseId> Leases);

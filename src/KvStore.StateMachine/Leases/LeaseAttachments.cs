@@ -3,17 +3,19 @@ using KvStore.StateMachine.Ranges;
 
 namespace KvStore.StateMachine.Leases;
 
-/// <summary>Which keys hang on which lease, as far as writes are concerned.</summary>
+/// <summary>Checks and updates the attachment of keys to leases when keys are written.</summary>
 internal sealed class LeaseAttachments(LeaseTable leases)
 {
     public const ulong None = 0;
 
-    /// <summary>Whether a key may be attached to the lease, room aside.</summary>
+    /// <summary>Whether a key may be attached to the lease, ignoring the size limit of the lease table.</summary>
     private bool MayAttach(HostedRange range, ulong lease) =>
         leases.IsUsableIn(new LeaseId(lease), range.Descriptor.Keyspace);
 
-    /// <summary>Whether the key may be written under the lease: <see cref="CommandStatus.Ok"/>, or why not.</summary>
-    /// <param name="alsoAttached">Bytes that will be attached together with the key.</param>
+    /// <summary>
+    /// Returns <see cref="CommandStatus.Ok"/> if the key may be written with the lease, and otherwise the error.
+    /// </summary>
+    /// <param name="alsoAttached">The size of the other keys that will be attached together with this key.</param>
     public CommandStatus Check(HostedRange range, ReadOnlySpan<byte> key, ulong lease, long alsoAttached = 0)
     {
         if (lease == None) return CommandStatus.Ok;
@@ -23,16 +25,19 @@ internal sealed class LeaseAttachments(LeaseTable leases)
         return hasRoom ? CommandStatus.Ok : CommandStatus.ResourceExhausted;
     }
 
-    /// <summary>The deadline of a lease that ends with its keys, or 0 for any other lease and for none.</summary>
+    /// <summary>
+    /// Returns the deadline of a lease that ends with its last key. Returns 0 for any other lease, or if there is no
+    /// lease.
+    /// </summary>
     public ulong DeadlineToRecord(ulong lease) =>
         lease != None && leases.Find(new LeaseId(lease)) is { EndsWithKeys: true } found ? found.Deadline : 0;
 
-    /// <summary>What an attached key counts for.</summary>
+    /// <summary>Returns the bytes that an attached key counts towards the size limit of the lease table.</summary>
     public static long BytesOf(ReadOnlySpan<byte> key) => LeaseLimits.KeyBytes + key.Length;
 
     /// <summary>
-    /// A key was written or deleted: what it was attached to before and is now; <see cref="None"/> on either side is no
-    /// lease. Called for changes only.
+    /// Moves a written or deleted key from its previous lease to its new lease. Either may be <see cref="None"/>.
+    /// Called only if the lease changes.
     /// </summary>
     public void Move(HostedRange range, ReadOnlySpan<byte> key, ulong before, ulong after)
     {

@@ -24,13 +24,13 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
 
     public void StartAbove(ulong number, ulong gap) => leases.StartAbove(number, gap);
 
-    /// <summary>Deletes the next keys of leases that have ended. It costs little if there are none.</summary>
+    /// <summary>Deletes the next batch of keys of ended leases. The call is cheap if there are none.</summary>
     public void CollectKeys()
     {
         if (leases.IsCollecting) DeleteKeys();
     }
 
-    /// <summary>Null when it is no command about leases.</summary>
+    /// <summary>Applies a lease command. Returns null for any other command.</summary>
     public CommandResult? Apply(GroupCommand command) => command.CommandCase switch
     {
         GroupCommand.CommandOneofCase.GrantLease => Grant(command.GrantLease),
@@ -61,14 +61,14 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
             if (!TryVacate(chosen))
                 return new CommandResult(CommandStatus.LeaseExists, default) { IsIdStillEnding = true };
         }
-        // The id of an ordinary lease never comes twice, so it cannot be one that this group assigns.
+        // Ids of ordinary leases are never reused, so a caller cannot choose an id that this group might assign.
         else if (!chosen.IsNone && (chosen.Value > long.MaxValue || chosen.Owner == group))
         {
             return Refused;
         }
         if (!chosen.IsNone && leases.Find(chosen) is not null)
             return new CommandResult(CommandStatus.LeaseExists, default);
-        // Before the look at the room: a table that is full gets some by a greater limit.
+        // Update the limit before checking for space, so that a higher limit takes effect on a full table.
         leases.Limit(command.TableBytesMax);
         if (!leases.HasRoom(LeaseLimits.LeaseBytes)) return Full;
         leases.SkipChosenNumbers();
@@ -78,8 +78,8 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
     }
 
     /// <summary>
-    /// Removes what is left of an earlier use of the id: a lease that has expired, or the announcement that a put with
-    /// an unknown lease has caused. Returns false if an ended lease still has keys.
+    /// Frees a lease id by removing an expired lease with that id, or an announcement that was caused by a put with an
+    /// unknown lease. Returns false if an ended lease with the id still has keys.
     /// </summary>
     private bool TryVacate(LeaseId id)
     {
@@ -89,7 +89,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         return leases.Find(id) is null;
     }
 
-    /// <summary>Null if the lease is unknown or belongs to another keyspace.</summary>
+    /// <summary>Returns the lease, or null if it is unknown or belongs to another keyspace.</summary>
     private Lease? FindIn(ulong keyspace, ulong id) =>
         leases.Find(new LeaseId(id)) is { } lease && lease.Keyspace.Value == keyspace ? lease : null;
 
@@ -128,7 +128,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
 
     private CommandResult Announce(LeaseId id)
     {
-        // An id that was chosen names no owner that could be asked.
+        // An id that a caller chose does not encode an owner group that could be asked.
         if (id.IsNone || id.Owner == group) return Refused;
         if (leases.Announce(id) is not { } lease) return leases.Find(id) is null ? Full : Refused;
         return lease.Phase == LeasePhase.Ending
@@ -166,7 +166,8 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         parts.IsLocked(key.Keyspace, key.Key.Span) || ranges.Find(key.Keyspace, key.Key.Span) is { IsClosed: true };
 
     /// <summary>
-    /// Deletes the next attached keys of leases that ended, those of each range at one revision. How many.
+    /// Deletes the next batch of keys of ended leases, using one revision per range. Returns the number of deleted
+    /// keys.
     /// </summary>
     private int DeleteKeys()
     {

@@ -3,13 +3,15 @@ using KvStore.Raft;
 namespace KvStore.StateMachine.Leases;
 
 /// <summary>
-/// A lease, named for ever: an id that a group gives holds the group that owns the lease in its upper bits and a number
-/// of that group, counted from 1, below. Never 0, and positive as a 64-bit signed number. An id that a caller chose
-/// (etcd's API) names no owner: such a lease is known only in the group that granted it.
+/// The id of a lease. An id that a group assigns is never reused. Its upper bits identify the group that owns the
+/// lease, and its lower bits are a per-group number that starts at 1. It is positive as a signed 64-bit integer. An id
+/// that a caller chose through the etcd API does not encode an owner, so only the granting group knows that lease.
 /// </summary>
 public readonly record struct LeaseId(ulong Value) : IComparable<LeaseId>
 {
-    /// <summary>A group that grants 10,000 leases a second has ids for 27 years.</summary>
+    /// <summary>
+    /// The width of the per-group number. At 10,000 leases per second, a group's ids last for 27 years.
+    /// </summary>
     internal const int NumberBits = 43;
     private const ulong GroupMax = (1UL << (63 - NumberBits)) - 1;
 
@@ -17,10 +19,10 @@ public readonly record struct LeaseId(ulong Value) : IComparable<LeaseId>
 
     public bool IsNone => Value == 0;
 
-    /// <summary>The group that owns the lease, when a group gave the id.</summary>
+    /// <summary>The group that owns the lease. Valid only for an id that a group assigned.</summary>
     public GroupId Owner => new(Value >> NumberBits);
 
-    /// <summary>Whether a group could have given so many.</summary>
+    /// <summary>Whether the number fits into the per-group bits of a lease id.</summary>
     public static bool HasRoomFor(ulong number) => number < 1UL << NumberBits;
 
     public static LeaseId Given(GroupId owner, ulong number)

@@ -1,34 +1,41 @@
 namespace KvStore.StateMachine.Leases;
 
 /// <summary>
-/// Limits of leases. All but the table's size are frozen: apply checks them, so that all replicas must agree.
+/// The limits for leases. Except for the size of the lease table, they must never change, because apply checks them and
+/// all replicas must agree.
 /// </summary>
 public static class LeaseLimits
 {
-    /// <summary>Shorter ones would not outlive a change of leaders.</summary>
+    /// <summary>The minimum TTL. A shorter lease would not survive a leader election.</summary>
     public static readonly TimeSpan TimeToLiveMin = TimeSpan.FromSeconds(1);
-    /// <summary>etcd's greatest, about 285 years.</summary>
+    /// <summary>The maximum TTL, about 285 years, as in etcd.</summary>
     public static readonly TimeSpan TimeToLiveMax = TimeSpan.FromSeconds(9_000_000_000);
-    /// <summary>Leases of one group with their attached keys, in bytes, until a grant says otherwise.</summary>
+    /// <summary>
+    /// The default limit on the total size of a group's leases and attached keys, in bytes. A grant can change the
+    /// limit.
+    /// </summary>
     public const ulong TableBytesMaxDefault = 256UL << 20;
 
     /// <summary>
-    /// Most leases that one entry ends, and most attached keys that one entry deletes: what ends together is spread
-    /// over entries, so that writes go on in between.
+    /// The maximum number of leases that one entry ends, and of attached keys that one entry deletes. A mass expiry is
+    /// spread over several entries, so that writes can proceed in between.
     /// </summary>
     public const int EndsPerEntryMax = 1000;
-    /// <summary>Most leases that one command names.</summary>
+    /// <summary>The maximum number of leases in one command.</summary>
     public const int LeasesPerCommandMax = 1000;
     /// <summary>
     /// How long, in group time, another group's lease may stay announced here without a confirmation.
     /// </summary>
     internal const ulong PendingMicroseconds = 60_000_000;
     /// <summary>
-    /// A new leader leaves a lease of an etcd keyspace its whole TTL, up to this much. Longer leases would otherwise
-    /// never expire in a cluster that moves its leaders now and then.
+    /// A new leader extends each lease of an etcd keyspace to its full TTL, but at most to this duration. Without the
+    /// limit, long leases would never expire in a cluster whose leaders change occasionally.
     /// </summary>
     internal const ulong ExtensionMicrosecondsMax = 300_000_000;
 
-    /// <summary>What a lease, an attached key (besides its bytes) and a registered group count for.</summary>
+    /// <summary>
+    /// The bytes that a lease, an attached key (in addition to its length) and a registered group count towards the
+    /// size limit of the lease table.
+    /// </summary>
     internal const long LeaseBytes = 256, KeyBytes = 128, UserBytes = 48;
 }

@@ -6,71 +6,77 @@ using KvStore.StateMachine.Protos.State;
 namespace KvStore.StateMachine.Leases;
 
 /// <summary>
-/// The leases of a group, with the keys of the group that are attached to them. Time is group time, which the entries
-/// carry, so that every replica ends a lease at the same entry and a change of leaders never shortens a deadline. A
-/// lease counts as ended from its deadline on, though the entry that deletes its keys comes a little later.
+/// The leases of a group, and the group's keys that are attached to them. Deadlines use group time, which is recorded
+/// in the entries, so every replica ends a lease at the same entry and a leader change never shortens a deadline. A
+/// lease counts as expired from its deadline on, although the entry that deletes its keys comes a little later.
 /// </summary>
 /// <param name="hasClaim">Whether a lease holds a lock or waits for one. Such a lease outlives its keys.</param>
 internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, bool> hasClaim)
 {
     private readonly Dictionary<LeaseId, Lease> _leases = [];
     /// <summary>
-    /// Each lease that has a deadline once, at its own deadline or an earlier one; by id among equals, because the
-    /// order is an effect.
+    /// Each lease that has a deadline is queued once, at that deadline or an earlier one. Ties are ordered by id,
+    /// because the order of expiry affects the replicated state.
     /// </summary>
     private readonly PriorityQueue<Lease, (ulong, LeaseId)> _deadlines = new();
-    /// <summary>Ended ones with keys of this group left.</summary>
+    /// <summary>The ended leases that still have keys in this group.</summary>
     private readonly SortedSet<LeaseId> _collecting = [];
-    /// <summary>Own ended ones that other groups have to release.</summary>
+    /// <summary>The ended leases of this group that other groups have yet to release.</summary>
     private readonly SortedSet<LeaseId> _releasing = [];
     /// <summary>
-    /// The live ones whose id does not name this group: confirmed ones of other groups and own ones with a chosen id.
-    /// Looked up by any thread, never iterated.
+    /// The live leases whose id does not encode this group: confirmed leases of other groups, and this group's leases
+    /// with a caller-chosen id. Any thread may look up an id. The dictionary is never iterated.
     /// </summary>
     private readonly ConcurrentDictionary<LeaseId, bool> _known = new();
     /// <summary>
-    /// Leases with <see cref="Lease.EndsWithKeys"/> that lost their last key in the current entry. They end only when
-    /// the entry does, because a transaction that has already been checked may still attach another key.
+    /// Leases with <see cref="Lease.EndsWithKeys"/> that lost their last key in the current entry. They are not ended
+    /// until the whole entry is applied, because a transaction that has already been checked may still attach another
+    /// key.
     /// </summary>
     private readonly List<Lease> _emptied = [];
     private LeaseAgenda _agenda = LeaseAgenda.Empty;
     private bool _agendaIsOld;
     /// <summary>
-    /// Whether all keys that remain to be collected are locked, so that the leader need not ask again before a release.
-    /// It only saves work that would have no effect, and is not replicated.
+    /// Whether all remaining keys of ended leases are locked, so that the leader need not retry before a lock is
+    /// released. The flag only avoids useless work, and is not replicated.
     /// </summary>
     private bool _collectionAwaitsRelease;
 
-    /// <summary>The number of the newest own lease. Only grows, so that no id comes twice.</summary>
+    /// <summary>The number of this group's newest lease. It never decreases, so no id is reused.</summary>
     private ulong _lastNumber;
-    /// <summary>The newest ticket. Only grows, so that a late confirmation never meets another announcement.</summary>
+    /// <summary>
+    /// The ticket of the newest announcement. It never decreases, so a delayed confirmation cannot match a different
+    /// announcement.
+    /// </summary>
     private ulong _lastTicket;
-    /// <summary>The newest term that has extended the leases of keyspaces, or 0 below cluster version 4.</summary>
+    /// <summary>
+    /// The newest term in which the leases of etcd keyspaces were extended, or 0 below cluster version 4.
+    /// </summary>
     private ulong _extendedTerm;
     private int _keyspaceLeases;
 
     public int Count => _leases.Count;
     internal int QueuedDeadlines => _deadlines.Count;
     public long Bytes { get; private set; }
-    /// <summary>The room that prepared parts keep for the keys that they may attach.</summary>
+    /// <summary>The bytes that prepared parts have reserved for the keys that they may attach.</summary>
     public long ReservedBytes { get; set; }
-    /// <summary>Replicated: the newest grant's limit.</summary>
+    /// <summary>The size limit of the table. It is replicated state, set by the most recent grant.</summary>
     public ulong BytesMax { get; private set; } = LeaseLimits.TableBytesMaxDefault;
-    /// <summary>Group time of the entry that is being applied, microseconds.</summary>
+    /// <summary>The group time of the entry that is being applied, in microseconds.</summary>
     public ulong Now { get; private set; }
 
     /// <summary>
-    /// Called inside apply when a lease ends here, once, before anything of it is deleted: what else depends on leases
-    /// (locks) gives way.
+    /// Raised once during apply when a lease ends in this group, before any of its keys are deleted. The lock table
+    /// uses the event to release the lease's locks.
     /// </summary>
     public event Action<LeaseId>? Ended;
 
-    /// <summary>Any thread.</summary>
+    /// <summary>The pending work for the leader. Safe to read from any thread.</summary>
     public LeaseAgenda Agenda => Volatile.Read(ref _agenda);
 
     /// <summary>
-    /// Any thread: whether apply can decide by itself on keys that are to be attached to it, because this group owns it
-    /// or has confirmed it.
+    /// Whether this group owns the lease or has confirmed it, so that apply can attach keys without asking another
+    /// group. Thread-safe.
     /// </summary>
     public bool Knows(LeaseId id) => id.Owner == group || _known.ContainsKey(id);
 
@@ -80,7 +86,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     /// </summary>
     public void BeginEntry(ulong groupTime, Term term = default, uint clusterVersion = 0)
     {
-        // A new leader may name an older cluster version until its map has caught up.
+        // A new leader's entries may carry an older cluster version until its cluster map has caught up.
         if (term.Value > _extendedTerm && (_extendedTerm > 0 || clusterVersion >= ClusterVersions.ExtendedEtcdLeases))
         {
             if (_keyspaceLeases > 0)
@@ -109,44 +115,49 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         if (_agendaIsOld) Volatile.Write(ref _agenda, BuildAgenda());
     }
 
-    /// <summary>Null when it is not known here.</summary>
+    /// <summary>Returns the lease, or null if this group does not know it.</summary>
     public Lease? Find(LeaseId id) => _leases.GetValueOrDefault(id);
 
-    /// <summary>Whether keys and locks of this group may be put under it now.</summary>
+    /// <summary>Whether the lease is alive, so that keys and locks of this group can be attached to it.</summary>
     public bool IsLive(LeaseId id) => _leases.TryGetValue(id, out var lease) && IsLive(lease);
 
     /// <summary>Whether the lease is live, and is an ordinary lease or belongs to this keyspace.</summary>
     public bool IsUsableIn(LeaseId id, KeyspaceId keyspace) => _leases.TryGetValue(id, out var lease) && IsLive(lease)
         && (lease.Keyspace == KeyspaceId.None || lease.Keyspace == keyspace);
 
-    /// <summary>Whether that many more bytes are within the limit.</summary>
+    /// <summary>Whether the table can grow by this many bytes without exceeding its limit.</summary>
     public bool HasRoom(long bytes) => (ulong)(Bytes + ReservedBytes + bytes) <= BytesMax;
 
-    /// <summary>In order of their ids.</summary>
+    /// <summary>All leases, in order of id.</summary>
     public IEnumerable<Lease> All => _leases.Values.OrderBy(lease => lease.Id);
 
     // ---- own leases ----
 
-    /// <param name="bytesMax">0: as before.</param>
+    /// <param name="bytesMax">The new size limit of the table, or 0 to keep the current limit.</param>
     public void Limit(ulong bytesMax)
     {
         if (bytesMax != 0) BytesMax = bytesMax;
     }
 
-    /// <summary>The next number that this group gives is greater.</summary>
+    /// <summary>
+    /// Ensures that the next lease number is greater than <paramref name="number"/>, and skips <paramref name="gap"/>
+    /// numbers if enough remain.
+    /// </summary>
     public void StartAbove(ulong number, ulong gap) =>
         _lastNumber = Math.Max(LeaseId.HasRoomFor(_lastNumber + 2 * gap) ? _lastNumber + gap : _lastNumber, number);
 
-    /// <summary>Whether this group can number another lease.</summary>
+    /// <summary>Whether this group can assign another lease id.</summary>
     public bool HasNumbersLeft => LeaseId.HasRoomFor(_lastNumber + 1);
 
-    /// <summary>Skips the next numbers while leases of a keyspace have chosen their ids.</summary>
+    /// <summary>
+    /// Skips the next lease numbers if clients of an etcd keyspace have already chosen the resulting ids.
+    /// </summary>
     public void SkipChosenNumbers()
     {
         while (HasNumbersLeft && _leases.ContainsKey(LeaseId.Given(group, _lastNumber + 1))) _lastNumber++;
     }
 
-    /// <param name="chosen">None: the next number of this group.</param>
+    /// <param name="chosen">The id that the caller chose, or none to assign this group's next id.</param>
     public Lease Grant(LeaseId chosen, ulong timeToLive, uint granter = 0, bool endsWithKeys = false,
         KeyspaceId keyspace = default)
     {
@@ -163,12 +174,15 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         return lease;
     }
 
-    /// <summary>False when it has ended or is no lease of this group: it stays as it is.</summary>
+    /// <summary>
+    /// Renews a lease. Returns false, and changes nothing, if the lease has ended, is not renewable or is not owned by
+    /// this group.
+    /// </summary>
     public bool TryRenew(LeaseId id)
     {
         if (Find(id) is not { IsOwn: true } lease || !IsLive(lease)) return false;
         if (!lease.IsRenewable) return false;
-        // Group time never goes back, so that a renewal never shortens.
+        // Group time never decreases, so a renewal cannot move the deadline earlier.
         lease.Deadline = DeadlineOf(lease.TimeToLive);
         _agendaIsOld = true;
         hash.Change(EffectKind.LeaseRenewed, id.Value, lease.Deadline, 0);
@@ -184,7 +198,9 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         return true;
     }
 
-    /// <summary>The user holds no keys of an ended lease any more and never will.</summary>
+    /// <summary>
+    /// Records that another group has deleted all its keys of an ended lease, and will not attach any more.
+    /// </summary>
     public bool RemoveUser(LeaseId id, GroupId user)
     {
         if (Find(id) is not { IsOwn: true, Phase: LeasePhase.Ending } lease || !lease.RemoveUser(user)) return false;
@@ -202,8 +218,8 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     public void SkipTickets(ulong count) => _lastTicket += count;
 
     /// <summary>
-    /// Announces another group's lease, or finds it announced or confirmed. Null: the table is full, or this group has
-    /// a lease of that id.
+    /// Announces another group's lease, or returns its existing record. Returns null if the table is full, or if this
+    /// group owns a lease with that id.
     /// </summary>
     public Lease? Announce(LeaseId id)
     {
@@ -218,7 +234,10 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         return lease;
     }
 
-    /// <summary>The owner has registered this group since the announcement with that ticket.</summary>
+    /// <summary>
+    /// Confirms an announced lease after its owner has registered this group. Returns false if the ticket does not
+    /// match the announcement, or if the lease has ended.
+    /// </summary>
     public bool TryConfirm(LeaseId id, ulong ticket)
     {
         if (Find(id) is not { IsOwn: false } lease || lease.Ticket != ticket || lease.Phase == LeasePhase.Ending)
@@ -232,10 +251,11 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         return true;
     }
 
-    // ---- the end ----
+    // ---- expiry and revocation ----
 
     /// <summary>
-    /// From here on nothing can be attached to it; what is attached is deleted by and by (<see cref="KeysToDelete"/>).
+    /// Ends a lease, so that no more keys can be attached to it. Its keys are then deleted in batches
+    /// (<see cref="KeysToDelete"/>).
     /// </summary>
     public void End(Lease lease)
     {
@@ -252,8 +272,8 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     }
 
     /// <summary>
-    /// Ends the leases whose deadline has passed, the earliest first, at most
-    /// <see cref="LeaseLimits.EndsPerEntryMax"/>. How many it ended.
+    /// Ends up to <see cref="LeaseLimits.EndsPerEntryMax"/> leases whose deadline has passed, earliest first. Returns
+    /// how many were ended.
     /// </summary>
     public int EndDue()
     {
@@ -268,7 +288,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     }
 
     /// <summary>
-    /// The next keys to delete of leases that ended, at most so many, in order of lease and key. They stay attached
+    /// Returns up to <paramref name="most"/> keys of ended leases, in order of lease and key. The keys stay attached
     /// until they are deleted. Locked keys are skipped.
     /// </summary>
     public List<AttachedKey> KeysToDelete(int most, Func<AttachedKey, bool> isLocked)
@@ -287,7 +307,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     /// <summary>False if <see cref="KeysToDelete"/> would certainly find none.</summary>
     public bool IsCollecting => _collecting.Count > 0 && !_collectionAwaitsRelease;
 
-    /// <summary>Key locks have been released, so skipped keys may be collected now.</summary>
+    /// <summary>Called after key locks were released, so that keys which were skipped can now be deleted.</summary>
     public void ResumeCollection()
     {
         _agendaIsOld |= _collectionAwaitsRelease && _collecting.Count > 0;
@@ -316,7 +336,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         hash.Change(EffectKind.LeaseAttached, id.Value, (ulong)key.Keyspace.Value, (ulong)key.Key.Length);
     }
 
-    /// <summary>The key was deleted or written under another lease or none.</summary>
+    /// <summary>Detaches a key that was deleted, or was overwritten with another lease or without a lease.</summary>
     public void Detach(LeaseId id, in AttachedKey key)
     {
         var lease = _leases[id];
@@ -352,7 +372,8 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         }));
     }
 
-    /// <param name="state">Without the attached keys, which the records themselves name.</param>
+    /// <param name="state">The stored state. It omits the attached keys, because each record stores its own
+    /// lease.</param>
     /// <param name="attached">Every key of the group that has a lease.</param>
     public void Restore(GroupState state, IEnumerable<(LeaseId Lease, AttachedKey Key)> attached)
     {
@@ -419,7 +440,8 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     }
 
     /// <summary>
-    /// Renewed and ended leases may wait in the queue until they are this many more than those in the table.
+    /// The deadline queue may contain stale entries of renewed and ended leases. It is rebuilt when it exceeds twice
+    /// the number of leases by more than this.
     /// </summary>
     private const int StaleWaitingMax = 1024;
 
@@ -434,7 +456,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         !lease.IsGone && lease.Phase != LeasePhase.Ending && lease.Deadline != ulong.MaxValue;
 
     /// <summary>
-    /// The live lease or announcement with the earliest deadline, which stands at the head of the queue then.
+    /// Returns the live lease or announcement with the earliest deadline, and leaves it at the head of the queue.
     /// </summary>
     private Lease? PeekDeadline()
     {

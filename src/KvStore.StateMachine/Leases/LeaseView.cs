@@ -2,17 +2,18 @@ using KvStore.Raft;
 
 namespace KvStore.StateMachine.Leases;
 
-/// <summary>What a group knows of a lease at one moment.</summary>
-/// <param name="Id">The lease.</param>
-/// <param name="TimeToLive">As granted; zero when another group owns it.</param>
-/// <param name="Remaining">Until its deadline; zero when it has passed, or when another group owns it.</param>
-/// <param name="HasEnded">It only waits for its keys to be deleted.</param>
-/// <param name="Users">Other groups that may hold keys of it, in order.</param>
-/// <param name="Keys">Of this group, in order.</param>
+/// <summary>A snapshot of a group's record of a lease.</summary>
+/// <param name="Id">The id of the lease.</param>
+/// <param name="TimeToLive">The granted TTL, or zero if another group owns the lease.</param>
+/// <param name="Remaining">The time until the deadline. It is zero if the deadline has passed, or if another group owns
+/// the lease.</param>
+/// <param name="HasEnded">Whether the lease has ended, and is only waiting for its keys to be deleted.</param>
+/// <param name="Users">The other groups that may have keys attached to the lease, in order of id.</param>
+/// <param name="Keys">The attached keys in this group, in key order.</param>
 public sealed record LeaseView(LeaseId Id, TimeSpan TimeToLive, TimeSpan Remaining, bool HasEnded,
     IReadOnlyList<GroupId> Users, IReadOnlyList<LeaseKey> Keys)
 {
-    /// <summary>The id of the user who granted it; 0: none.</summary>
+    /// <summary>The id of the user who granted the lease, or 0 for none.</summary>
     public uint Granter { get; init; }
 
     /// <inheritdoc cref="Lease.Keyspace"/>

@@ -6,13 +6,13 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.StateMachine.Locks;
 
 /// <summary>
-/// Whether a fenced command may be executed. Asked after ownership and session and before any compare
-/// (docs/internals/promises.md). In the lock's home the holder's token counts, in any other group what its home has
-/// admitted here.
+/// Decides whether a command with a fencing token may be executed. The check runs after the ownership and session
+/// checks, and before any condition is evaluated (docs/internals/promises.md). The group that owns the lock compares
+/// the token with the current holder's. Any other group accepts only a token for which the owner has registered it.
 /// </summary>
 internal sealed class FenceGuard(RangeTable ranges, LockTable locks, FenceTable fences)
 {
-    /// <returns>Null: it may. Else why not: nothing of the command is applied then.</returns>
+    /// <returns>Null if the command may be executed. Otherwise the error, and the command is not applied.</returns>
     public CommandResult? Check(HostedRange range, scoped in FenceView fence) =>
         Check(range, Encoding.UTF8.GetString(fence.Lock), fence.Token);
 

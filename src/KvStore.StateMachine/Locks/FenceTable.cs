@@ -5,39 +5,44 @@ using KvStore.StateMachine.Protos.State;
 namespace KvStore.StateMachine.Locks;
 
 /// <summary>
-/// Which fencing tokens this group accepts for locks whose home is another group. A token is admitted after its home
-/// has registered this group for it, and removed by the home before it gives the lock to anybody else.
+/// The fencing tokens that this group accepts for locks that another group owns (the lock's home). A token is admitted
+/// after the home has registered this group for it. The home removes the token before it grants the lock to the next
+/// holder.
 /// </summary>
 /// <remarks>
-/// An AdmitFence may come late, or twice, behind the RemoveFence that ended what it stands for, and must not bring the
-/// token back. Who proposes it therefore names in it an index that this group had applied before the home was asked
-/// (<c>began</c>). The home says yes only while the token holds the lock, and proposes the removal only afterwards, so
-/// the removal of a registration has an index greater than the registration's own <c>began</c>. Hence an AdmitFence
-/// behind which no removal of its token stands after <c>began</c> was not yet undone. Removals are remembered with
-/// their index, the newest <see cref="RemovalsMax"/> of them; whoever began before the newest forgotten one is told to
-/// begin again, and then the home refuses.
+/// A delayed or duplicated AdmitFence may arrive after the RemoveFence for its token, and must not bring the token
+/// back. The proposer therefore includes <c>began</c>, an index that this group had applied before the home was asked.
+/// The home registers a token only while it holds the lock, and proposes the removal only afterwards, so the removal
+/// always has an index greater than <c>began</c>. An AdmitFence is therefore still valid if its token has not been
+/// removed after <c>began</c>. The table remembers the newest <see cref="RemovalsMax"/> removals with their indexes. If
+/// <c>began</c> is older than the newest forgotten removal, the proposer must register again, and the home then refuses
+/// a token that no longer holds the lock.
 /// </remarks>
 internal sealed class FenceTable(EffectHash hash)
 {
-    /// <summary>Frozen: what is forgotten must be the same on all replicas.</summary>
+    /// <summary>
+    /// The number of removals that are remembered. It must never change, because all replicas must forget the same
+    /// removals.
+    /// </summary>
     public const int RemovalsMax = 4096;
 
-    /// <summary>By lock; greater than the token of its removal, if that is remembered.</summary>
+    /// <summary>
+    /// The admitted token of each lock. It is greater than the lock's removed token, if a removal is remembered.
+    /// </summary>
     private readonly Dictionary<string, ulong> _admitted = new(StringComparer.Ordinal);
     private readonly Dictionary<string, LinkedListNode<Removal>> _removed = new(StringComparer.Ordinal);
-    /// <summary>Oldest first.</summary>
+    /// <summary>The remembered removals, oldest first.</summary>
     private readonly LinkedList<Removal> _removals = [];
     private LogIndex _forgotten;
     private KnownFences _view = KnownFences.Empty;
 
     private readonly record struct Removal(string Lock, ulong Token, LogIndex Index);
 
-    /// <summary>Immutable; any thread.</summary>
+    /// <summary>An immutable snapshot of the admitted and removed tokens. Safe to read from any thread.</summary>
     public KnownFences Known => Volatile.Read(ref _view);
 
-    /// <returns>
-    /// Ok: accepted from now on. Fenced: it has been removed. FenceUnregistered: too late to tell; ask the home again.
-    /// </returns>
+    /// <returns>Ok if the token is accepted from now on, or Fenced if it has been removed. FenceUnregistered if the
+    /// command is too old to decide, so that the caller must register with the lock's home again.</returns>
     public CommandStatus Admit(string name, ulong token, LogIndex began)
     {
         if (Check(name, token) is var known and not CommandStatus.FenceUnregistered) return known;
@@ -66,8 +71,8 @@ internal sealed class FenceTable(EffectHash hash)
     }
 
     /// <summary>
-    /// After a recovery: every token has to be registered with its home again. Admissions that began before this entry
-    /// are refused, because the registration behind them may have been lost.
+    /// Called after a recovery, so that every token must be registered with its lock's home again. Admissions that
+    /// began before this entry are refused, because their registration may have been lost.
     /// </summary>
     public void ForgetAdmissions(LogIndex index)
     {
@@ -77,7 +82,7 @@ internal sealed class FenceTable(EffectHash hash)
         Publish(next);
     }
 
-    /// <summary>Ok, Fenced, or FenceUnregistered: only the home knows.</summary>
+    /// <summary>Returns Ok or Fenced, or FenceUnregistered if only the group that owns the lock can decide.</summary>
     public CommandStatus Check(string name, ulong token)
     {
         if (_admitted.TryGetValue(name, out var accepted) && accepted >= token)

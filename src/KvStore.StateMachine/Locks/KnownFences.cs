@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace KvStore.StateMachine.Locks;
 
 /// <summary>
-/// What a group knew of fencing tokens after some applied index: immutable. Lets a request find out, before it is
-/// proposed, whether apply will be able to decide.
+/// An immutable snapshot of the fencing tokens that a group has admitted or removed. Before a request is proposed, the
+/// snapshot shows whether apply will be able to check the request's token.
 /// </summary>
 internal sealed class KnownFences
 {
@@ -18,7 +18,7 @@ internal sealed class KnownFences
     private KnownFences(ImmutableDictionary<string, ulong> admitted, ImmutableDictionary<string, ulong> removed) =>
         (_admitted, _removed) = (admitted, removed);
 
-    /// <summary>Whether the group itself can say yes or no to the token.</summary>
+    /// <summary>Whether the group can accept or reject the token without asking the group that owns the lock.</summary>
     public bool CanDecide(string name, ulong token) =>
         (_admitted.TryGetValue(name, out var accepted) && accepted >= token)
             || (_removed.TryGetValue(name, out var gone) && gone >= token);

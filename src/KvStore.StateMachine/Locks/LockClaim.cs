@@ -1,10 +1,13 @@
 namespace KvStore.StateMachine.Locks;
 
-/// <summary>Who holds a lock or waits for it: a lease, with the value that an election shows of it.</summary>
+/// <summary>
+/// A lease that holds a lock or waits for it, together with the value that an election publishes for it.
+/// </summary>
 internal sealed class LockClaim(ulong lease, ReadOnlyMemory<byte> value)
 {
     /// <summary>
-    /// What a claim counts for beside its value. Frozen: the table's limit must fall at the same entry on all replicas.
+    /// The bytes that a claim counts in addition to its value. This must never change, because all replicas must reach
+    /// the table's size limit at the same entry.
     /// </summary>
     public const long ClaimBytes = 128;
 

@@ -18,7 +18,7 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
 
     public void StartAbove(ulong token) => locks.StartAbove(token);
 
-    /// <summary>Null when it is no command about locks.</summary>
+    /// <summary>Applies a lock or fence command. Returns null for any other command.</summary>
     public CommandResult? Apply(GroupCommand command) => command.CommandCase switch
     {
         GroupCommand.CommandOneofCase.AcquireLock => Apply(command.AcquireLock),
@@ -61,7 +61,9 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
     private CommandResult? RefuseUnlessHome(string name) =>
         HomeRange(name) is null ? new CommandResult(CommandStatus.EpochNotMatch, default) : null;
 
-    /// <summary>Once for a sequence of a client session, if it names one.</summary>
+    /// <summary>
+    /// Acquires a lock. If the command has a client session, it is applied at most once per sequence number.
+    /// </summary>
     private CommandResult Apply(AcquireLock command)
     {
         if (HomeRange(command.Lock) is not { } range) return new CommandResult(CommandStatus.EpochNotMatch, default);
@@ -77,14 +79,17 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
             case SequenceState.TooFarAhead: return new CommandResult(CommandStatus.InvalidArgument, default);
             default:
                 var result = Acquire(command);
-                // There may be room later: the same sequence is tried again.
+                // These errors are temporary, so the result is not stored and the client can retry the sequence number.
                 if (result.Status is CommandStatus.ResourceExhausted or CommandStatus.Reconciling) return result;
                 sessions.Keep(session, new StoredAnswer(command.Sequence, range.Descriptor.Id, result));
                 return result;
         }
     }
 
-    /// <summary>The first result; of a claim that waited then, what it has come to.</summary>
+    /// <summary>
+    /// Returns the result for a retry. This is the original result, unless the claim was queued, in which case it is
+    /// the claim's current status.
+    /// </summary>
     private CommandResult Repeat(AcquireLock command, in CommandResult first) =>
         first is { Status: CommandStatus.Ok, QueuePosition: > 0 }
             ? locks.ResultFor(command.Lock, command.Lease) ?? new CommandResult(CommandStatus.Ok, default) : first;

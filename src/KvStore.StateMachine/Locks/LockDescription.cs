@@ -3,17 +3,18 @@ using KvStore.StateMachine.Leases;
 
 namespace KvStore.StateMachine.Locks;
 
-/// <summary>A lock as of some applied index.</summary>
-/// <param name="Holder">Null: nobody holds it.</param>
-/// <param name="Token">The holder's; without a holder the last one's while <paramref name="Pending"/> groups may still
-/// accept it, else 0.</param>
-/// <param name="Proclaimed">The number of the holder's newest proclamation; how often it has replaced its value if it
-/// does not count.</param>
-/// <param name="Waiting">The first in line, in order of arrival.</param>
-/// <param name="WaitingCount">All that wait.</param>
-/// <param name="Registered">Groups other than the home that accept writes fenced by the holder's token.</param>
-/// <param name="Pending">Groups for which the next grant waits: they have not yet confirmed that they refuse the last
+/// <summary>A snapshot of the state of a lock.</summary>
+/// <param name="Holder">The current holder, or null if the lock is not held.</param>
+/// <param name="Token">The holder's fencing token. Without a holder, it is the previous holder's token while the
+/// <paramref name="Pending"/> groups may still accept it, and otherwise 0.</param>
+/// <param name="Proclaimed">The number of the holder's newest proclamation. If the holder does not number its
+/// proclamations, this is how many times it has replaced its value.</param>
+/// <param name="Waiting">The first waiters, in order of arrival.</param>
+/// <param name="WaitingCount">The total number of waiters.</param>
+/// <param name="Registered">The groups, other than the lock's owner, that accept writes with the holder's
 /// token.</param>
+/// <param name="Pending">The groups that have not yet confirmed that they reject the previous token. The next grant
+/// waits for them.</param>
 public sealed record LockDescription(string Name, GroupId Home, LockParty? Holder, ulong Token, ulong Proclaimed,
     IReadOnlyList<LockParty> Waiting, int WaitingCount,
     IReadOnlyList<GroupId> Registered, IReadOnlyList<GroupId> Pending)
@@ -31,5 +32,5 @@ public sealed record LockDescription(string Name, GroupId Home, LockParty? Holde
     private static LockParty Party(LockClaim claim) => new(new LeaseId(claim.Lease), claim.Value);
 }
 
-/// <summary>A lease that holds a lock or waits for it, with the value that it shows.</summary>
+/// <summary>A lease that holds a lock or waits for it, together with its published value.</summary>
 public sealed record LockParty(LeaseId Lease, ReadOnlyMemory<byte> Value);

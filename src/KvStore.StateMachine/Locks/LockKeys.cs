@@ -3,13 +3,13 @@ using System.Text;
 namespace KvStore.StateMachine.Locks;
 
 /// <summary>
-/// Where locks live: each one stands for a key of the keyspace "system", and the group that owns the key's range is the
-/// lock's home.
+/// Maps each lock to a key in the keyspace "system". The group that owns the key's range also owns the lock, and is
+/// called the lock's home.
 /// </summary>
 public static class LockKeys
 {
     private const string Prefix = "lock/";
 
-    /// <summary>The key that places a lock.</summary>
+    /// <summary>Returns the key that determines which group owns a lock.</summary>
     public static byte[] KeyOf(string name) => Encoding.UTF8.GetBytes(Prefix + name);
 }

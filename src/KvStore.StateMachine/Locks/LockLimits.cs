@@ -2,17 +2,19 @@ using System.Text;
 
 namespace KvStore.StateMachine.Locks;
 
-/// <summary>Frozen: apply checks them, so all replicas must agree.</summary>
+/// <summary>
+/// The limits for locks. They must never change, because apply checks them and all replicas must agree.
+/// </summary>
 public static class LockLimits
 {
-    /// <summary>Of UTF-8.</summary>
+    /// <summary>The maximum length of a lock's name, in bytes of UTF-8.</summary>
     public const int NameBytesMax = 1024;
     public const int ValueBytesMax = 4096;
     public const int WaitingMax = 10_000;
-    /// <summary>All locks of one group together, counted as <see cref="LockRecord.Bytes"/>.</summary>
+    /// <summary>The limit on the total <see cref="LockRecord.Bytes"/> of all locks of one group.</summary>
     public const long TableBytesMax = 64L << 20;
 
-    /// <summary>Null when the name is one that a lock can have, else why not.</summary>
+    /// <summary>Returns why the lock name is invalid, or null if it is valid.</summary>
     public static string? ValidateName(string name)
     {
         ArgumentNullException.ThrowIfNull(name);

@@ -3,13 +3,15 @@ using KvStore.Raft;
 namespace KvStore.StateMachine.Locks;
 
 /// <summary>
-/// One lock that somebody holds, waits for, or whose last token may still be accepted somewhere. In all other cases
-/// there is no record: a token is greater than all before it for whatever reason the record was made anew.
+/// The state of one lock. The record exists only while the lock has a holder or waiters, or while another group may
+/// still accept its last token. Removing the record is safe, because every new token is greater than all earlier
+/// tokens, even if the record is created again.
 /// </summary>
 internal sealed class LockRecord(string name)
 {
     /// <summary>
-    /// What a lock counts for beside its name and claims. Frozen, as is the count of a registered group.
+    /// The bytes that a lock (in addition to its name and claims) and a registered group count towards the table's size
+    /// limit. They must never change, because all replicas must agree.
     /// </summary>
     private const long RecordBytes = 256, GroupBytes = 64;
 
@@ -18,26 +20,32 @@ internal sealed class LockRecord(string name)
 
     public string Name { get; } = name;
 
-    /// <summary>Null: free, or waiting until <see cref="Groups"/> is empty.</summary>
+    /// <summary>
+    /// The current holder. Null if the lock is free, or if the next grant is waiting for <see cref="Groups"/> to become
+    /// empty.
+    /// </summary>
     public LockClaim? Holder { get; set; }
 
-    /// <summary>The holder's; without a holder the last one's, as long as <see cref="Groups"/> accept it.</summary>
+    /// <summary>
+    /// The holder's fencing token. Without a holder, it is the previous holder's token, which <see cref="Groups"/> may
+    /// still accept.
+    /// </summary>
     public ulong Token { get; set; }
 
     /// <summary>
-    /// The number of the holder's newest proclamation; how often it has replaced its value if it does not count. Only
-    /// grows while it holds the lock.
+    /// The number of the holder's newest proclamation. If the holder does not number its proclamations, this is how
+    /// many times it has replaced its value. It never decreases while that holder has the lock.
     /// </summary>
     public ulong Proclaimed { get; set; }
 
     /// <summary>
-    /// Groups other than the home that may accept writes with <see cref="Token"/>. While there is a holder they only
-    /// become more; without one each leaves when it has confirmed that it applied the removal. The next token is not
-    /// given out before the set is empty.
+    /// The groups, other than the lock's owner, that may accept writes with <see cref="Token"/>. While the lock is
+    /// held, the set only grows. After a release, each group is removed when it confirms that it has removed the token.
+    /// The next token is not issued until the set is empty.
     /// </summary>
     public SortedSet<GroupId> Groups { get; } = [];
 
-    /// <summary>In order of arrival.</summary>
+    /// <summary>The waiting claims, in order of arrival.</summary>
     public IEnumerable<LockClaim> Waiting => _waiting;
     public LockClaim First => _waiting.First!.Value;
     public int WaitingCount => _waiting.Count;
@@ -49,7 +57,7 @@ internal sealed class LockRecord(string name)
 
     public LockClaim? FindWaiting(ulong lease) => _waitingByLease.TryGetValue(lease, out var node) ? node.Value : null;
 
-    /// <summary>From 1; 0: it does not wait.</summary>
+    /// <summary>Returns the lease's 1-based position in the queue, or 0 if the lease is not waiting.</summary>
     public int PlaceOf(ulong lease)
     {
         if (!_waitingByLease.TryGetValue(lease, out var node)) return 0;
@@ -64,7 +72,7 @@ internal sealed class LockRecord(string name)
         Bytes += claim.Bytes;
     }
 
-    /// <summary>Null when it does not wait.</summary>
+    /// <summary>Removes and returns the lease's waiting claim. Returns null if the lease is not waiting.</summary>
     public LockClaim? RemoveWaiting(ulong lease)
     {
         if (!_waitingByLease.Remove(lease, out var node)) return null;
@@ -73,7 +81,7 @@ internal sealed class LockRecord(string name)
         return node.Value;
     }
 
-    /// <summary>The next in line becomes the holder.</summary>
+    /// <summary>Grants the lock to the first waiting claim.</summary>
     public LockClaim GrantNext(ulong token)
     {
         Invariant.That(MayGrant);
@@ -91,8 +99,8 @@ internal sealed class LockRecord(string name)
         Holder = null;
     }
 
-    /// <param name="value">What the holder shows from now on.</param>
-    /// <param name="number">Greater than <see cref="Proclaimed"/>, or 0: the next one.</param>
+    /// <param name="value">The holder's new value.</param>
+    /// <param name="number">A number greater than <see cref="Proclaimed"/>, or 0 to use the next number.</param>
     public void SetValue(ReadOnlyMemory<byte> value, ulong number)
     {
         Bytes += value.Length - Holder!.Value.Length;
@@ -100,7 +108,7 @@ internal sealed class LockRecord(string name)
         Proclaimed = number == 0 ? Proclaimed + 1 : number;
     }
 
-    /// <summary>False: it is there already.</summary>
+    /// <summary>Registers a group. Returns false if it is already registered.</summary>
     public bool AddGroup(GroupId group)
     {
         if (!Groups.Add(group)) return false;
@@ -115,7 +123,7 @@ internal sealed class LockRecord(string name)
         return true;
     }
 
-    /// <summary>For a state that is read back.</summary>
+    /// <summary>Sets the holder when the record is restored from a stored state.</summary>
     public void RestoreHolder(LockClaim holder)
     {
         Holder = holder;

@@ -4,7 +4,7 @@ using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.Locks;
 
-/// <summary><see cref="LockRecord"/>s in states.</summary>
+/// <summary>Converts <see cref="LockRecord"/>s to and from their protobuf form in the group state.</summary>
 internal static class LockRecords
 {
     public static LockState ToRecord(LockRecord record)

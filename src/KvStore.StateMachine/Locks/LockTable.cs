@@ -5,18 +5,18 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Locks;
 
 /// <summary>
-/// The locks whose home is this group (docs/internals/promises.md). Every token that the table gives out is greater
-/// than all before it, of whatever lock, so that a lock's tokens grow for ever even though a lock that nobody wants
-/// leaves no trace.
+/// The locks that this group owns (docs/internals/promises.md). Every fencing token that the table issues is greater
+/// than all earlier tokens of all its locks. A lock's tokens therefore keep increasing, although the table stores
+/// nothing for an unused lock.
 /// </summary>
 /// <remarks>
-/// Why no older token is accepted anywhere once a claim holds the lock: here apply compares with the holder; another
-/// group accepts a token only after it was registered in <see cref="LockRecord.Groups"/> while that token held the
-/// lock, and the next token is given out only when each of them has confirmed that it applied the token's removal,
-/// behind which it never accepts it again (<see cref="FenceTable"/>).
+/// Once a claim holds the lock, no group accepts an older token. In this group, apply compares a token with the
+/// holder's. Another group accepts a token only if it was registered in <see cref="LockRecord.Groups"/> while that
+/// token held the lock. The next token is issued only after each registered group has confirmed that it removed the
+/// token, and a group never accepts a removed token again (<see cref="FenceTable"/>).
 /// </remarks>
-/// <param name="isLive">Whether a lease of this group has not reached its deadline: one that has gets nothing, even
-/// before the entry that ends it.</param>
+/// <param name="isLive">Whether a lease of this group is still before its deadline. An expired lease is granted no
+/// lock, even before the entry that ends the lease is applied.</param>
 internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
 {
     private static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
@@ -24,12 +24,12 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
 
     private readonly Dictionary<string, LockRecord> _locks = new(StringComparer.Ordinal);
     /// <summary>
-    /// The locks that a lease holds or waits for, in ordinal order, since the order in which an ended lease lets go of
-    /// them is state.
+    /// The names of the locks that each lease holds or waits for. They are sorted ordinally, because the order in which
+    /// an ended lease releases its locks affects the replicated state.
     /// </summary>
     private readonly Dictionary<ulong, SortedSet<string>> _claims = [];
     private readonly List<LockEvent> _events = [];
-    /// <summary>Locks without a holder whose last token is still accepted somewhere.</summary>
+    /// <summary>The locks without a holder whose last token is still accepted by another group.</summary>
     private readonly SortedSet<string> _closing = new(StringComparer.Ordinal);
     private PendingRemoval[] _removals = [];
     private bool _removalsChanged;
@@ -37,28 +37,35 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     public int Count => _locks.Count;
     public long Bytes { get; private set; }
 
-    /// <summary>Only grows; stored, and carried along when the locks move to another group.</summary>
+    /// <summary>The greatest fencing token issued so far. It is persisted, and never decreases.</summary>
     public ulong LastToken { get; private set; }
 
-    /// <summary>What was done since <see cref="ForgetEvents"/>.</summary>
+    /// <summary>The events since the last call of <see cref="ForgetEvents"/>.</summary>
     public IReadOnlyList<LockEvent> Events => _events;
 
     /// <summary>
-    /// What other groups have still to be told, as of the last <see cref="Publish"/>. Immutable; any thread.
+    /// The token removals that other groups have yet to confirm, as of the last <see cref="Publish"/>. Immutable; safe
+    /// to read from any thread.
     /// </summary>
     public IReadOnlyList<PendingRemoval> Removals => Volatile.Read(ref _removals);
 
     public LockRecord? Find(string name) => _locks.GetValueOrDefault(name);
 
-    /// <summary>The next token is greater, and this one and older ones count as given out.</summary>
+    /// <summary>
+    /// Ensures that the next token is greater than this one. All tokens up to this one then count as issued.
+    /// </summary>
     public void StartAbove(ulong token) => LastToken = Math.Max(LastToken, token);
 
     /// <summary>
-    /// Tokens up to this one are refused even if they hold their lock: a lost entry may have granted a newer one.
+    /// Tokens up to this value are refused even if they hold their lock, because an entry that was lost in a recovery
+    /// may have granted a newer token.
     /// </summary>
     public ulong VoidToken { get; set; }
 
-    /// <summary>Other groups may still accept tokens that lost entries granted, so no lock is granted.</summary>
+    /// <summary>
+    /// Whether grants are suspended after a recovery, because other groups may still accept tokens that lost entries
+    /// granted.
+    /// </summary>
     public bool AreGrantsSuspended { get; private set; }
 
     /// <summary>Whether the lease holds a lock or waits for one.</summary>
@@ -77,8 +84,8 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
 
     public void ForgetEvents() => _events.Clear();
 
-    /// <param name="index">Of the entry. A token is made of it where it is greater than the last one, so that it tells
-    /// where in the log to look.</param>
+    /// <param name="index">The index of the current entry. It becomes the token if it is greater than the last token,
+    /// so that a token helps to find its grant in the log.</param>
     /// <returns>The token if the lock is granted, and otherwise the position in the queue.</returns>
     public CommandResult Acquire(string name, ulong lease, ReadOnlyMemory<byte> value, LockWaiting waiting,
         LogIndex index)
@@ -101,7 +108,10 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         return ResultFor(name, lease)!.Value;
     }
 
-    /// <summary>What the lease's claim has come to, as <see cref="Acquire"/> gives it; null when it has none.</summary>
+    /// <summary>
+    /// Returns the current status of the lease's claim in the same form as <see cref="Acquire"/>, or null if the lease
+    /// has no claim.
+    /// </summary>
     public CommandResult? ResultFor(string name, ulong lease)
     {
         if (Find(name) is not { } record) return null;
@@ -109,7 +119,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         return record.PlaceOf(lease) is var place and > 0 ? Unchanged with { QueuePosition = place } : null;
     }
 
-    /// <summary>Changes nothing if the token no longer holds the lock.</summary>
+    /// <summary>Releases a lock. Changes nothing if the token no longer holds the lock.</summary>
     public CommandResult Release(string name, ulong token, LogIndex index)
     {
         if (Find(name) is not { Holder: not null } record || record.Token != token)
@@ -129,7 +139,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         return Changed;
     }
 
-    /// <param name="number">Which one of the token's it is; 0: it is not counted.</param>
+    /// <param name="number">The sequence number of this proclamation for the token, or 0 if it is not numbered.</param>
     /// <returns>An unchanged result if this value or a later one has already been proclaimed.</returns>
     public CommandResult Proclaim(string name, ulong token, ulong number, ReadOnlyMemory<byte> value)
     {
@@ -145,7 +155,10 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         return Changed;
     }
 
-    /// <summary>Ok: the group may accept this token until it has confirmed its removal.</summary>
+    /// <summary>
+    /// Registers another group for the holder's token. On success, that group may accept the token until it confirms
+    /// the token's removal.
+    /// </summary>
     public CommandResult Register(string name, ulong token, GroupId group)
     {
         if (HeldBy(name, token) is not { } record) return Refusal(token);
@@ -156,7 +169,10 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         return Changed;
     }
 
-    /// <summary>The group accepts this token and older ones no more. Late and repeated ones change nothing.</summary>
+    /// <summary>
+    /// Records that a group no longer accepts this token or older tokens. A delayed or duplicated confirmation changes
+    /// nothing.
+    /// </summary>
     public CommandResult ConfirmRemoval(string name, ulong token, GroupId group, LogIndex index)
     {
         if (Find(name) is not { Holder: null } record || record.Token > token) return Unchanged;
@@ -170,14 +186,14 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     }
 
     /// <summary>
-    /// Whether a write may go on that is fenced by this token, in the home itself: Ok, Fenced, or LockNotFound.
+    /// Checks the fencing token of a write in the group that owns the lock. Returns Ok, Fenced or LockNotFound.
     /// </summary>
     public CommandStatus Check(string name, ulong token) =>
         HeldBy(name, token) is not null ? CommandStatus.Ok : Refusal(token).Status;
 
     /// <summary>
-    /// The lease holds and waits for nothing any more. All its waiting claims go first: else one of them could be
-    /// granted a lock that another one of them gave up.
+    /// Removes all claims of an ended lease. Waiting claims are removed before any lock is released, so that the lease
+    /// cannot be granted a lock in the process.
     /// </summary>
     public void LeaseEnded(ulong lease, LogIndex index)
     {
@@ -193,7 +209,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         Invariant.That(!_claims.ContainsKey(lease), "an ended lease has no claim");
     }
 
-    /// <summary>Makes <see cref="Removals"/> current, after an entry.</summary>
+    /// <summary>Updates <see cref="Removals"/>. Called after each entry.</summary>
     public void Publish()
     {
         if (!_removalsChanged) return;
@@ -203,7 +219,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
                 name => _locks[name].Groups.Select(group => new PendingRemoval(name, _locks[name].Token, group)))]);
     }
 
-    /// <summary>In ordinal order of their names.</summary>
+    /// <summary>All locks, in ordinal order of their names.</summary>
     public IEnumerable<LockRecord> All => _locks.Values.OrderBy(record => record.Name, StringComparer.Ordinal);
 
     public void Restore(IEnumerable<LockRecord> records, ulong lastToken)
@@ -261,7 +277,9 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         _events.Add(new LockEvent(LockEventKind.Dropped, record.Name, lease, 0));
     }
 
-    /// <summary>Wakes the next claim when nothing is in its way, and forgets a lock that nobody wants.</summary>
+    /// <summary>
+    /// Grants the lock to the next waiting claim if possible, and removes the record of an unused lock.
+    /// </summary>
     private void Settle(LockRecord record, LogIndex index)
     {
         if (record.Groups.Count == 0) _closing.Remove(record.Name);

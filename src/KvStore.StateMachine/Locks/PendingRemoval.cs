@@ -3,7 +3,7 @@ using KvStore.Raft;
 namespace KvStore.StateMachine.Locks;
 
 /// <summary>
-/// A group that still accepts a token whose holder is gone: it has to apply the removal before the lock's next token is
-/// given out.
+/// A group that still accepts the token of a former lock holder. The group must remove that token before the lock's
+/// next token is issued.
 /// </summary>
 internal readonly record struct PendingRemoval(string Lock, ulong Token, GroupId Group);

@@ -1,4 +1,4 @@
 namespace KvStore.StateMachine.Locks;
 
-/// <summary>The lock that a write depends on and the fencing token with which its sender holds it.</summary>
+/// <summary>The lock that guards a write, and the fencing token with which the writer holds that lock.</summary>
 public readonly record struct WriteFence(string Lock, ulong Token);

@@ -5,7 +5,8 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.StateMachine.Migration;
 
 /// <summary>
-/// The leases of a migration. Until it is completed, the records only name them, so nothing can expire.
+/// Creates the leases of a migration from etcd. Until the migration is completed, the records only store their lease
+/// ids, so no key can expire.
 /// </summary>
 internal sealed class MigratedLeases(LeaseTable leases)
 {

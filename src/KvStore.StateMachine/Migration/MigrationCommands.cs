@@ -10,16 +10,16 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Migration;
 
 /// <summary>
-/// Applies the steps of a migration from etcd. Each step may be applied twice, or late. The refusals are part of the
-/// state hash, so their wording must be the same in every release.
+/// Applies the steps of a migration from etcd. Each step may be duplicated or delayed. The error messages are part of
+/// the state hash, so their wording must be the same in every release.
 /// </summary>
 internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases, EffectHash hash,
     EntryContext entry)
 {
-    /// <summary>The revision of an empty etcd.</summary>
+    /// <summary>The revision of an empty etcd cluster.</summary>
     private static readonly Revision First = new(1);
 
-    /// <summary>The result of a client's write or grant during a migration.</summary>
+    /// <summary>The error for a client's write or lease grant during a migration.</summary>
     public static readonly CommandResult Closed = Refused(RefusalTexts.Migrating + RefusalTexts.NothingChanged);
 
     private static readonly CommandResult TryAgain = new(CommandStatus.EpochNotMatch, default);
@@ -89,8 +89,8 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
     }
 
     /// <summary>
-    /// The history up to the base revision lacks deletions and overwritten values. The store of an etcd keyspace
-    /// always keeps its newest revision uncompacted.
+    /// Returns the compaction revision of a migrated range. The history up to the base revision is incomplete, because
+    /// it lacks deletions and overwritten values. The newest revision of an etcd keyspace always stays uncompacted.
     /// </summary>
     private static Revision HistoryFloor(RangeMigration migration) =>
         migration.BaseRevision <= First ? Revision.Zero

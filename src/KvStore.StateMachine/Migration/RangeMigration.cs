@@ -6,15 +6,18 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Migration;
 
 /// <summary>
-/// The migration into one range, which stores records with the revisions that they have in the source. Checkpoints and
-/// Raft snapshots cut a range between revisions, so the records of a revision wait here until it is complete.
+/// The migration from etcd into one range. Records keep the revisions that they have in the source. Checkpoints and
+/// Raft snapshots contain only complete revisions of a range, so the records of a revision are buffered here until that
+/// revision is complete.
 /// </summary>
 internal sealed class RangeMigration(MigrationState state)
 {
-    /// <summary>The most bytes of one revision that may wait. Frozen.</summary>
+    /// <summary>
+    /// The maximum size of the buffered records of one revision. It must never change, because all replicas must agree.
+    /// </summary>
     private const long PendingBytesMax = 64L << 20;
 
-    /// <summary>The first records of the revision that follows <see cref="Revision"/>.</summary>
+    /// <summary>The buffered records of the incomplete revision that follows <see cref="Revision"/>.</summary>
     private readonly List<LoadedRecord> _pending = [.. state.Pending];
     private long _pendingBytes = state.Pending.Sum(BytesOf);
 
@@ -30,7 +33,7 @@ internal sealed class RangeMigration(MigrationState state)
 
     public void Complete() => IsCompleted = true;
 
-    /// <summary>The state without the records that wait.</summary>
+    /// <summary>Returns the state without the buffered records.</summary>
     public MigrationState Describe() => new()
     {
         Id = Id, Source = Source, BaseRevision = BaseRevision.Value, Revision = Revision.Value, Completed = IsCompleted,
@@ -97,7 +100,10 @@ internal sealed class RangeMigration(MigrationState state)
         _pendingBytes += BytesOf(record);
     }
 
-    /// <summary>The keys are not attached to their leases, which exist only after the migration.</summary>
+    /// <summary>
+    /// Stores the buffered records. Their keys are not attached to leases yet, because the leases are created when the
+    /// migration completes.
+    /// </summary>
     private void StorePending(HostedRange range, EffectHash hash)
     {
         var (store, revision, sub) = (range.Store, new Revision(_pending[0].ModRevision), 0U);

@@ -4,15 +4,15 @@ using System.Text;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>The name of a cluster, known to each founder before any of them has met another.</summary>
+/// <summary>Computes the id of a cluster. Every initial member can compute it without contacting the others.</summary>
 public static class ClusterId
 {
     public const int Bytes = SHA256.HashSizeInBytes;
 
     /// <summary>
-    /// SHA-256 over: "kvstore-cluster-1", the token, the number of founders (u32), then for each founder in order of id
-    /// its id (u64) and peer address. Strings are UTF-8 after their length in bytes (u32); all numbers little endian.
-    /// Client addresses and zones are left out.
+    /// Returns the SHA-256 hash of "kvstore-cluster-1", the token, the number of initial members (u32), and each
+    /// member's id (u64) and peer address in order of id. Strings are encoded as their length in bytes (u32) followed
+    /// by UTF-8, and numbers are little endian. Client addresses and zones are not included.
     /// </summary>
     public static ReadOnlyMemory<byte> Compute(string token, IReadOnlyList<Founder> founders)
     {

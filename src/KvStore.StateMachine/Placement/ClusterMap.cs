@@ -4,11 +4,15 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Nodes, groups, ranges and their epochs at one revision of the map: immutable, replicated by the meta group.
+/// One revision of the cluster map, which lists the nodes, groups, ranges and range epochs. The meta group replicates
+/// it. Immutable.
 /// </summary>
 public sealed class ClusterMap
 {
-    /// <summary>More range ids than the entries that a recovery loses can have assigned. Frozen.</summary>
+    /// <summary>
+    /// The number of range ids that a recovery skips, which is more than the lost entries can have assigned. It must
+    /// never change, because all replicas must agree.
+    /// </summary>
     private const ulong RangeIdsSkipped = 10_000;
 
     private readonly Dictionary<RangeId, RangeDescriptor> _rangesById;
@@ -40,7 +44,9 @@ public sealed class ClusterMap
             : groups.SelectMany(g => g.Replicas).Select(r => r.Id).DefaultIfEmpty().Max();
     }
 
-    /// <summary>The next revision, with what is given in the place of what this one has.</summary>
+    /// <summary>
+    /// Returns the next revision of the map. Each argument that is not null replaces the current value.
+    /// </summary>
     public ClusterMap Next(
         uint? clusterVersion = null, IReadOnlyList<NodeDescriptor>? nodes = null, NodeId? lastNode = null,
         IReadOnlyList<GroupDescriptor>? groups = null, ReplicaId? lastReplica = null, int? replicasPerGroup = null,
@@ -58,7 +64,10 @@ public sealed class ClusterMap
             LastBackupSecond = lastBackupSecond ?? LastBackupSecond,
         };
 
-    /// <summary>The first map of the next epoch. It skips revisions, which lost nodes may have shown clients.</summary>
+    /// <summary>
+    /// Returns the first map after a recovery from quorum loss. It skips revisions, because the lost nodes may already
+    /// have returned them to clients.
+    /// </summary>
     internal ClusterMap After(RecoveryMark recovery, ulong revisionsSkipped) =>
         new(ClusterId, Revision + revisionsSkipped, ClusterVersion, Nodes, Groups, Ranges, Keyspaces, LastNode,
             LastReplica)
@@ -73,46 +82,55 @@ public sealed class ClusterMap
     public ReadOnlyMemory<byte> ClusterId { get; }
     public ulong Revision { get; }
     public uint ClusterVersion { get; }
-    /// <summary>The greatest id that a node ever had: ids are never used again.</summary>
+    /// <summary>The greatest node id ever assigned. Ids are never reused.</summary>
     public NodeId LastNode { get; }
-    /// <summary>The greatest id that a replica of any group ever had, wanted ones included.</summary>
+    /// <summary>The greatest replica id ever assigned in any group, including replicas that are only planned.</summary>
     public ReplicaId LastReplica { get; }
     /// <summary>
-    /// What groups with data are to have, however many nodes there are; 0 in a cluster whose members never changed.
+    /// The target number of replicas of each data group, regardless of the number of nodes. It is 0 if the cluster's
+    /// membership has never changed.
     /// </summary>
     public int ReplicasPerGroup { get; init; }
     /// <summary>Whether the cluster adds groups and moves ranges by itself.</summary>
     public BalancingMode Balancing { get; init; }
     /// <summary>The Unix second at which the newest full backup of all keyspaces completed, or zero.</summary>
     public ulong LastBackupSecond { get; init; }
-    /// <summary>Each time that a quorum was lost for good, oldest first. Their number is the cluster's epoch.</summary>
+    /// <summary>The recoveries from quorum loss, oldest first. Their count is the cluster's epoch.</summary>
     public IReadOnlyList<RecoveryMark> Recoveries { get; init; } = [];
     /// <summary>The hand-offs that have not ended, in order of id. A group takes part in at most one.</summary>
     public IReadOnlyList<HandOff> HandOffs { get; init; } = [];
     /// <summary>The most recently ended hand-offs, oldest first, so that callers can learn their outcome.</summary>
     public IReadOnlyList<HandOff> EndedHandOffs { get; init; } = [];
-    /// <summary>The greatest id that a range ever had or was promised. Ids are never reused.</summary>
+    /// <summary>The greatest range id ever assigned or reserved. Ids are never reused.</summary>
     public RangeId LastRange =>
         new(Math.Max(StoredLastRange.Value, Ranges.Select(range => range.Id.Value).DefaultIfEmpty().Max()));
-    /// <summary>Zero until the ranges change for the first time, so that older maps keep their encoding.</summary>
+    /// <summary>
+    /// The stored lower bound of <see cref="LastRange"/>. It is zero until the ranges first change, so that the
+    /// encoding of older maps is unchanged.
+    /// </summary>
     internal RangeId StoredLastRange { get; init; }
-    /// <summary>Zero unless a backup was restored into the cluster.</summary>
+    /// <summary>
+    /// The values above which all groups start their counters. They are zero unless a backup was restored into the
+    /// cluster.
+    /// </summary>
     internal CounterFloors Floors { get; init; }
     /// <summary>The keyspaces that were dropped. The message must not be modified.</summary>
     internal DroppedKeyspaces Dropped { get; init; } = new();
-    /// <summary>By node id.</summary>
+    /// <summary>The nodes, in order of id.</summary>
     public IReadOnlyList<NodeDescriptor> Nodes { get; }
-    /// <summary>By group id.</summary>
+    /// <summary>The groups, in order of id.</summary>
     public IReadOnlyList<GroupDescriptor> Groups { get; }
-    /// <summary>By (keyspace, start): every keyspace is covered without gap or overlap.</summary>
+    /// <summary>
+    /// The ranges, in order of keyspace and start key. They cover every keyspace without gaps or overlaps.
+    /// </summary>
     public IReadOnlyList<RangeDescriptor> Ranges { get; }
-    /// <summary>By keyspace id.</summary>
+    /// <summary>The keyspaces, in order of id.</summary>
     public IReadOnlyList<KeyspaceDescriptor> Keyspaces { get; }
 
     /// <summary>The range that holds a key; null for an unknown keyspace.</summary>
     public RangeDescriptor? Resolve(KeyspaceId keyspace, ReadOnlySpan<byte> key)
     {
-        // The last range that starts at or before the key.
+        // Find the last range that starts at or before the key.
         int low = 0, high = Ranges.Count;
         while (low < high)
         {
@@ -146,7 +164,10 @@ public sealed class ClusterMap
     internal int VotersOf(PlacementPolicy policy) => policy.Replicas > 0 ? policy.Replicas
         : Math.Max(ReplicasPerGroup, policy.Survive == SurvivalGoal.None ? 0 : PolicyRules.ReplicasToSurvive);
 
-    /// <summary>Its node has lost the disk that it was on: it never speaks again.</summary>
+    /// <summary>
+    /// Whether the replica's node has been removed or has lost the disk that stored the replica. Such a replica never
+    /// responds again.
+    /// </summary>
     internal bool IsLost(ReplicaDescriptor replica) => Find(replica.Node) is not { } node
         || replica.Id <= node.LostReplica;
 
@@ -164,48 +185,62 @@ public sealed record NodeDescriptor(NodeId Id, string ClientAddress, string Peer
     /// <summary>The node's region, or empty. Zones of the same name in different regions are different zones.</summary>
     public string Region { get; init; } = "";
 
-    /// <summary>The node's further client ports with their etcd keyspaces, in the form of its setting.</summary>
+    /// <summary>
+    /// The node's additional client ports and their etcd keyspaces, in the format of the EtcdPorts setting.
+    /// </summary>
     public string EtcdPorts { get; init; } = "";
 
-    /// <summary>Of a node that was added to a running cluster, or replaced; empty for a founder.</summary>
+    /// <summary>
+    /// The id of the data directory of a node that was added to a running cluster or replaced. Empty for an initial
+    /// member.
+    /// </summary>
     public ReadOnlyMemory<byte> Incarnation { get; init; }
 
-    /// <summary>Its replicas up to this one were lost with an earlier machine; none: it had none.</summary>
+    /// <summary>
+    /// The node's replicas with ids up to this one were lost with an earlier data directory. None if the node has never
+    /// lost a data directory.
+    /// </summary>
     public ReplicaId LostReplica { get; init; }
 
-    /// <summary>The request by which it got the place of a lost one, which may be repeated; 0: none.</summary>
+    /// <summary>
+    /// The id of the request with which this node replaced a lost node, or 0 for none. It identifies a retry of that
+    /// request.
+    /// </summary>
     public ulong ReplaceRequest { get; init; }
 
-    /// <summary>It was added before its process ran, and that has not asked for its place yet.</summary>
+    /// <summary>Whether the node was added before its process started, and the process has not joined yet.</summary>
     public bool IsExpected { get; init; }
 
-    /// <summary>It was lost with a quorum, and no directory has its place.</summary>
+    /// <summary>
+    /// Whether a recovery from quorum loss declared the node lost, and no new data directory has replaced it yet.
+    /// </summary>
     public bool IsGivenUp => Incarnation.IsEmpty && LostReplica > ReplicaId.None;
 
     internal bool SharesMachineWith(NodeDescriptor other) => MachineOf(PeerAddress) == MachineOf(other.PeerAddress);
 
-    /// <summary>What stands before the port: nodes with the same one share processors and disks.</summary>
+    /// <summary>Returns the host part of a peer address. Nodes with the same host share CPUs and disks.</summary>
     internal static string MachineOf(string peerAddress) => peerAddress[..peerAddress.LastIndexOf(':')];
 }
-/// <summary>Persisted numbers.</summary>
+/// <summary>The administrative state of a node. The numeric values are persisted.</summary>
 public enum NodeState
 {
     Active = 0,
-    /// <summary>It gets no new replicas, and those that it has are moved away.</summary>
+    /// <summary>The node gets no new replicas, and its existing replicas are moved to other nodes.</summary>
     Draining = 1,
-    /// <summary>As draining, and when it holds nothing any more it is taken out of the map.</summary>
+    /// <summary>The node is drained, and is removed from the cluster map once it has no replicas.</summary>
     Leaving = 2,
 }
 
-/// <param name="Id">Whose they are.</param>
-/// <param name="Replicas">A copy of what the group's own Raft configuration says.</param>
+/// <param name="Id">The id of the group.</param>
+/// <param name="Replicas">The group's replicas, copied from its Raft configuration.</param>
 public sealed record GroupDescriptor(GroupId Id, IReadOnlyList<ReplicaDescriptor> Replicas)
 {
-    /// <summary>The members that the group is to have; empty when nothing is to change.</summary>
+    /// <summary>The target replicas of a pending membership change. Empty if no change is pending.</summary>
     public IReadOnlyList<ReplicaDescriptor> Wanted { get; init; } = [];
 
     /// <summary>
-    /// The log index of the configuration that <see cref="Replicas"/> is a copy of; 0: the group's first one.
+    /// The log index of the Raft configuration from which <see cref="Replicas"/> was copied, or 0 for the group's
+    /// initial configuration.
     /// </summary>
     public ulong ConfigurationIndex { get; init; }
 
@@ -217,7 +252,9 @@ public sealed record GroupDescriptor(GroupId Id, IReadOnlyList<ReplicaDescriptor
 
 public sealed record ReplicaDescriptor(ReplicaId Id, NodeId Node, ReplicaKind Kind)
 {
-    /// <summary>It was not there when the group was founded, and learns the members from the leader.</summary>
+    /// <summary>
+    /// Whether the replica was added after the group was created. Such a replica learns the membership from the leader.
+    /// </summary>
     public bool Joins { get; init; }
 
     /// <summary>Whether this is a permanent learner of a data group. Other learners exist only during a move.</summary>

@@ -4,8 +4,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// How one cluster map follows on another (docs/internals/membership.md). A pure function of map and command. Every
-/// change bears being applied again: then it finds what it wants and changes nothing.
+/// Computes the next cluster map as a pure function of the current map and a command (docs/internals/membership.md).
+/// Every change is idempotent, so applying it again changes nothing.
 /// </summary>
 internal static class ClusterMapChanges
 {
@@ -69,9 +69,11 @@ internal static class ClusterMapChanges
             : mode == map.Balancing || (mode, map.Balancing) is (BalancingMode.Paused, BalancingMode.Off)
                 ? MapChange.None() : MapChange.To(map.Next(balancing: mode));
 
-    /// <summary>It never goes back: what newer commands have made stays.</summary>
-    /// <exception cref="InvariantViolationException">This node does not know the version that all others are at from
-    /// now on.</exception>
+    /// <summary>
+    /// Raises the cluster version. The version never decreases, because the state that newer commands have created
+    /// remains.
+    /// </summary>
+    /// <exception cref="InvariantViolationException">This node does not support the new cluster version.</exception>
     private static MapChange RaiseVersion(ClusterMap map, uint version)
     {
         Invariant.That(version <= ClusterVersions.Newest,
@@ -80,13 +82,13 @@ internal static class ClusterMapChanges
     }
 }
 
-/// <summary>What came of a command: another map, the same one, or a reason why it cannot be.</summary>
-/// <param name="Map">Null when nothing changes.</param>
-/// <param name="Refusal">One line; null when there is none.</param>
-/// <param name="Number">The id of what was added, or is there already.</param>
+/// <summary>The result of a command on the cluster map: a new map, no change, or an error.</summary>
+/// <param name="Map">The new map, or null if nothing changes.</param>
+/// <param name="Refusal">A one-line error message, or null on success.</param>
+/// <param name="Number">The id of the object that was added or already existed.</param>
 internal readonly record struct MapChange(ClusterMap? Map, string? Refusal, ulong Number)
 {
-    /// <summary>A node that was added, or is there already.</summary>
+    /// <summary>The node that was added or already existed.</summary>
     public NodeDescriptor? Node { get; init; }
 
     public static MapChange To(ClusterMap map, ulong number = 0) => new(map, null, number);

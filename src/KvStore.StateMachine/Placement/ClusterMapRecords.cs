@@ -5,13 +5,13 @@ using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>The cluster map in commands and states.</summary>
+/// <summary>Converts the cluster map to and from its protobuf form in commands and in the group state.</summary>
 internal static class ClusterMapRecords
 {
     private const ulong FirstRevision = 1;
 
     /// <summary>
-    /// The map that the command makes, or null when the command contradicts itself (<see cref="ClusterMapRules"/>).
+    /// Builds the first map from the command. Returns null if the map would violate <see cref="ClusterMapRules"/>.
     /// </summary>
     public static ClusterMap? TryBuild(InitializeCluster command)
     {
@@ -44,7 +44,7 @@ internal static class ClusterMapRecords
             LastBackupSecond = record.LastBackupSecond,
         };
 
-    /// <summary>The next revision of the map, whose floors are at least those of a restore.</summary>
+    /// <summary>Returns the next revision of the map, with its counter floors raised to those of a restore.</summary>
     public static ClusterMap WithFloors(ClusterMap map, StartAbove restore)
     {
         var record = ToRecord(map.Next());

@@ -3,12 +3,12 @@ using KvStore.Raft;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// What every cluster map keeps: unique ids, replicas on known nodes, ranges on known groups, keyspaces covered without
-/// gap or overlap.
+/// Checks the invariants of a cluster map: ids are unique, replicas are on known nodes, ranges are in known groups, and
+/// the ranges cover each keyspace without gaps or overlaps.
 /// </summary>
 internal static class ClusterMapRules
 {
-    /// <summary>One line that names what is wrong; null when nothing is.</summary>
+    /// <summary>Returns a one-line description of the first violation, or null if the map is valid.</summary>
     public static string? FirstProblem(ReadOnlySpan<byte> clusterId, IReadOnlyList<NodeDescriptor> nodes,
         IReadOnlyList<GroupDescriptor> groups,
         IReadOnlyList<RangeDescriptor> ranges, IReadOnlyList<KeyspaceDescriptor> keyspaces)

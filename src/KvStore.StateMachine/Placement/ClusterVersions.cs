@@ -1,24 +1,27 @@
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// What a cluster version allows. The map holds the version; nodes that know only an older one cannot apply the
-/// commands of a newer one, so nobody proposes them before it is raised.
+/// The cluster version that each feature requires. The cluster map stores the current version. Nodes of an older
+/// release cannot apply the commands of a newer version, so those commands are not proposed until the version is
+/// raised.
 /// </summary>
 public static class ClusterVersions
 {
-    /// <summary>What a node of a release that says nothing knows.</summary>
+    /// <summary>The version that is assumed for a node whose release does not report one.</summary>
     public const uint First = 1;
 
-    /// <summary>The map changes: nodes come and go, replicas move.</summary>
+    /// <summary>The cluster map can change: nodes can be added and removed, and replicas can move.</summary>
     public const uint ChangingMap = 2;
 
-    /// <summary>A backup is restored: puts give versions, and numbers start above those of another cluster.</summary>
+    /// <summary>
+    /// Backups can be restored: a put can set its key's version, and counters can start above those of another cluster.
+    /// </summary>
     public const uint Restoring = 2;
 
-    /// <summary>There are users and roles, and leases and client sessions are theirs.</summary>
+    /// <summary>The cluster has users and roles, and each lease and client session can belong to a user.</summary>
     public const uint Users = 2;
 
-    /// <summary>A continuous backup holds history, and entries name their second for it.</summary>
+    /// <summary>A continuous backup can place retention holds, and entries then carry a timestamp.</summary>
     public const uint HoldingHistory = 2;
 
     /// <summary>Groups reconcile their fences and leases after a recovery from quorum loss.</summary>
@@ -27,7 +30,9 @@ public static class ClusterVersions
     /// <summary>Keys can have a TTL, and a lease can end together with its last key.</summary>
     public const uint KeyTtl = 3;
 
-    /// <summary>Entries name the cluster version, and a key's version stops at its maximum.</summary>
+    /// <summary>
+    /// Entries record the cluster version, and a key's version stops at its maximum instead of wrapping.
+    /// </summary>
     public const uint SaturatingVersions = 3;
 
     /// <summary>Snapshots span ranges and can hold their history, and conditions can test for changes.</summary>
@@ -39,22 +44,24 @@ public static class ClusterVersions
     /// <summary>Ranges split, move between groups and merge.</summary>
     public const uint MovingRanges = 3;
 
-    /// <summary>What the etcd API needs: explicit compaction, sorted and filtered reads, keyspace leases.</summary>
+    /// <summary>
+    /// The features that the etcd API needs: explicit compaction, sorted and filtered reads, and keyspace leases.
+    /// </summary>
     public const uint Etcd = 3;
 
     /// <summary>A keyspace can be filled with the keys, revisions and leases of an etcd cluster.</summary>
     public const uint Migrating = 3;
 
     /// <summary>
-    /// An explicit compaction and the quota travel with their range, a refused merge changes no revision, and a merged
-    /// range remembers the revisions that it has skipped.
+    /// An explicit compaction and the quota move with their range, a refused merge changes no revision, and a merged
+    /// range records the revisions that it has skipped.
     /// </summary>
     public const uint CompleteHandOffs = 4;
 
     /// <summary>A put in a transaction can add to the stored integer.</summary>
     public const uint IncrementingPuts = 4;
 
-    /// <summary>A transaction can name the turn that its key's leader has granted.</summary>
+    /// <summary>A transaction can carry the id of the turn that the leader has granted it on a hot key.</summary>
     public const uint Turns = 4;
 
     /// <summary>Nodes have regions and can change their zones, and keyspaces have placement policies.</summary>
@@ -66,7 +73,9 @@ public static class ClusterVersions
     /// <summary>The results of a transaction in an etcd keyspace have a higher limit.</summary>
     public const uint LargeEtcdResults = 4;
 
-    /// <summary>An etcd keyspace can have keys above 4 KiB and values above 3 MiB, and etcd's transactions.</summary>
+    /// <summary>
+    /// An etcd keyspace accepts keys above 4 KiB, values above 3 MiB, and transactions under etcd's rules.
+    /// </summary>
     public const uint LargeEtcdRecords = 4;
 
     /// <summary>A new leader extends the leases of etcd keyspaces.</summary>
@@ -86,7 +95,10 @@ public static class ClusterVersions
         $"the cluster version is {version}, but changing nodes or replicas requires version {ChangingMap}: "
         + "run kvctl cluster upgrade";
 
-    /// <summary>The same rejection during apply. It is part of the state hash, so its wording is fixed.</summary>
+    /// <summary>
+    /// The error for a change of the map that is rejected during apply. It is part of the state hash, so its wording
+    /// must never change.
+    /// </summary>
     internal static string TooOld(uint version) =>
         $"the cluster version is {version}; nodes and replicas change from version {ChangingMap} on: "
         + "kvctl cluster upgrade";

@@ -1,8 +1,8 @@
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// The numbers above which a restored cluster has started. Groups that are added later start above them too, so that
-/// they repeat no lease id or client session of the cluster that the backup came from.
+/// The values above which a restored cluster starts its counters. Groups that are added later start above them too, so
+/// that they reuse no lease id or client session id of the cluster that the backup came from.
 /// </summary>
 /// <param name="Number">The floor of client sessions and fencing tokens.</param>
 /// <param name="LeaseNumber">The floor of lease numbers.</param>

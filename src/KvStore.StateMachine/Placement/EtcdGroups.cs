@@ -3,7 +3,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>Finds the group that a new etcd keyspace has to itself.</summary>
+/// <summary>Finds or creates a dedicated group for a new etcd keyspace.</summary>
 internal static class EtcdGroups
 {
     /// <summary>

@@ -5,12 +5,12 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>The cluster map of a first start, made from configuration alone (docs/internals/ranges.md).</summary>
+/// <summary>Builds the initial cluster map from the configuration alone (docs/internals/ranges.md).</summary>
 public static class FirstMap
 {
     private const ulong FirstEpoch = 1;
 
-    /// <summary>Where the keyspace "default" is cut at first.</summary>
+    /// <summary>The initial split keys of the keyspace "default".</summary>
     private static readonly string[] DefaultSplits = ["g", "n", "t"];
 
     private static readonly KeyspaceDescriptor[] Keyspaces =
@@ -21,8 +21,8 @@ public static class FirstMap
     ];
 
     /// <summary>
-    /// The meta group: every founder is a voter. Replica ids are 1, 2, ... in order of node id, so that each founder
-    /// knows them before there is a map. It depends on the founders alone.
+    /// Returns the initial meta group, in which every initial member is a voter. Replica ids count from 1 in order of
+    /// node id. The result depends only on the initial members, so each of them can compute it before a map exists.
     /// </summary>
     public static GroupDescriptor MetaGroup(IReadOnlyList<Founder> founders)
     {
@@ -31,7 +31,7 @@ public static class FirstMap
     }
 
     /// <summary>
-    /// The command that the meta group's first leader proposes, as founders of any release understand it.
+    /// Builds the command that the meta group's first leader proposes. Initial members of any release can apply it.
     /// </summary>
     internal static InitializeCluster Build(Founding founding)
     {
@@ -68,9 +68,10 @@ public static class FirstMap
     }
 
     /// <summary>
-    /// The lowest replica of a group leads it first, so the order of its nodes spreads the leaders over machines in
-    /// turn. Over machines, not over nodes: nodes on one machine share its processors, and there a batch that is led in
-    /// one place is cheaper for all of them (docs/internals/decisions/first-leaders.md).
+    /// Orders a group's nodes so that its first leader, which is the replica with the lowest id, rotates over the
+    /// machines from group to group. Leaders are spread over machines instead of nodes, because nodes on one machine
+    /// share its CPUs, and batching is cheaper for them if one node leads all their groups
+    /// (docs/internals/decisions/first-leaders.md).
     /// </summary>
     private static List<NodeId> FirstLeaderFirst(IReadOnlyList<NodeId> nodes, IReadOnlyList<Founder> founders, int turn)
     {

@@ -2,7 +2,7 @@ using KvStore.Raft;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>A node of a cluster's first start.</summary>
+/// <summary>An initial member of a cluster.</summary>
 public sealed record Founder(NodeId Id, string ClientAddress, string PeerAddress, string Zone = "")
 {
     /// <inheritdoc cref="NodeDescriptor.Region"/>

@@ -1,4 +1,4 @@
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>What the first map of a cluster is made of.</summary>
+/// <summary>The settings from which the initial cluster map is built.</summary>
 internal sealed record Founding(string Token, IReadOnlyList<Founder> Founders, int DataGroups, int ReplicasPerGroup);

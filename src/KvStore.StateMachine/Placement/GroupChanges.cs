@@ -8,19 +8,20 @@ namespace KvStore.StateMachine.Placement;
 /// </summary>
 internal static class GroupChanges
 {
-    /// <summary>No group is added to a cluster that has this many data groups. Frozen.</summary>
+    /// <summary>The maximum number of data groups. It must never change, because apply checks it.</summary>
     public const int DataGroupsMax = 64;
 
     /// <summary>
-    /// Each recovery from quorum loss starts a new block of group ids, so the id of a group whose creation the meta
-    /// group has lost is not used again. Frozen, and greater than <see cref="DataGroupsMax"/>.
+    /// Each recovery from quorum loss starts a new block of this many group ids, so an id is not reused even if the
+    /// meta group has lost the creation of a group. The value must never change, and is greater than
+    /// <see cref="DataGroupsMax"/>.
     /// </summary>
     private const ulong IdsPerRecovery = 100;
 
     public static GroupId NextId(ClusterMap map) =>
         new(Math.Max(map.Groups[^1].Id.Value, (ulong)map.Recoveries.Count * IdsPerRecovery) + 1);
 
-    /// <summary>Whether a newer map may have a group that this map lacks, also after one more recovery.</summary>
+    /// <summary>Whether a newer map could add this group, even after one more recovery.</summary>
     public static bool MayBeAddedLater(ClusterMap map, GroupId group) =>
         map.ClusterVersion >= ClusterVersions.MovingRanges && group >= NextId(map)
         && group.Value < NextId(map).Value + IdsPerRecovery + DataGroupsMax;

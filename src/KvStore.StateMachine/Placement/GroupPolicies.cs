@@ -4,9 +4,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Derives the policies of groups from those of keyspaces. A group adopts the policy on which its ranges agree, which
-/// moves replicas. If they disagree, the misplaced ranges move to a group with their policy. A range that can never
-/// move decides for its group. Immutable.
+/// Derives the placement policies of groups from the policies of keyspaces. If all ranges of a group have the same
+/// policy, the group adopts it and its replicas move accordingly. Otherwise the misplaced ranges move to a group with
+/// their policy. A range that can never move determines the policy of its group. Immutable.
 /// </summary>
 internal sealed class GroupPolicies
 {
@@ -44,7 +44,7 @@ internal sealed class GroupPolicies
     private IEnumerable<PlacementPolicy> Needed =>
         _misplaced.Select(range => _map.Find(range.Keyspace)!.Placement).Distinct();
 
-    /// <summary>Whether the group has this policy, will keep it, and takes ranges.</summary>
+    /// <summary>Whether the group has this policy, will keep it, and accepts ranges.</summary>
     public bool Serves(GroupDescriptor group, PlacementPolicy policy) => group.Id != GroupId.Meta
         && !_map.IsDedicated(group.Id) && group.Placement == policy && IntendedFor(group) == policy;
 
@@ -54,8 +54,8 @@ internal sealed class GroupPolicies
     /// <summary>Returns the next change of a group's policy, or the next group to add, or null.</summary>
     public ChangeClusterMap? Next(Func<NodeId, bool> isLive)
     {
-        // Misplaced ranges leave first, because the new policy may give them fewer replicas than their own does.
-        // A range that is still arriving may turn out to be misplaced.
+        // Misplaced ranges must leave first, because the group's new policy may give them fewer replicas than their own
+        // policy does. A range that is still arriving may also turn out to be misplaced.
         if (_map.Groups.FirstOrDefault(group => group.Placement != IntendedFor(group) && !HasMisplaced(group)
             && _map.HandOffOf(group.Id) is null) is { } outdated)
             return Place(outdated, IntendedFor(outdated));
@@ -63,7 +63,7 @@ internal sealed class GroupPolicies
             return null;
         if (_map.Groups.FirstOrDefault(IsSpare) is { } spare) return Place(spare, needed);
         if (_map.Groups.Count - 1 >= GroupChanges.DataGroupsMax) return null;
-        // A group that starts without all its voters could not take ranges either.
+        // Add the group only if all its voters can be placed now, because it could not accept ranges otherwise.
         var added = NewGroups.Place(_map, isLive, needed);
         return added.Nodes.Count > 0 && added.Nodes.Count == NewGroups.Place(_map, static _ => true, needed).Nodes.Count
             ? new ChangeClusterMap { AddGroup = added } : null;

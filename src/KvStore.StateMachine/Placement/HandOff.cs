@@ -16,22 +16,22 @@ public sealed record HandOff(ulong Id, IReadOnlyList<RangeDescriptor> Sources, R
     /// <summary>Whether a merge may compact history that no backup needs.</summary>
     public bool DropsHistory { get; init; }
 
-    /// <summary>Identifies the request that began it; 0 for none.</summary>
+    /// <summary>The id of the request that began the hand-off, or 0 for none.</summary>
     public ulong RequestId { get; init; }
 
-    /// <summary>Why it was begun, for operators.</summary>
+    /// <summary>The reason for the hand-off, which is shown to operators.</summary>
     public string Reason { get; init; } = "";
 
     public string AbortReason { get; init; } = "";
 
-    /// <summary>The proposer's wall clock at the beginning.</summary>
+    /// <summary>The proposer's wall clock when the hand-off began.</summary>
     public long UnixTimeMilliseconds { get; init; }
 
     public RangeDescriptor Source => Sources[0];
 
     public GroupId SourceGroup => Source.Group;
 
-    /// <summary>In a merge, this is the source group.</summary>
+    /// <summary>The group that owns the moved range after a commit. In a merge, this is the source group.</summary>
     public GroupId TargetGroup => Moved.Group;
 
     public bool IsMerge => Sources.Count > 1;

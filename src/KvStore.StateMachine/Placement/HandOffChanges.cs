@@ -4,11 +4,15 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Records hand-offs in the cluster map. The first commit or abort decides a hand-off, and no group decides by itself.
+/// Records hand-offs in the cluster map. The first commit or abort in the map decides the outcome. A data group never
+/// decides it.
 /// </summary>
 internal static class HandOffChanges
 {
-    /// <summary>How many ended hand-offs the map keeps, and how many characters of a reason. Frozen.</summary>
+    /// <summary>
+    /// The number of ended hand-offs that the map keeps, and the maximum length of a reason. They must never change,
+    /// because all replicas must agree.
+    /// </summary>
     private const int EndedMax = 32, ReasonLengthMax = 400;
 
     private static MapChange NotBalancing => MapChange.Refused("automatic balancing is paused or off");

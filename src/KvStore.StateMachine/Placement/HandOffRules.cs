@@ -5,16 +5,24 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Decides which hand-offs a cluster map allows. The reasons are part of the state hash, so their wording is frozen.
+/// Decides which hand-offs a cluster map allows. The error messages are part of the state hash, so their wording must
+/// never change.
 /// </summary>
 internal static class HandOffRules
 {
     public const int RangesMax = 1024;
 
-    /// <summary>The most bytes of keys and values that two ranges may have together to be merged. Frozen.</summary>
+    /// <summary>
+    /// The maximum combined size of the keys and values of two ranges that are merged. It must never change, because
+    /// apply checks it.
+    /// </summary>
     public const long MergeBytesMax = 16L << 20;
 
-    /// <summary>Locks need leases of their own group, and lease ids that etcd clients choose name no owner.</summary>
+    /// <summary>
+    /// Whether the range must stay in its group. System ranges must, because a lock needs a lease of its own group.
+    /// Etcd ranges must, because lease ids that etcd clients choose do not encode an owner. The ranges of a keyspace
+    /// that is being dropped do not move either.
+    /// </summary>
     public static bool IsPinned(ClusterMap map, RangeDescriptor range) =>
         range.Keyspace == KeyspaceId.System || range.IsEtcd || map.Find(range.Keyspace) is not { Drop: null };
 

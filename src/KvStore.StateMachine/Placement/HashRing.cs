@@ -1,13 +1,13 @@
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// A consistent hash ring: each member stands at <see cref="PointsPerMember"/> places, XXH64(member, point); a key
-/// belongs to the members clockwise from XXH64(key, all ones). Frozen by golden tests: every version must place the
-/// same.
+/// A consistent hash ring. Each member has <see cref="PointsPerMember"/> points, at XXH64(member, point). A key is
+/// assigned to the members in clockwise order from XXH64(key, 2^64 - 1). Golden tests freeze the algorithm, because
+/// every release must compute the same placement.
 /// </summary>
 internal sealed class HashRing
 {
-    /// <summary>With this many the shares of members differ by about a tenth.</summary>
+    /// <summary>With this many points, the members' portions of the ring differ by about 10%.</summary>
     public const int PointsPerMember = 128;
     private const ulong KeyMark = ulong.MaxValue;
 
@@ -25,7 +25,7 @@ internal sealed class HashRing
             static (a, b) => a.Place != b.Place ? a.Place.CompareTo(b.Place) : a.Member.CompareTo(b.Member));
     }
 
-    /// <summary>All members, in the order in which the key prefers them.</summary>
+    /// <summary>Returns all members in clockwise order from the key's position on the ring.</summary>
     public IReadOnlyList<ulong> Preference(ulong key)
     {
         var place = StableHash.Compute(key, KeyMark);

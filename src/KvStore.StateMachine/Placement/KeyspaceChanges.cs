@@ -9,10 +9,12 @@ namespace KvStore.StateMachine.Placement;
 /// </summary>
 internal static class KeyspaceChanges
 {
-    /// <summary>How many completed drops the map keeps. Frozen.</summary>
+    /// <summary>
+    /// The number of completed drops that the map keeps. It must never change, because all replicas must agree.
+    /// </summary>
     private const int DroppedMax = 64;
 
-    /// <summary>How many alarms a keyspace can have. Frozen.</summary>
+    /// <summary>The maximum number of alarms per keyspace. It must never change, because apply checks it.</summary>
     private const int AlarmsMax = 64;
 
     private const ulong FirstEpoch = 1;
@@ -82,7 +84,10 @@ internal static class KeyspaceChanges
             id.Value);
     }
 
-    /// <summary>Of the groups with the fewest ranges, the first on the ring. Groups with a policy come last.</summary>
+    /// <summary>
+    /// Chooses the group with the fewest ranges, and breaks ties by the hash ring. Groups with a placement policy are
+    /// chosen last.
+    /// </summary>
     private static GroupId? ChooseGroup(ClusterMap map, RangeId range)
     {
         var groups = map.Groups.Select(group => group.Id).Where(id => id != GroupId.Meta && !map.IsDedicated(id))
@@ -92,8 +97,9 @@ internal static class KeyspaceChanges
     }
 
     /// <summary>
-    /// A revision above all that an earlier keyspace of this name has used, here or in the source of a restore. Resume
-    /// tokens, snapshots and conditions from that keyspace then match nothing in the new one.
+    /// Returns a revision above all revisions that an earlier keyspace with this name has used, in this cluster or in
+    /// the source of a restore. Resume tokens, snapshots and conditions from that keyspace then match nothing in the
+    /// new one.
     /// </summary>
     private static ulong RevisionFloor(ClusterMap map, string name) =>
         map.Dropped.Recent.Where(drop => drop.Name == name).Select(drop => drop.LastRevision + 1)

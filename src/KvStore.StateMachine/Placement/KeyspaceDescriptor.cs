@@ -6,8 +6,9 @@ namespace KvStore.StateMachine.Placement;
 public sealed record KeyspaceDescriptor(KeyspaceId Id, string Name, Colocation Colocation)
 {
     /// <summary>
-    /// The prefixes under which colocation units are one level deeper, in key order. Each ends with '/', and the list
-    /// also contains every shorter prefix of it that ends with '/'. Only a keyspace that is sharded by prefix has any.
+    /// The spread prefixes in key order. Under each of them, colocation units are one path level deeper. Each prefix
+    /// ends with '/', and the list also contains each of its shorter prefixes that ends with '/'. The list is empty
+    /// unless the keyspace is sharded by prefix.
     /// </summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> SpreadPrefixes { get; init; } = [];
 
@@ -29,12 +30,15 @@ public sealed record KeyspaceDescriptor(KeyspaceId Id, string Name, Colocation C
     /// <summary>Whether the whole keyspace is one colocation unit.</summary>
     public bool SplitNever => Colocation == Colocation.Keyspace;
 
-    /// <summary>Whether this is an etcd keyspace that has its group to itself, as all but the first have.</summary>
+    /// <summary>
+    /// Whether this is an etcd keyspace with a dedicated group. All etcd keyspaces have one, except the built-in
+    /// keyspace "etcd".
+    /// </summary>
     public bool HasOwnGroup { get; init; }
 
     /// <summary>Whether the etcd API can serve the keyspace, which is then a single range that never moves.</summary>
     public bool IsEtcd => HasOwnGroup || Id == KeyspaceId.Etcd;
 
-    /// <summary>Where the keyspace may be cut.</summary>
+    /// <summary>The rule that determines where the keyspace may be split.</summary>
     public ShardingRule Sharding => new(Colocation, SpreadPrefixes);
 }

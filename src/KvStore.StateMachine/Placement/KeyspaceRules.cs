@@ -3,7 +3,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// The rules for the names and ids of keyspaces. The reasons are part of the state hash, so their wording is frozen.
+/// The rules for the names and ids of keyspaces. The error messages are part of the state hash, so their wording must
+/// never change.
 /// </summary>
 internal static class KeyspaceRules
 {

@@ -4,14 +4,15 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// The meta group has a replica on every node, which brings the node its map. At most <see cref="VotersMax"/> of them
-/// vote: more would make each change of the map slower and nothing safer.
+/// Plans the next membership change of the meta group. The meta group has a replica on every node, through which the
+/// node receives the cluster map. At most <see cref="VotersMax"/> replicas vote, because more voters would slow down
+/// each change of the map without making it safer.
 /// </summary>
 internal static class MetaGroupChange
 {
     public const int VotersMax = 5;
 
-    /// <returns>Null when nothing is to be done now.</returns>
+    /// <returns>The next change, or null if none is needed now.</returns>
     public static ChangeClusterMap? Of(ClusterMap map, NodeSilence silence)
     {
         var meta = map.Find(GroupId.Meta)!;
@@ -28,7 +29,10 @@ internal static class MetaGroupChange
             : null;
     }
 
-    /// <summary>One more, one less, or a live one for one that is silent for good; null: as they are.</summary>
+    /// <summary>
+    /// Returns the voters after adding one, removing one, or replacing a voter that has been unresponsive for too long.
+    /// Returns null if the voters should not change.
+    /// </summary>
     private static IEnumerable<ReplicaDescriptor>? PickVoters(GroupDescriptor meta, NodeSilence silence)
     {
         var voters = meta.Replicas.Where(replica => replica.Kind == ReplicaKind.Voter).ToList();

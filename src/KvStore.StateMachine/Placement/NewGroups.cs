@@ -7,8 +7,8 @@ namespace KvStore.StateMachine.Placement;
 internal static class NewGroups
 {
     /// <summary>
-    /// Fewer replicas per node leave too few ways to even out the load. Each further replica costs a record store and
-    /// heartbeats, and makes the batches smaller.
+    /// The target number of data replicas per node. Fewer replicas leave too few ways to balance the load. Each
+    /// additional replica costs a record store and heartbeats, and makes the batches smaller.
     /// </summary>
     public const int ReplicasPerNode = 4;
 
@@ -31,8 +31,8 @@ internal static class NewGroups
     }
 
     /// <summary>
-    /// Returns an empty group that its policy does not need, or null. Groups are never removed, so each change of a
-    /// policy would otherwise leave more of them behind.
+    /// Returns an empty group that is not needed for its placement policy and can be reused, or null. Groups are never
+    /// removed, so each policy change would otherwise leave more empty groups behind.
     /// </summary>
     public static GroupDescriptor? Spare(ClusterMap map, Func<NodeId, bool> isLive) =>
         map.Groups.FirstOrDefault(group =>
@@ -67,7 +67,10 @@ internal static class NewGroups
     private static List<GroupDescriptor> DataGroups(ClusterMap map) =>
         [.. map.Groups.Where(group => group.Id != GroupId.Meta)];
 
-    /// <summary>A node learns of a new group through its replica of the meta group, so it needs one first.</summary>
+    /// <summary>
+    /// Returns the nodes that can host a new group. A node must already have a replica of the meta group, through which
+    /// it learns of the new group.
+    /// </summary>
     private static List<NodeDescriptor> Hosts(ClusterMap map, Func<NodeId, bool> isLive) =>
     [
         .. map.Nodes.Where(node => GroupChanges.CanHost(node) && isLive(node.Id)
@@ -96,7 +99,10 @@ internal static class NewGroups
         return DataGroups(map).Count(group => !map.IsDedicated(group.Id) && group.Placement == policy) - target;
     }
 
-    /// <summary>The map stores the number only after the first leader at cluster version 2 has proposed it.</summary>
+    /// <summary>
+    /// Returns the number of voters for the policy. The map stores the default only after the first leader at cluster
+    /// version 2 has proposed it, so until then the largest data group determines the number.
+    /// </summary>
     private static int VotersOf(ClusterMap map, PlacementPolicy policy) =>
         map.VotersOf(policy) is > 0 and var voters ? voters : DataGroups(map).Max(group => group.Replicas.Count);
 }

@@ -4,17 +4,20 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// What the map needs next so that every group has its replicas on nodes that live and are to hold them. A pure
-/// function: whoever leads the meta group asks again until there is nothing left to do.
+/// Plans the next change of the cluster map, so that every group ends up with its replicas on live, eligible nodes. It
+/// is a pure function, which the meta group's leader calls repeatedly until no change remains.
 /// </summary>
 internal static class NextChange
 {
-    /// <summary>Groups whose replicas change at a time, so that copying leaves room for work.</summary>
+    /// <summary>
+    /// The maximum number of groups that change their replicas at the same time, so that copying leaves capacity for
+    /// client requests.
+    /// </summary>
     private const int GroupsAtOnce = 2;
 
-    /// <param name="map">The newest.</param>
-    /// <param name="silence">Who lives.</param>
-    /// <returns>Null when nothing is to be done now.</returns>
+    /// <param name="map">The newest cluster map.</param>
+    /// <param name="silence">How long each node has been unresponsive.</param>
+    /// <returns>The next change, or null if none is needed now.</returns>
     public static ChangeClusterMap? Of(ClusterMap map, NodeSilence silence)
     {
         if (TakeBack(map, silence) is { } back) return new ChangeClusterMap { TakeMoveBack = back };
@@ -33,8 +36,9 @@ internal static class NextChange
     }
 
     /// <summary>
-    /// A replica that never came, since its node went silent or lost its disk, is waited for no more. Nor is anybody
-    /// taken out any more when somebody who was to stay did.
+    /// Returns the cancellation of a pending move, or null. A move is cancelled if a target replica has not joined and
+    /// its node is unresponsive or has lost its disk. It is also cancelled if its next step would remove a replica, and
+    /// a replica that should stay has failed in that way.
     /// </summary>
     private static TakeMoveBack? TakeBack(ClusterMap map, NodeSilence silence)
     {
@@ -51,10 +55,13 @@ internal static class NextChange
             || group.Replicas.Any(old => old.Node == each.Node && old.Id < each.Id && !map.IsLost(old)));
     }
 
-    /// <summary>What a group has lost comes before what is only better elsewhere.</summary>
+    /// <summary>
+    /// Returns the next replica move. Repairs take priority over moves that only improve the placement.
+    /// </summary>
     private static MoveReplica? Move(ClusterMap map, List<GroupDescriptor> data, NodeSilence silence)
     {
-        // Without a quorum a group changes nothing. One that learns for nobody is about to go, and does not count.
+        // A group without a quorum cannot change its members. A group with a learner left over from a cancelled move is
+        // skipped too, because that learner is about to be removed.
         var still = data.Where(group => group.Wanted.Count == 0
             && group.Replicas.All(replica => replica.Kind == ReplicaKind.Voter || replica.IsReadReplica)
             && group.Voters.Count(voter => silence.IsLive(voter, map)) > group.Voters.Count() / 2).ToList();
@@ -62,7 +69,8 @@ internal static class NextChange
         var dead = SilentForGood(map, data, silence);
         return First(group => Count(map, group, targets, silence))
             ?? First(group => ReplaceLost(map, group, silence))
-            // A copy in the wrong place is better than a dead one, but a drain waits for a node that keeps the policy.
+            // A dead voter is replaced even if that violates the placement policy, but a drain waits for a node that
+            // satisfies the policy.
             ?? First(group => dead == NodeId.None ? null
                 : Replace(map, group, (voter, _) => voter.Node == dead, targets, silence))
             ?? First(group => !group.Voters.Any(IsDraining) ? null : Replace(map, group,
@@ -83,15 +91,16 @@ internal static class NextChange
             && PolicyRules.Shortage(map, group.Placement, PolicyRules.Hosts(map)) is null;
     }
 
-    /// <summary>On the same node, when that is back with an empty disk.</summary>
+    /// <summary>Rebuilds a lost replica on the same node, once that node is back with an empty disk.</summary>
     private static MoveReplica? ReplaceLost(ClusterMap map, GroupDescriptor group, NodeSilence silence) =>
         group.Voters.FirstOrDefault(replica => map.IsLost(replica)
             && map.Find(replica.Node) is { State: NodeState.Active } && silence.IsLive(replica.Node)) is { } lost
         ? ReplicaTargets.MoveLost(map, group, lost) : null;
 
     /// <summary>
-    /// The node whose replicas get other places although nobody asked for it. Where a second one is silent too, the
-    /// fault may be in the network, and what lives is needed where it is.
+    /// Returns the node whose replicas are replaced automatically because it has been unresponsive for too long.
+    /// Returns none if a second node is unresponsive too, because the fault may then be in the network, and the live
+    /// replicas should stay where they are.
     /// </summary>
     private static NodeId SilentForGood(ClusterMap map, List<GroupDescriptor> data, NodeSilence silence)
     {
@@ -117,7 +126,8 @@ internal static class NextChange
     }
 
     /// <summary>
-    /// As many as configured. One too many is left where a replica came and the one that it replaces had to stay.
+    /// Adds or removes a voter to reach the configured number. A group has one voter too many if a new replica joined
+    /// but the replica that it replaces could not be removed.
     /// </summary>
     private static MoveReplica? Count(
         ClusterMap map, GroupDescriptor group, ReplicaTargets targets, NodeSilence silence)
@@ -132,14 +142,18 @@ internal static class NextChange
             : ReplicaTargets.Move(group, silent is [var only] ? only : targets.Surplus(group), NodeId.None);
     }
 
-    /// <summary>The meta group's replica goes last, since it brings the node its map.</summary>
+    /// <summary>
+    /// Returns the next step in removing a node. Its replica of the meta group is removed last, because the node
+    /// receives the cluster map through it.
+    /// </summary>
     private static ChangeClusterMap? Leave(ClusterMap map, NodeDescriptor node, NodeSilence silence)
     {
         var held = map.Groups.Where(
             group => group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == node.Id)).ToList();
         if (held.Count == 0) return new ChangeClusterMap { RemoveNode = node.Id.Value };
         if (held is not [{ Id: var only, Wanted.Count: 0 } meta] || only != GroupId.Meta) return null;
-        // The wish would only be taken back, and keep the silent one from leaving.
+        // While another voter is unresponsive, this move would only be cancelled, and would block the removal of the
+        // unresponsive voter.
         if (silence.IsLive(node.Id)
             && meta.Replicas.Any(replica => replica.Kind == ReplicaKind.Voter && !silence.IsLive(replica, map)))
             return null;

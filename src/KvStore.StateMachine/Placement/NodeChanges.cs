@@ -3,15 +3,18 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>Nodes come, go, and change.</summary>
+/// <summary>Adds, removes and updates nodes in the cluster map.</summary>
 internal static class NodeChanges
 {
-    /// <summary>More revisions of the map, and replica ids, than lost nodes gave out among themselves.</summary>
+    /// <summary>
+    /// An upper bound on the map revisions and replica ids that lost nodes may have assigned without the survivors'
+    /// knowledge.
+    /// </summary>
     public const ulong LostChangesMax = 1_000_000;
 
     /// <summary>
-    /// The next free id, which no node ever had. The incarnation tells a process that asks again from another one at
-    /// its address.
+    /// Adds a node with the next unused id. The incarnation distinguishes a retry by the same process from a different
+    /// process at the same address.
     /// </summary>
     public static MapChange Add(ClusterMap map, NodeRecord record)
     {
@@ -56,7 +59,7 @@ internal static class NodeChanges
     private static string RegionOf(ClusterMap map, NodeRecord record) =>
         map.ClusterVersion >= ClusterVersions.Regions ? record.Region : "";
 
-    /// <summary>Only a node that holds nothing goes: what it held was moved away before.</summary>
+    /// <summary>Removes a node. All its replicas must already have been moved to other nodes.</summary>
     public static MapChange Remove(ClusterMap map, NodeId id)
     {
         if (map.Find(id) is null)
@@ -71,8 +74,8 @@ internal static class NodeChanges
     }
 
     /// <summary>
-    /// An empty directory takes the place of one that is lost. What replicas the node had are lost too; others get
-    /// their places (<see cref="NextChange"/>), under new ids, since the votes of the old ones are forgotten.
+    /// Gives the identity of a lost node to an empty data directory. The node's replicas are lost too. They are
+    /// replaced under new ids (<see cref="NextChange"/>), because the old replicas' Raft votes have been lost.
     /// </summary>
     public static MapChange Replace(ClusterMap map, ReplaceNode command)
     {
@@ -89,7 +92,7 @@ internal static class NodeChanges
                 return MapChange.Refused(problem);
             node = node with { ClientAddress = command.ClientAddress, PeerAddress = command.PeerAddress };
         }
-        // It grows with each directory that has the place, so that of two the later one is known.
+        // LostReplica increases with each replacement, so it shows which of two data directories is newer.
         var lost = new ReplicaId(Math.Max(map.LastReplica.Value, node.LostReplica.Value + 1));
         node = node with
         {
@@ -98,7 +101,10 @@ internal static class NodeChanges
         return With(map, node, lost) with { Node = node, Number = id.Value };
     }
 
-    /// <summary>Begins the next epoch: all replicas of these nodes are lost, and their places are empty.</summary>
+    /// <summary>
+    /// Begins the cluster's next epoch after a quorum loss. All replicas of the lost nodes are marked as lost, and the
+    /// nodes have no data directory until they are replaced.
+    /// </summary>
     public static MapChange GiveUp(ClusterMap map, RecoveryMark recovery)
     {
         if (!map.Nodes.Any(IsToGo)) return MapChange.None();
@@ -146,8 +152,8 @@ internal static class NodeChanges
     }
 
     /// <summary>
-    /// Whether some group would find no node for the replica that it has here. The meta group has one on every node and
-    /// only gets smaller.
+    /// Returns an error if some group has no other node for its replica on this node, and otherwise null. The meta
+    /// group is exempt, because it has a replica on every node and simply shrinks.
     /// </summary>
     private static string? NoRoomElsewhere(ClusterMap map, NodeId id)
     {

@@ -5,7 +5,7 @@ namespace KvStore.StateMachine.Placement;
 /// <summary>Where the replicas and leaders of a keyspace belong (docs/internals/decisions/regions.md).</summary>
 public sealed record PlacementPolicy
 {
-    /// <summary>The policy of a keyspace that was never placed.</summary>
+    /// <summary>The default for a keyspace that has no placement policy.</summary>
     public static readonly PlacementPolicy None = new();
 
     /// <summary>The regions for the leaders, most preferred first. Each of them gets a voter.</summary>

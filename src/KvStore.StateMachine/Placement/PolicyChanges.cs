@@ -4,8 +4,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Records placement policies in the cluster map. <see cref="PolicyRules"/> runs before the proposal, so its rules can
-/// change between releases. The reasons here are part of the state hash, so their wording is frozen.
+/// Records placement policies in the cluster map. <see cref="PolicyRules"/> runs before a change is proposed, so its
+/// rules can change between releases. The error messages in this class are part of the state hash, so their wording
+/// must never change.
 /// </summary>
 internal static class PolicyChanges
 {

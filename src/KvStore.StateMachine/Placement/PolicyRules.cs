@@ -8,7 +8,7 @@ internal static class PolicyRules
 {
     public const int ReplicasMax = 5, ReplicasToSurvive = 3;
 
-    /// <summary>Why no cluster could have this policy, or null.</summary>
+    /// <summary>Returns why the policy is invalid regardless of the cluster's nodes, or null.</summary>
     public static string? FormatProblem(PlacementPolicy policy)
     {
         if (!Enum.IsDefined(policy.Survive)) return $"{(int)policy.Survive} is not a survival goal";
@@ -92,7 +92,10 @@ internal static class PolicyRules
         where keyspace.Drop is null
         select keyspace;
 
-    /// <summary>A policy that is already impossible to meet does not prevent a drain.</summary>
+    /// <summary>
+    /// Returns why draining the node would make a placement policy impossible to meet, or null. A policy that is
+    /// already impossible to meet does not prevent a drain.
+    /// </summary>
     private static string? DrainRefusal(ClusterMap map, NodeId id)
     {
         var hosts = Hosts(map);

@@ -8,7 +8,8 @@ internal static class PolicyViolations
     /// <summary>Describes the first way in which the keyspace's policy is not met, or returns null.</summary>
     /// <param name="map">The cluster map.</param>
     /// <param name="keyspace">A keyspace of the map.</param>
-    /// <param name="leaderOf">The leader of a group, none if it has no leader, or null to skip that check.</param>
+    /// <param name="leaderOf">Returns a group's leader, none if the group has no leader, or null to skip the leader
+    /// check.</param>
     public static string? Of(ClusterMap map, KeyspaceDescriptor keyspace, Func<GroupId, NodeId?> leaderOf)
     {
         if (keyspace is not { Placement: { IsNone: false } policy, Drop: null }) return null;

@@ -3,22 +3,23 @@ using KvStore.Raft;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Places ranges on data groups: the ring's preference under a bounded load, first within the range's keyspace, then in
-/// all. What is placed stays where it is as long as the bound allows, so that a change of groups moves little; the
-/// result is kept in the cluster map, which is the truth.
+/// Assigns ranges to data groups by consistent hashing with bounded loads. The bound applies to each group's total, and
+/// if possible also within each keyspace. A range stays in its current group as long as the bound allows, so that
+/// adding or removing groups moves few ranges. The result is stored in the cluster map, which is authoritative.
 /// </summary>
 internal static class RangePlacement
 {
     /// <summary>
-    /// Most ranges that one of <paramref name="groups"/> gets of <paramref name="ranges"/>: the even share, or up to a
-    /// quarter more than it.
+    /// Returns the maximum number of ranges per group, when <paramref name="ranges"/> are divided among
+    /// <paramref name="groups"/>. This is the average rounded up, or 125% of the average rounded down if that is
+    /// greater.
     /// </summary>
     public static int LoadMax(int ranges, int groups) =>
         Math.Max((ranges + groups - 1) / groups, ranges * 5 / (groups * 4));
 
-    /// <param name="current">Where ranges are; may be empty. Ranges of groups that are not in <paramref name="groups"/>
-    /// are placed anew.</param>
-    /// <param name="added">Groups that are new: they draw the ranges that the ring gives them.</param>
+    /// <param name="current">The current group of each range, which may be empty. Ranges whose group is not in
+    /// <paramref name="groups"/> are reassigned.</param>
+    /// <param name="added">The new groups. They take over the ranges that the hash ring assigns to them.</param>
     /// <returns>A group for each range, in order of range id.</returns>
     public static IReadOnlyDictionary<RangeId, GroupId> Place(
         IReadOnlyList<(RangeId Range, KeyspaceId Keyspace)> ranges, IReadOnlyList<GroupId> groups,

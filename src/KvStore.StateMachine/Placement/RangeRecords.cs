@@ -4,7 +4,9 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>A <see cref="RangeDescriptor"/> in commands and states.</summary>
+/// <summary>
+/// Converts a <see cref="RangeDescriptor"/> to and from its protobuf form in commands and in the group state.
+/// </summary>
 internal static class RangeRecords
 {
     public static RangeRecord ToRecord(this RangeDescriptor range) => new()
@@ -22,7 +24,7 @@ internal static class RangeRecords
             Colocation = ColocationOf(record.SplitNever, record.SplitAnywhere), HasOwnGroup = record.Etcd,
         };
 
-    /// <summary>Reads the two flags with which records of ranges and keyspaces store the sharding mode.</summary>
+    /// <summary>Decodes the sharding mode from the two flags that range and keyspace records store.</summary>
     public static Colocation ColocationOf(bool splitNever, bool splitAnywhere) =>
         splitNever ? Colocation.Keyspace : splitAnywhere ? Colocation.Anywhere : Colocation.ByPrefix;
 }

@@ -2,5 +2,8 @@ using KvStore.Raft;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>The cluster went on without these nodes, though acknowledged writes may have been lost with them.</summary>
+/// <summary>
+/// A recovery from quorum loss. The cluster continued without the lost nodes, and acknowledged writes may have been
+/// lost with them.
+/// </summary>
 public sealed record RecoveryMark(IReadOnlyList<NodeId> LostNodes, long UnixTimeMilliseconds);

@@ -4,15 +4,17 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// What a group's replicas are to be, and what they are. The map only wishes: the group's leader carries it out in the
-/// group's own Raft configuration, which is the truth, and the map gets a copy of that.
+/// Records the target replicas and the actual replicas of groups in the cluster map. The map only requests a change.
+/// The group's leader carries it out in the group's Raft configuration, which is authoritative, and then copies that
+/// configuration to the map.
 /// </summary>
 internal static class ReplicaChanges
 {
     /// <summary>
-    /// One replica more, one less, or one in the place of another, under an id that no replica ever had. A second wish
-    /// waits until all that the first one wants have come. What is left of that then is a replica that should leave and
-    /// may not while another one is silent: the silent one can be replaced. A read replica can become the voter.
+    /// Requests that a replica is added, removed or replaced. A new replica gets an id that was never used, but an
+    /// existing read replica on the target node is promoted to a voter instead. A second move is accepted once all
+    /// target replicas of the first have joined. The first move may then still be unable to remove its old replica
+    /// because another replica is unresponsive, and the second move can replace the unresponsive replica.
     /// </summary>
     public static MapChange Move(ClusterMap map, MoveReplica command)
     {
@@ -45,8 +47,8 @@ internal static class ReplicaChanges
     }
 
     /// <summary>
-    /// Another replica on the same node. That node gives up the data of the old one when the group's leader has taken
-    /// it out; not before, since only a group with a quorum can fill the new one.
+    /// Replaces a replica with a new replica on the same node. The node deletes the old data only after the group's
+    /// leader has removed the old replica, because only a group with a quorum can fill the new replica.
     /// </summary>
     public static MapChange Reseed(ClusterMap map, ReseedReplica command)
     {
@@ -57,7 +59,7 @@ internal static class ReplicaChanges
         if (group.Wanted.FirstOrDefault(wanted => wanted.Node == replica.Node && wanted.Id > old) is { } coming)
             return MapChange.None(coming.Id.Value);
         List<ReplicaDescriptor> others = [.. Target(map, group).Where(each => each.Id != old)];
-        // A move whose new replica is the damaged one would never end.
+        // Ignore the corrupt replica in this check, because a pending move that adds it would never finish.
         if (IsChanging(map, group with { Wanted = others }))
             return MapChange.Refused($"the replicas of group {id} are changing already");
         return others.All(each => each.Kind == ReplicaKind.Learner)
@@ -68,7 +70,8 @@ internal static class ReplicaChanges
     private static MapChange Add(
         ClusterMap map, GroupDescriptor group, IReadOnlyList<ReplicaDescriptor> wanted, NodeId node, ReplicaKind kind)
     {
-        // One of the meta group learns until it is picked to vote: it is there before its node is.
+        // A new replica of the meta group is a learner until it is chosen as a voter, because it is added before its
+        // node is running.
         var added = new ReplicaDescriptor(new ReplicaId(map.LastReplica.Value + 1), node,
             group.Id == GroupId.Meta ? ReplicaKind.Learner : kind)
         {
@@ -78,8 +81,8 @@ internal static class ReplicaChanges
     }
 
     /// <summary>
-    /// Nothing is wished for any more. Whoever leads the group takes out what learns there for nobody, also when a
-    /// leader with an older map adds the replica once more.
+    /// Cancels a pending move. The group's leader removes any learner that is left over, even if a leader with an older
+    /// map adds that replica again.
     /// </summary>
     public static MapChange TakeBack(ClusterMap map, TakeMoveBack command)
     {
@@ -111,7 +114,8 @@ internal static class ReplicaChanges
     }
 
     /// <summary>
-    /// The members as of a committed configuration of the group. An older one than the map has changes nothing.
+    /// Copies the members of a group's committed Raft configuration into the map. A configuration that is older than
+    /// the map's copy is ignored.
     /// </summary>
     public static MapChange Copy(ClusterMap map, CopyReplicas command)
     {
@@ -127,7 +131,8 @@ internal static class ReplicaChanges
             return MapChange.Refused($"replica {lost.Id} of group {id} is on no node that the map knows");
         var isFulfilled = group.Wanted.Count == replicas.Count
             && group.Wanted.All(wanted => replicas.Exists(each => each.Id == wanted.Id && each.Kind == wanted.Kind));
-        // A leader with an older map has taken out what this wish would keep: its id does not come back.
+        // The pending move is void if a leader with an older map has removed a replica that the move would keep,
+        // because a removed replica id never returns.
         var isVoid = group.Wanted.Any(wanted => group.Replicas.Any(replica => replica.Id == wanted.Id)
             && !replicas.Exists(replica => replica.Id == wanted.Id));
         return MapChange.To(
@@ -149,7 +154,8 @@ internal static class ReplicaChanges
     }
 
     /// <summary>
-    /// One whose wish was taken back after a leader had carried it out is not in the map: the leader says where it is.
+    /// Returns the descriptors of the given members. A member is missing from the map if its move was cancelled after a
+    /// leader had carried it out. The node that the leader reports is then used.
     /// </summary>
     private static IEnumerable<ReplicaDescriptor> Members(
         GroupDescriptor group, IReadOnlyList<ulong> members, IReadOnlyList<ulong> nodes, ReplicaKind kind) =>
@@ -174,7 +180,10 @@ internal static class ReplicaChanges
     private static bool IsChanging(ClusterMap map, GroupDescriptor group) =>
         group.Wanted.Any(wanted => !HasCome(group, wanted) && !map.IsLost(wanted));
 
-    /// <summary>It is there, as a voter if it is to vote. One that is to learn may still vote.</summary>
+    /// <summary>
+    /// Whether a target replica has joined the group, and is a voter if it should be. A replica that should be a
+    /// learner also counts if it is still a voter.
+    /// </summary>
     public static bool HasCome(GroupDescriptor group, ReplicaDescriptor wanted) =>
         group.Replicas.Any(replica => replica.Id == wanted.Id
             && (replica.Kind == ReplicaKind.Voter || wanted.Kind == ReplicaKind.Learner));

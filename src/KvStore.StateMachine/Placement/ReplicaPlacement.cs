@@ -3,18 +3,19 @@ using KvStore.Raft;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Chooses the nodes of a group's replicas: regions and zones are spread first, then the loads of nodes are kept even,
-/// then the ring decides.
+/// Chooses the nodes for a group's replicas. It first spreads them over regions and zones, then balances the load of
+/// the nodes, and breaks ties by the hash ring.
 /// </summary>
 internal static class ReplicaPlacement
 {
-    /// <summary>Keeps a group's place on the ring apart from that of the range with the same number.</summary>
+    /// <summary>
+    /// A bit that is added to a group's id, so that a group and a range with the same id hash to different positions on
+    /// the ring.
+    /// </summary>
     private const ulong GroupMark = 1UL << 63;
 
-    /// <returns>
-    /// For each group, in the given order, its nodes in order of node id: as many as asked for, or all nodes if there
-    /// are fewer.
-    /// </returns>
+    /// <returns>The nodes of each group, in the order of the given groups. Each list is in order of node id, and has
+    /// the requested number of nodes, or all nodes if there are fewer.</returns>
     public static IReadOnlyList<IReadOnlyList<NodeId>> Place(IReadOnlyList<GroupId> groups,
         IReadOnlyList<Founder> nodes, int replicas)
     {
@@ -31,7 +32,7 @@ internal static class ReplicaPlacement
             var chosen = new List<Founder>();
             while (chosen.Count < each)
             {
-                // Stable sort: among equals the ring's order stands.
+                // The sort is stable, so ties keep the order of the hash ring.
                 var next = preference.Except(chosen)
                     .OrderBy(n => chosen.Count(c => c.Region == n.Region))
                     .ThenBy(n => chosen.Count(c => (c.Region, c.Zone) == (n.Region, n.Zone)))

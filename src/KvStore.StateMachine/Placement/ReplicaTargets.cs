@@ -34,7 +34,10 @@ internal sealed class ReplicaTargets
                 && group.Replicas.All(replica => replica.Node != node || _map.IsLost(replica)))
             .OrderBy(node => _load[node]).Select(node => (NodeId?)node).FirstOrDefault();
 
-    /// <summary>The voter that is missed least: on a draining node, then by layout, then by load.</summary>
+    /// <summary>
+    /// Chooses the voter to remove. It prefers a voter on a draining or unresponsive node, then decides by layout, then
+    /// by load.
+    /// </summary>
     public ReplicaDescriptor Surplus(GroupDescriptor group) =>
         group.Voters.OrderBy(voter => _free.Contains(voter.Node))
             .ThenByDescending(voter => CostOf(group, voter.Node, voter))
@@ -49,8 +52,9 @@ internal sealed class ReplicaTargets
         CostOf(group, target, leaving).Breaches > CostOf(group, leaving.Node, leaving).Breaches;
 
     /// <summary>
-    /// A move that improves the layout of a group, or that keeps it and evens out two nodes whose loads differ by more
-    /// than one. No move is therefore ever worth reversing. Null if there is none, or if a voter is unresponsive.
+    /// Returns a move that improves the layout of a group, or that keeps the layout and balances two nodes whose loads
+    /// differ by more than one. A later move therefore never reverses it. Returns null if there is no such move, or if
+    /// a voter is unresponsive.
     /// </summary>
     public MoveReplica? Balance(List<GroupDescriptor> groups)
     {
@@ -68,7 +72,10 @@ internal sealed class ReplicaTargets
     public static MoveReplica Move(GroupDescriptor group, ReplicaDescriptor from, NodeId to) =>
         new() { GroupId = group.Id.Value, FromReplica = from.Id.Value, ToNode = to.Value };
 
-    /// <summary>To its own node, unless that has left, or has its new one from a move that was taken back.</summary>
+    /// <summary>
+    /// Returns a move that rebuilds a lost replica on the same node. The move only removes the replica if the node has
+    /// left the cluster, or already has a new replica from a cancelled move.
+    /// </summary>
     public static MoveReplica MoveLost(ClusterMap map, GroupDescriptor group, ReplicaDescriptor lost) =>
         Move(group, lost, map.Find(lost.Node) is null
             || group.Replicas.Any(other => other.Node == lost.Node && !map.IsLost(other)) ? NodeId.None : lost.Node);

@@ -1,6 +1,6 @@
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>Says where a keyspace may be cut into ranges (docs/internals/ranges.md).</summary>
+/// <summary>Determines where a keyspace may be split into ranges (docs/internals/ranges.md).</summary>
 /// <param name="colocation">The sharding mode of the keyspace.</param>
 /// <param name="spreadPrefixes">As in <see cref="KeyspaceDescriptor.SpreadPrefixes"/>.</param>
 public readonly struct ShardingRule(Colocation colocation, IReadOnlyList<ReadOnlyMemory<byte>> spreadPrefixes)
@@ -9,7 +9,7 @@ public readonly struct ShardingRule(Colocation colocation, IReadOnlyList<ReadOnl
 
     /// <summary>
     /// Returns the first key of the key's colocation unit, which is a prefix of the key. Two keys are in the same unit
-    /// if their results are equal. The result is also the nearest permitted cut at or before the key.
+    /// if their results are equal. The result is also the nearest permitted split key at or before the key.
     /// </summary>
     public ReadOnlySpan<byte> UnitOf(ReadOnlySpan<byte> key)
     {
@@ -24,23 +24,26 @@ public readonly struct ShardingRule(Colocation colocation, IReadOnlyList<ReadOnl
         return key;
     }
 
-    /// <summary>Whether a cut before this key leaves every colocation unit whole.</summary>
+    /// <summary>Whether a split at this key leaves every colocation unit in one range.</summary>
     public bool AllowsCutAt(ReadOnlySpan<byte> key) => !key.IsEmpty && UnitOf(key).Length == key.Length;
 
     /// <summary>
-    /// Returns the shortest permitted cut that is above <paramref name="lower"/> and not above
-    /// <paramref name="upper"/>. Every user can read the cluster map, so a cut should show little of any key.
+    /// Returns the shortest permitted split key that is above <paramref name="lower"/> and not above
+    /// <paramref name="upper"/>. Every user can read the cluster map, so a split key should reveal as little of any
+    /// stored key as possible.
     /// </summary>
     /// <returns>Null if the keys are in one unit, or if <paramref name="lower"/> is not the smaller key.</returns>
     public byte[]? CutBetween(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         if (lower.SequenceCompareTo(upper) >= 0) return null;
-        // If this cut lies inside a unit, then both keys start with that unit's prefix.
+        // If this split key lies inside a colocation unit, then both keys start with that unit's prefix.
         var cut = upper[..(lower.CommonPrefixLength(upper) + 1)];
         return AllowsCutAt(cut) ? cut.ToArray() : null;
     }
 
-    /// <summary>Whether spreading this unit (a result of <see cref="UnitOf"/>) would allow cuts inside it.</summary>
+    /// <summary>
+    /// Whether making this unit (a result of <see cref="UnitOf"/>) a spread prefix would allow splits inside it.
+    /// </summary>
     public bool CanSpread(ReadOnlySpan<byte> unit) =>
         colocation == Colocation.ByPrefix && unit.EndsWith(Separator) && !IsSpread(unit) && AllowsCutAt(unit);
 

@@ -4,11 +4,15 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Records spread prefixes in the cluster map. The reasons are part of the state hash, so their wording is frozen.
+/// Records spread prefixes in the cluster map. The error messages are part of the state hash, so their wording must
+/// never change.
 /// </summary>
 internal static class SpreadChanges
 {
-    /// <summary>The most spread prefixes of one keyspace, and the longest one. Frozen.</summary>
+    /// <summary>
+    /// The maximum number of spread prefixes per keyspace, and their maximum length. They must never change, because
+    /// apply checks them.
+    /// </summary>
     public const int PrefixesMax = 1024, PrefixBytesMax = 256;
 
     public static MapChange Apply(ClusterMap map, SpreadPrefix command)
@@ -24,7 +28,7 @@ internal static class SpreadChanges
             map.Next(keyspaces: [.. map.Keyspaces.Select(other => other.Id == spread.Id ? spread : other)]));
     }
 
-    /// <summary>Why the prefix cannot be spread, or null if it can be or already is.</summary>
+    /// <summary>Returns why the prefix cannot become a spread prefix, or null if it can or already is one.</summary>
     public static string? Refusal(ClusterMap map, SpreadPrefix command)
     {
         if (map.ClusterVersion < ClusterVersions.MovingRanges)
@@ -48,7 +52,7 @@ internal static class SpreadChanges
             + "data in a keyspace that is sharded anywhere";
     }
 
-    /// <summary>Why no keyspace can have this spread prefix, or null.</summary>
+    /// <summary>Returns why the prefix is invalid as a spread prefix in any keyspace, or null.</summary>
     public static string? FormatProblem(ReadOnlySpan<byte> prefix) =>
         prefix.Length > PrefixBytesMax ? $"the prefix has {prefix.Length} bytes; the limit is {PrefixBytesMax}"
         : prefix.EndsWith(ShardingRule.Separator) ? null : $"the prefix {KeyText.Of(prefix)} must end with '/'";

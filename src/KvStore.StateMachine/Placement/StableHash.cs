@@ -4,8 +4,9 @@ using System.Numerics;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// XXH64 as its public specification defines it: the same on every machine and in every version, because placement and
-/// the running state hash are compared between nodes. Golden tests freeze it. Not for hostile input.
+/// XXH64, as its public specification defines it. The result must be the same on every machine and in every release,
+/// because nodes compare placements and the running state hash. Golden tests freeze it. The hash is not safe against
+/// adversarial input.
 /// </summary>
 internal static class StableHash
 {
@@ -34,7 +35,7 @@ internal static class StableHash
         return Avalanche(hash);
     }
 
-    /// <summary>The hash of two numbers, each as eight bytes, little endian.</summary>
+    /// <summary>Hashes two numbers, each encoded as eight little-endian bytes.</summary>
     public static ulong Compute(ulong first, ulong second)
     {
         Span<byte> bytes = stackalloc byte[16];

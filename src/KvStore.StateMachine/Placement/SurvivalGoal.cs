@@ -1,6 +1,9 @@
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>The failure after which a group must keep its quorum, weakest first. Persisted numbers.</summary>
+/// <summary>
+/// The kind of failure that a group must survive without losing its quorum, weakest first. The numeric values are
+/// persisted.
+/// </summary>
 public enum SurvivalGoal
 {
     None = 0,

@@ -14,7 +14,7 @@ internal sealed class VoterLayout(ClusterMap map, PlacementPolicy policy, int co
 {
     public int Count => count;
 
-    /// <summary>The most voters that the group can lose without losing its quorum.</summary>
+    /// <summary>The maximum number of voters that the group can lose without losing its quorum.</summary>
     public int Tolerated => (count - 1) / 2;
 
     /// <summary>The region that must contain all voters, or null.</summary>
@@ -43,7 +43,10 @@ internal sealed class VoterLayout(ClusterMap map, PlacementPolicy policy, int co
             inZone);
     }
 
-    /// <summary>A node without a location could be in any failure domain, so it meets no survival goal.</summary>
+    /// <summary>
+    /// Whether the policy allows a voter on the node. A node without a location could be in any failure domain, so it
+    /// meets no survival goal.
+    /// </summary>
     public bool Allows(NodeId node) => LocationOf(node) is var (region, zone) && policy.Survive switch
     {
         SurvivalGoal.Zone => zone != "" && (Home is null || region == Home),

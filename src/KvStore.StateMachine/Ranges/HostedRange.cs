@@ -9,7 +9,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Ranges;
 
 /// <summary>
-/// A range that the group owns, as its apply thread sees it: ahead of what readers see until <see cref="Publish"/>.
+/// The apply thread's view of a range that the group owns. Readers do not see its new writes until
+/// <see cref="Publish"/> is called.
 /// </summary>
 internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, Revision revision)
 {
@@ -17,10 +18,15 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
 
     public RangeDescriptor Descriptor { get; } = descriptor;
     public RangeStore Store { get; } = store;
-    /// <summary>+1 for each command that changed something; never goes back.</summary>
+    /// <summary>
+    /// The newest revision. It grows by one for each command that changes the range, and never decreases.
+    /// </summary>
     public Revision Revision { get; private set; } = revision;
 
-    /// <summary>Set by <see cref="RangeTable"/> alone, which shows them to readers.</summary>
+    /// <summary>
+    /// The range's replicated properties. Only <see cref="RangeTable"/> sets them, because it also publishes them to
+    /// readers.
+    /// </summary>
     public required RangeProperties Properties { get; set; }
 
     public HeldHistory Held => Properties.Held;
@@ -34,19 +40,27 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
     public Revision OldestRevision => Properties.RequestedCompaction > Store.CompactRevision
         ? Properties.RequestedCompaction : Store.CompactRevision;
 
-    /// <summary>How far a hand-off of the range is; null if there is none. Set by <see cref="RangeTable"/>.</summary>
+    /// <summary>
+    /// The phase of the range's outgoing hand-off, or null if there is none. Set by <see cref="RangeTable"/>.
+    /// </summary>
     public SourcePhase? Leaving { get; set; }
 
-    /// <summary>Nothing in a closed range changes, because another group may already own its keys.</summary>
+    /// <summary>
+    /// Whether a hand-off has closed the range. A closed range does not change, because another group may already own
+    /// its keys.
+    /// </summary>
     public bool IsClosed => Leaving == SourcePhase.Closed;
 
-    /// <summary>Only the migration writes to the range, and its keys are not attached to their leases yet.</summary>
+    /// <summary>
+    /// Whether a migration from etcd is filling the range. Only the migration writes to it, and its keys are not
+    /// attached to their leases yet.
+    /// </summary>
     public bool IsMigrating => Properties.Migration is { IsCompleted: false };
 
     /// <summary>The range's keys that have a TTL.</summary>
     public ExpiryIndex Expiries { get; init; } = new([]);
 
-    /// <summary>Its keys that are attached to leases.</summary>
+    /// <summary>Returns the range's keys that are attached to leases.</summary>
     public IEnumerable<(LeaseId Lease, AttachedKey Key)> Attached()
     {
         using var snapshot = Store.Snapshot();
@@ -54,7 +68,10 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
             yield return (new LeaseId(lease), new AttachedKey(Descriptor.Keyspace, key));
     }
 
-    /// <summary>Returns the revision at which the store has the keys as they were at the given one.</summary>
+    /// <summary>
+    /// Maps a requested revision to the stored revision that has the same state for these keys. The two differ if a
+    /// merge has skipped revisions.
+    /// </summary>
     public Revision StoredRevision(KeyBounds keys, Revision at) =>
         Properties.Skipped.Forward(keys.Within(Descriptor.Keys), at);
 
@@ -68,8 +85,8 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
     }
 
     /// <summary>
-    /// The next revision is greater than this one, and there is no history before it. Changes nothing when the range is
-    /// as far already.
+    /// Raises the range's revision to the given one and compacts all earlier history. Changes nothing if the range has
+    /// already reached that revision.
     /// </summary>
     public void StartAbove(Revision revision)
     {

@@ -4,15 +4,15 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Ranges;
 
-/// <summary>An immutable snapshot of what a group owned after some applied index.</summary>
+/// <summary>An immutable snapshot of the ranges that a group owns.</summary>
 public sealed class OwnedRanges(IReadOnlyDictionary<RangeId, OwnedRange> ranges)
 {
     public OwnedRange? Find(RangeId id) => ranges.TryGetValue(id, out var owned) ? owned : null;
 
-    /// <summary>In order of their ids.</summary>
+    /// <summary>The ranges, in order of id.</summary>
     public IReadOnlyList<OwnedRange> All => field ??= [.. ranges.Values.OrderBy(r => r.Descriptor.Id)];
 
-    /// <summary>Whether a backup holds history of any of them.</summary>
+    /// <summary>Whether a continuous backup has a retention hold on any of the ranges.</summary>
     internal bool IsHeld { get; } = ranges.Values.Any(range => range.Held.Floor is not null);
 }
 

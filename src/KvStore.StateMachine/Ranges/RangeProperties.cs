@@ -7,8 +7,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Ranges;
 
 /// <summary>
-/// The replicated state of a range apart from its records, and what becomes of it when the range is stored, split,
-/// moved, merged, compacted or cleared. Immutable.
+/// The replicated state of a range apart from its records. The methods define how that state changes when the range is
+/// stored, split, moved, merged, compacted or cleared. Immutable.
 /// </summary>
 /// <remarks>
 /// Each of those operations calls the constructor or deconstructs the value, and none uses <c>with</c>. A new property
@@ -19,10 +19,8 @@ namespace KvStore.StateMachine.Ranges;
 /// <param name="SnapshotHolds">The holds of exports and full backups.</param>
 /// <param name="RequestedCompaction">The revision of a caller's last Compact, or zero.</param>
 /// <param name="Skipped">The revisions that merges have skipped.</param>
-/// <param name="SessionFloor">
-/// This group's client sessions up to this index may have written to the range's keys in another group. Such a session
-/// counts for the range only in the copy that arrived with it.
-/// </param>
+/// <param name="SessionFloor">This group's client sessions up to this index may have written to the range's keys in
+/// another group. For such a session, the range uses only the copy of the session that arrived with the range.</param>
 /// <param name="Migration">
 /// The migration from etcd that fills or has filled the range, which records its own progress. Only the range of an
 /// etcd keyspace has one, and such a range is never split, moved or merged.
@@ -36,16 +34,20 @@ internal sealed record RangeProperties(HeldHistory Held, SnapshotHolds SnapshotH
         RequestedCompaction: Revision.Zero, SkippedRevisions.None, SessionFloor: 0, Migration: null,
         DiscardedRevision: Revision.Zero);
 
-    /// <summary>The part that stays in the group after a split. The other part is exported.</summary>
+    /// <summary>
+    /// Returns the properties of the part that stays in the group after a split. The other part is exported.
+    /// </summary>
     public RangeProperties Split() =>
         new(Held, SnapshotHolds, RequestedCompaction, Skipped, SessionFloor, Migration: null,
             DiscardedRevision: Revision.Zero);
 
-    /// <summary>The range that replaces two others, and has no history up to the revision.</summary>
+    /// <summary>
+    /// Returns the properties of a range that is merged from two others. It has no history up to the given revision.
+    /// </summary>
     public static RangeProperties Merge(RangeProperties lower, RangeProperties upper, Revision revision,
         uint clusterVersion) => new(
         HeldHistory.Merge(lower.Held, upper.Held, revision),
-        // A merge is refused while a snapshot hold has not expired.
+        // No snapshot hold remains, because a merge is refused until all of them have expired.
         SnapshotHolds.None,
         RequestedCompaction: clusterVersion < ClusterVersions.CompleteHandOffs ? Revision.Zero
             : Greater(lower.RequestedCompaction, upper.RequestedCompaction),
@@ -53,7 +55,10 @@ internal sealed record RangeProperties(HeldHistory Held, SnapshotHolds SnapshotH
         SessionFloor: Math.Max(lower.SessionFloor, upper.SessionFloor), Migration: null,
         DiscardedRevision: Revision.Zero);
 
-    /// <summary>What travels to another group. A session floor has a meaning only in its own group.</summary>
+    /// <summary>
+    /// Returns the properties that move with the range to another group. The session floor is omitted, because it is
+    /// meaningful only in its own group.
+    /// </summary>
     public ClosedRangeState Export(uint clusterVersion)
     {
         var (held, snapshotHolds, requestedCompaction, skipped, _, _, _) = this;
@@ -65,8 +70,8 @@ internal sealed record RangeProperties(HeldHistory Held, SnapshotHolds SnapshotH
         return state;
     }
 
-    /// <summary>The range that has arrived from another group.</summary>
-    /// <param name="closed">What the source has exported.</param>
+    /// <summary>Returns the properties of a range that has arrived from another group.</summary>
+    /// <param name="closed">The state that the source group has exported.</param>
     /// <param name="store">The records that have arrived, at the revision at which the range opens.</param>
     /// <param name="sessionFloor">The session floor in this group.</param>
     public static RangeProperties Import(ClosedRangeState closed, RangeReader store, ulong sessionFloor) => new(
@@ -76,17 +81,23 @@ internal sealed record RangeProperties(HeldHistory Held, SnapshotHolds SnapshotH
         SkippedRevisions.From(closed.Skipped).CompactedTo(store.CompactRevision), sessionFloor, Migration: null,
         DiscardedRevision: Revision.Zero);
 
-    /// <summary>The store has discarded the history up to the revision.</summary>
+    /// <summary>Returns the properties after the store has discarded the history up to the revision.</summary>
     public RangeProperties CompactTo(Revision revision) =>
         new(Held.CompactedTo(revision), SnapshotHolds.CompactedTo(revision), RequestedCompaction,
             Skipped.CompactedTo(revision), SessionFloor, Migration, DiscardedRevision);
 
-    /// <summary>A caller has made the revisions below this one unreadable, including skipped ones.</summary>
+    /// <summary>
+    /// Returns the properties after a client's Compact has made all earlier revisions unreadable, including skipped
+    /// ones.
+    /// </summary>
     public RangeProperties RequestCompaction(Revision revision) =>
         new(Held, SnapshotHolds, RequestedCompaction: revision, SkippedRevisions.None, SessionFloor, Migration,
             DiscardedRevision);
 
-    /// <summary>A migration has replaced the range, which was at this revision, with an empty one.</summary>
+    /// <summary>
+    /// Returns the properties after a migration has replaced the range, which was at the given revision, with an empty
+    /// range.
+    /// </summary>
     public RangeProperties Clear(Revision newest) =>
         new(Held.Lost(), SnapshotHolds.None, RequestedCompaction: Revision.Zero, SkippedRevisions.None, SessionFloor,
             Migration: null, DiscardedRevision: Greater(DiscardedRevision, newest));

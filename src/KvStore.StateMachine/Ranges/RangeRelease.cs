@@ -5,7 +5,9 @@ using KvStore.StateMachine.Sessions;
 
 namespace KvStore.StateMachine.Ranges;
 
-/// <summary>Frees what the group's other tables hold for keys that leave it in a move, a split or a drop.</summary>
+/// <summary>
+/// Frees the entries of the group's other tables when keys leave the group in a move, a split or a drop.
+/// </summary>
 internal sealed class RangeRelease(PartTable parts, LeaseTable leases, SessionTransfer sessions)
 {
     /// <summary>Releases the prepared parts, lease attachments and client sessions of the ranges.</summary>

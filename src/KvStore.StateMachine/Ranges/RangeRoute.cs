@@ -1,7 +1,7 @@
 namespace KvStore.StateMachine.Ranges;
 
 /// <summary>
-/// Which range a request believes it talks to; <see cref="Epoch"/> is checked in the very state that is read or
-/// written.
+/// The range to which a request is addressed. <see cref="Epoch"/> is checked against the same state that the request
+/// reads or writes.
 /// </summary>
 public readonly record struct RangeRoute(RangeId Range, ulong Epoch);

@@ -12,16 +12,21 @@ namespace KvStore.StateMachine.Ranges;
 /// <summary>The ranges of a group with their stores.</summary>
 internal sealed class RangeTable
 {
-    /// <summary>How many keys of a part that was given away one command removes from the index.</summary>
+    /// <summary>
+    /// After a split, the keys that have left the range are removed from its index gradually. This is the maximum
+    /// number that one command removes.
+    /// </summary>
     public const int HiddenKeysFreedMax = 10_000;
 
     private readonly GroupId _group;
     private readonly GroupStore _store;
     private readonly Dictionary<RangeId, HostedRange> _ranges = [];
     private readonly SortedSet<RangeId> _retired = [];
-    /// <summary>In order of keyspace and start.</summary>
+    /// <summary>The ranges, in order of keyspace and start key.</summary>
     private HostedRange[] _byKey = [];
-    /// <summary>A stay is named after the index of its entry, so an entry can create only one.</summary>
+    /// <summary>
+    /// The newest range incarnation. Its id is the index of the entry that created it, so an entry can create only one.
+    /// </summary>
     private Stay _lastStay;
     private OwnedRanges _owned = new(new Dictionary<RangeId, OwnedRange>());
 
@@ -49,12 +54,12 @@ internal sealed class RangeTable
     /// <summary>The ranges of etcd keyspaces.</summary>
     public HostedRange[] Etcd { get; private set; } = [];
 
-    /// <summary>Immutable; any thread.</summary>
+    /// <summary>An immutable snapshot of the group's ranges. Safe to read from any thread.</summary>
     public OwnedRanges Owned => Volatile.Read(ref _owned);
 
     public IEnumerable<HostedRange> All => _ranges.Values.OrderBy(range => range.Descriptor.Id);
 
-    /// <summary>Null when the group does not own the range at that epoch, or has closed it.</summary>
+    /// <summary>Returns the range, or null if the group does not own it at that epoch or has closed it.</summary>
     public HostedRange? Find(RangeRoute route) => FindOpenOrClosed(route) is { IsClosed: false } range ? range : null;
 
     public HostedRange? FindOpenOrClosed(RangeRoute route) =>
@@ -102,7 +107,9 @@ internal sealed class RangeTable
 
     public bool IsUnused(Stay stay) => stay != _lastStay;
 
-    /// <summary>The range is meant for this group, is a proper interval and overlaps no other range here.</summary>
+    /// <summary>
+    /// Whether the range is assigned to this group, is a non-empty interval and overlaps no other range of the group.
+    /// </summary>
     public bool MayCreate(RangeDescriptor range) =>
         range.Group == _group && range.Epoch > 0 && !range.Keys.IsEmpty
         && !_ranges.Values.Any(other =>
@@ -129,7 +136,9 @@ internal sealed class RangeTable
         Staged = null;
     }
 
-    /// <summary>The group owns the staged range from now on. Readers see it replace the others at once.</summary>
+    /// <summary>
+    /// Makes the group the owner of the staged range. Readers see it replace the other ranges atomically.
+    /// </summary>
     public void OpenStaged(RangeProperties properties, params HostedRange[] replaced)
     {
         Staged!.Properties = properties;
@@ -161,7 +170,8 @@ internal sealed class RangeTable
     }
 
     /// <summary>
-    /// Replaces a range with an empty one at a revision, which may be lower. No key of it may be attached to a lease.
+    /// Replaces a range with an empty range at the given revision, which may be lower than the current one. No key of
+    /// the range may be attached to a lease.
     /// </summary>
     public HostedRange Clear(HostedRange range, Stay stay, Revision revision)
     {
@@ -185,7 +195,9 @@ internal sealed class RangeTable
         PublishOwned();
     }
 
-    /// <summary>Lets the revisions of all ranges go on above one, with no history before it.</summary>
+    /// <summary>
+    /// Raises all ranges to at least the given revision, and compacts the earlier history of the ranges that it raises.
+    /// </summary>
     public void StartAbove(Revision revision)
     {
         foreach (var range in All)
@@ -200,7 +212,10 @@ internal sealed class RangeTable
         if (!ReferenceEquals(range.Held, held)) Set(range, range.Properties with { Held = held });
     }
 
-    /// <summary>Before an entry's writes, so that a reader who sees a write sees its second.</summary>
+    /// <summary>
+    /// Sets the timestamp for an entry's writes. It must be called before the writes, so that a reader that sees a
+    /// write also sees its timestamp.
+    /// </summary>
     public void Date(ulong unixSecond)
     {
         if (!_owned.IsHeld) return;
@@ -251,7 +266,7 @@ internal sealed class RangeTable
     private void Restore(RangeState state)
     {
         var stay = new Stay(state.Stay);
-        // A range without a record leaves no trace in the record store.
+        // A range without records does not exist in the record store after a restart, so it may have to be created.
         var data = _store.FindRange(stay) ?? _store.CreateRange(stay);
         var revision = new Revision(state.Revision);
         Invariant.That(data.Revision <= revision);

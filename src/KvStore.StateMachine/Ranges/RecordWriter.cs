@@ -6,18 +6,19 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Ranges;
 
 /// <summary>
-/// The one place where records are written: into the store, the running hash, the lease table and the expiry index.
+/// Writes records, and updates the store, the running hash, the lease table and the expiry index together. Only
+/// hand-offs and migrations, which copy existing records, bypass this class.
 /// </summary>
 internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases, ExpirySchedule expiries,
     EntryContext entry)
 {
-    /// <param name="range">Where the key lies.</param>
+    /// <param name="range">The range that contains the key.</param>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="revision">Of the write.</param>
-    /// <param name="sub">Which record of the revision it is.</param>
-    /// <param name="lease">The lease that the key hangs on; 0: none.</param>
-    /// <param name="version">That the key has afterwards; 0: one more than before.</param>
+    /// <param name="revision">The revision of the write.</param>
+    /// <param name="sub">The record's position within the revision.</param>
+    /// <param name="lease">The lease to attach the key to, or 0 for none.</param>
+    /// <param name="version">The key's new version, or 0 to increment the current version.</param>
     /// <param name="deadline">The group time at which the key expires; 0 for never.</param>
     public void Put(HostedRange range, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, Revision revision, uint sub,
         ulong lease, ulong version = 0, ulong deadline = 0)
@@ -31,7 +32,7 @@ internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases, Exp
         if (before.Deadline != deadline) expiries.Move(range, key, before.Deadline, deadline);
     }
 
-    /// <summary>False, and nothing written, when the key does not exist.</summary>
+    /// <summary>Deletes a key. Returns false, and writes nothing, if the key does not exist.</summary>
     public bool Delete(HostedRange range, ReadOnlySpan<byte> key, Revision revision, uint sub)
     {
         if (!range.Store.Delete(key, revision, sub, out var before)) return false;

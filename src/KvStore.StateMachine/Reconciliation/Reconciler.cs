@@ -15,20 +15,23 @@ namespace KvStore.StateMachine.Reconciliation;
 internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands, LockTable locks, FenceTable fences,
     RangeCommandsApplier writes, EffectHash hash)
 {
-    /// <summary>More tickets than lost entries can have issued. Part of the replicated behaviour.</summary>
+    /// <summary>
+    /// The number of lease tickets that a recovery skips, which is more than the lost entries can have issued. It must
+    /// never change, because all replicas must agree.
+    /// </summary>
     private const ulong TicketGap = 1UL << 32;
 
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
 
     private readonly SortedSet<GroupId> _awaited = [];
-    /// <summary>Foreign leases by owner. No set is empty.</summary>
+    /// <summary>The leases of other groups that have yet to be verified, by owner. No set is empty.</summary>
     private readonly SortedDictionary<GroupId, SortedSet<ulong>> _unverified = [];
     private ulong _recoveryId;
     private ulong _round;
     private uint _recoveries;
     private ReconciliationAgenda _agenda = ReconciliationAgenda.Empty;
 
-    /// <summary>Safe to read from any thread.</summary>
+    /// <summary>The pending work for the leader. Safe to read from any thread.</summary>
     public ReconciliationAgenda Agenda => Volatile.Read(ref _agenda);
 
     public CommandResult Apply(Reconcile command, LogIndex index)
@@ -64,7 +67,9 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
         return Done;
     }
 
-    /// <summary>Null if the group has never been reconciled, so that its state has the earlier format.</summary>
+    /// <summary>
+    /// Returns null if the group has never been reconciled, so that the encoding of its state is unchanged.
+    /// </summary>
     public ReconciliationState? Capture() => _round == 0 ? null : new ReconciliationState
     {
         RecoveryId = _recoveryId, Round = _round, Recoveries = _recoveries, BlocksRequests = writes.IsBlocked,
@@ -83,8 +88,9 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
     }
 
     /// <summary>
-    /// Lost entries may have passed any lock on, so no existing token is valid. The holder still keeps its lock until
-    /// its lease expires, because it may be running; it learns of the loss when its next renewal is refused.
+    /// Invalidates all existing fencing tokens, because lost entries may have granted any lock to a new holder. A
+    /// current holder may still be running, so it keeps its lock until its lease expires. It learns of the loss when
+    /// its next renewal is refused.
     /// </summary>
     private void Begin(BeginReconciliation command, LogIndex index)
     {
@@ -103,7 +109,10 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
         if (_awaited.Count > 0) locks.SuspendGrants();
     }
 
-    /// <summary>Announced leases are verified too: their confirmation may be on its way.</summary>
+    /// <summary>
+    /// Begins a new round of verification. It includes leases that are only announced, because their confirmation may
+    /// be in flight.
+    /// </summary>
     private void Recheck(LogIndex index)
     {
         _round = index.Value;
@@ -132,7 +141,7 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
 
     private void Settle(SettleLeases command)
     {
-        // An answer from an earlier round may have come from an owner that has lost the registration since.
+        // Ignore an answer from an earlier round, because the owner may have lost the registration since then.
         if (command.Round != _round) return;
         leaseCommands.Apply(new GroupCommand { EndLeases = new() { Leases = { command.Ended } } });
         foreach (var lease in command.Leases)
@@ -145,7 +154,8 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
 
     private void Publish()
     {
-        // The leader must see the keys that remain to be deleted no later than it sees that all leases are verified.
+        // Publish the lease work first. When the leader sees that all leases are verified, it must also see the keys
+        // that remain to be deleted.
         leases.EndEntry();
         Volatile.Write(ref _agenda, new ReconciliationAgenda
         {

@@ -9,7 +9,9 @@ namespace KvStore.StateMachine.Reconciliation;
 /// </summary>
 internal static class UserGap
 {
-    /// <summary>Part of the replicated behaviour: do not change.</summary>
+    /// <summary>
+    /// The number of ids and revisions to skip. It must never change, because all replicas must agree.
+    /// </summary>
     private const uint Size = 100_000;
 
     public static UserTable After(UserTable users) => users.Version == 0 ? users

@@ -3,32 +3,36 @@ using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.Sessions;
 
-/// <summary>What became of a sequence number that a command carries.</summary>
+/// <summary>The status of a command's sequence number in its client session.</summary>
 internal enum SequenceState
 {
-    /// <summary>Never seen: apply it.</summary>
+    /// <summary>The sequence number is new, so the command must be applied.</summary>
     New,
-    /// <summary>Applied before; its result is kept.</summary>
+    /// <summary>The command has already been applied, and its result is stored.</summary>
     Answered,
-    /// <summary>The client said that it has the result, which is forgotten.</summary>
+    /// <summary>The client has acknowledged the result, which has been discarded.</summary>
     Acknowledged,
-    /// <summary>So far ahead of what the client still awaits that its result cannot be kept.</summary>
+    /// <summary>
+    /// The sequence number is too far above the lowest unacknowledged one for its result to be stored.
+    /// </summary>
     TooFarAhead,
 }
 
 /// <summary>
-/// One client session: the results of the commands that its client may still ask for, by sequence. The ring holds the
-/// sequences from <see cref="LowestAwaited"/> on; a slot belongs to the sequence that it names.
+/// One client session, which stores the results of the commands that its client may still retry. A ring buffer holds
+/// the results from sequence number <see cref="LowestAwaited"/> on. Each slot records which sequence number it
+/// contains.
 /// </summary>
 internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUsed)
 {
     /// <summary>
-    /// Sequences beyond this many over the lowest awaited one are refused: a hole that wide is a client that never
-    /// acknowledges.
+    /// A sequence number is refused if it is this far or further above the lowest unacknowledged one. Such a gap means
+    /// that the client never acknowledges results.
     /// </summary>
     public const ulong WindowMax = 1 << 20;
     /// <summary>
-    /// What a session and a result count for in limits. Frozen: eviction must be the same on all replicas.
+    /// The bytes that a session and a result count towards the size limit. They must never change, because all replicas
+    /// must evict the same sessions.
     /// </summary>
     public const long SessionBytes = 256, ResultBytes = 48;
     private const int RingSlotsMin = 16, RingSlotsKept = 1024;
@@ -37,29 +41,36 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     private long _contentBytes;
 
     public SessionId Id { get; } = id;
-    /// <summary>The only range that the session counts for, if it arrived with one; 0 if it was opened here.</summary>
+    /// <summary>
+    /// If the session arrived with a range in a hand-off, the only range for which it is valid. Zero if the session was
+    /// opened in this group.
+    /// </summary>
     public RangeId Range { get; set; }
     public bool HasArrived => Range != default;
     public ulong TimeToLive { get; } = timeToLive;
-    /// <summary>Group time of the last write, microseconds.</summary>
+    /// <summary>The group time of the session's last write, in microseconds.</summary>
     public ulong LastUsed { get; set; } = lastUsed;
     public ulong Deadline => LastUsed > ulong.MaxValue - TimeToLive ? ulong.MaxValue : LastUsed + TimeToLive;
 
-    /// <summary>Only grows. No result of a smaller sequence is kept.</summary>
+    /// <summary>
+    /// The lowest sequence number that the client has not acknowledged. It never decreases, and no earlier result is
+    /// stored.
+    /// </summary>
     public ulong LowestAwaited { get; private set; } = 1;
     /// <summary>
-    /// The greatest sequence whose result is kept, or less than <see cref="LowestAwaited"/> when none is.
+    /// The greatest sequence number that has a stored result. It is less than <see cref="LowestAwaited"/> if no result
+    /// is stored.
     /// </summary>
     private ulong _highest;
 
     public bool Ended { get; private set; }
 
-    /// <summary>Neighbours in order of last use; the table's.</summary>
+    /// <summary>The links of the least-recently-used list, which <see cref="SessionTable"/> maintains.</summary>
     public ClientSession? Older, Newer;
 
     /// <summary>
-    /// Bytes that this session counts for: holes in the sequence cost as much as results, because the ring has a slot
-    /// for them.
+    /// The bytes that this session counts towards the size limit. Gaps in the sequence numbers count like results,
+    /// because they occupy slots in the ring buffer.
     /// </summary>
     public long Bytes => SessionBytes + (long)Span * ResultBytes + _contentBytes;
 
@@ -75,7 +86,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
         return answer.Sequence == sequence ? SequenceState.Answered : SequenceState.New;
     }
 
-    /// <summary>Keeps the result of a sequence that is <see cref="SequenceState.New"/>.</summary>
+    /// <summary>Stores the result of a sequence number that is <see cref="SequenceState.New"/>.</summary>
     public void Keep(in StoredAnswer answer)
     {
         var offset = answer.Sequence - LowestAwaited;
@@ -88,7 +99,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
         if (answer.Sequence > _highest) _highest = answer.Sequence;
     }
 
-    /// <summary>Forgets the results of smaller sequences: the client has them.</summary>
+    /// <summary>Discards the results of all lower sequence numbers, because the client has received them.</summary>
     public void Acknowledge(ulong lowestAwaited)
     {
         Invariant.That(lowestAwaited > LowestAwaited);
@@ -104,7 +115,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
         Invariant.That(Span > 0 || _contentBytes == 0);
     }
 
-    /// <summary>Files the results of a range under the id that the range has after a split or a merge.</summary>
+    /// <summary>Updates the range id of the stored results after a split or a merge.</summary>
     public void RenameResults(RangeId from, RangeId to)
     {
         foreach (ref var slot in _ring.AsSpan())
@@ -133,10 +144,11 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
         _ring = [];
     }
 
-    /// <summary>The kept results in order of sequence.</summary>
+    /// <summary>Returns the stored results in order of sequence number.</summary>
     public IEnumerable<StoredAnswer> Answers()
     {
-        // Counts offsets, because an earlier release may have logged the greatest sequence number.
+        // Iterate over offsets to avoid an overflow, because an earlier release may have logged the maximum sequence
+        // number.
         for (var offset = 0UL; offset < Span; offset++)
         {
             var sequence = LowestAwaited + offset;

@@ -3,8 +3,9 @@ using KvStore.Raft;
 namespace KvStore.StateMachine.Sessions;
 
 /// <summary>
-/// A client session: the group that opened it and the log index of the entry that did, unique in the cluster for ever
-/// because an entry opens at most one. Index 0 is no session.
+/// The id of a client session. It consists of the group that opened the session and an index derived from the log entry
+/// that opened it. An entry opens at most one session, so an id is never reused in the cluster. Index 0 means no
+/// session.
 /// </summary>
 public readonly record struct SessionId(GroupId Group, ulong Index) : IComparable<SessionId>
 {
@@ -13,8 +14,8 @@ public readonly record struct SessionId(GroupId Group, ulong Index) : IComparabl
     public bool IsNone => Index == 0;
 
     /// <summary>
-    /// The id of the user who opened it; 0: none. It is a part of the session's name, above the group's number, so that
-    /// whose it is can be seen without asking the group.
+    /// The id of the user who opened the session, or 0 for none. It is stored in the upper bits of the group number, so
+    /// that a node can determine the session's owner without asking the group.
     /// </summary>
     public uint User => (uint)(Group.Value >> GroupBits);
 

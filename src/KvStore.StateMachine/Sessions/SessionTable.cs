@@ -5,25 +5,31 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.StateMachine.Sessions;
 
 /// <summary>
-/// The client sessions of a group. Sessions leave it whole: when their time to live has passed since their last write,
-/// in group time, or, least recently used first, when all together hold more than <see cref="BytesMax"/>. Both happen
-/// at the same entry on every replica.
+/// The client sessions of a group. A session is always removed together with all its results. It expires when its TTL
+/// has passed in group time since its last write. Sessions are also evicted, least recently used first, when their
+/// total size exceeds <see cref="BytesMax"/>. Both happen at the same entry on every replica.
 /// </summary>
 internal sealed class SessionTable(EffectHash hash)
 {
-    /// <summary>Until an OpenSession says otherwise.</summary>
+    /// <summary>
+    /// The default limit on the total size of the sessions. An OpenSession command can change the limit.
+    /// </summary>
     public const ulong BytesMaxDefault = 64UL << 20;
 
     /// <summary>
-    /// Ended sessions may wait in the queue of deadlines until they are this many more than the live ones.
+    /// The deadline queue may contain sessions that have ended. It is rebuilt when it exceeds twice the number of live
+    /// sessions by more than this.
     /// </summary>
     private const int EndedWaitingMax = 1024;
 
     private readonly Dictionary<SessionId, ClientSession> _sessions = [];
-    /// <summary>The copies that came with a range. Each counts for that range only, and ends by itself.</summary>
+    /// <summary>
+    /// The copies of sessions that arrived with a range. Each is valid only for that range, and expires independently.
+    /// </summary>
     private readonly Dictionary<(SessionId, RangeId), ClientSession> _arrived = [];
     /// <summary>
-    /// Each live session once, under a deadline no later than its own; ended ones are passed over when they surface.
+    /// Each live session is queued once, at its deadline or an earlier one. Ended sessions are skipped when they reach
+    /// the head of the queue.
     /// </summary>
     private readonly PriorityQueue<ClientSession, ulong> _deadlines = new();
     private readonly List<ClientSession> _expired = [];
@@ -31,7 +37,9 @@ internal sealed class SessionTable(EffectHash hash)
 
     public int Count => _sessions.Count + _arrived.Count;
     public long Bytes { get; private set; }
-    /// <summary>Replicated: the newest OpenSession's limit.</summary>
+    /// <summary>
+    /// The limit on the total size of the sessions. It is replicated state, set by the most recent OpenSession.
+    /// </summary>
     public ulong BytesMax { get; private set; } = BytesMaxDefault;
 
     public void Open(SessionId id, ulong timeToLive, ulong bytesMax, ulong now)
@@ -42,15 +50,19 @@ internal sealed class SessionTable(EffectHash hash)
         hash.Change(EffectKind.SessionOpened, id.Group.Value, id.Index, timeToLive);
     }
 
-    /// <summary>The session of a write, renewed by it; null when it has ended or never was here.</summary>
+    /// <summary>
+    /// Renews and returns the session of a write. Returns null if the session has ended or is unknown to this group.
+    /// </summary>
     public ClientSession? Use(SessionId id, ulong now) => Renew(_sessions.GetValueOrDefault(id), now);
 
-    /// <summary>The same for a write to a range that may have come from another group.</summary>
+    /// <summary>
+    /// Renews and returns the session of a write to a range that may have come from another group, or returns null.
+    /// </summary>
     public ClientSession? Use(SessionId id, HostedRange range, ulong now) => Renew(Find(id, range), now);
 
     /// <summary>
-    /// The session that knows every result which this id has had on the range's keys, or null. Any other session of
-    /// that id would apply a retry a second time.
+    /// Returns the copy of the session that has all its results for the range's keys, or null. Any other copy with that
+    /// id could apply a retry a second time.
     /// </summary>
     public ClientSession? Find(SessionId id, HostedRange range)
     {
@@ -74,7 +86,7 @@ internal sealed class SessionTable(EffectHash hash)
         Bytes += session.Bytes;
     }
 
-    /// <summary>Ends every session whose time has passed.</summary>
+    /// <summary>Ends every session whose TTL has passed.</summary>
     public void Expire(ulong now)
     {
         while (_deadlines.TryPeek(out var session, out var deadline) && deadline <= now)
@@ -85,13 +97,14 @@ internal sealed class SessionTable(EffectHash hash)
             else _deadlines.Enqueue(session, session.Deadline);
         }
         if (_expired.Count == 0) return;
-        // The queue's order among equals depends on its history; the hash must not.
+        // Sort the sessions, because the queue's order for equal deadlines can differ between replicas, and the state
+        // hash must not.
         _expired.Sort(static (a, b) => (a.Id, a.Range).CompareTo((b.Id, b.Range)));
         foreach (var session in _expired) End(session);
         _expired.Clear();
     }
 
-    /// <summary>Ends the least recently used sessions until the rest is within the limit.</summary>
+    /// <summary>Evicts the least recently used sessions until the total size is within the limit.</summary>
     public void Evict()
     {
         while ((ulong)Bytes > BytesMax && _oldest is { } session) End(session);
@@ -102,7 +115,7 @@ internal sealed class SessionTable(EffectHash hash)
             _deadlines.Enqueue(session, session.Deadline);
     }
 
-    /// <summary>Least recently used first: that order is state, too.</summary>
+    /// <summary>All sessions, least recently used first. This order is part of the replicated state.</summary>
     public IEnumerable<ClientSession> All
     {
         get
@@ -120,7 +133,9 @@ internal sealed class SessionTable(EffectHash hash)
         foreach (var record in records) Insert(ClientSession.FromRecord(record));
     }
 
-    /// <summary>Adds a session that has come with a range. One without results is the first to be evicted.</summary>
+    /// <summary>
+    /// Adds a session that has arrived with a range. If it has no results, it becomes the first candidate for eviction.
+    /// </summary>
     public void AddArrived(ClientSession session)
     {
         Invariant.That(session.HasArrived);
@@ -132,7 +147,7 @@ internal sealed class SessionTable(EffectHash hash)
         _oldest = _oldest!.Older = session;
     }
 
-    /// <summary>Files everything that belongs to a range under its new id.</summary>
+    /// <summary>Updates the sessions and results that belong to a range when the range gets a new id.</summary>
     public void Rename(RangeId from, RangeId to)
     {
         foreach (var session in All)

@@ -7,8 +7,8 @@ namespace KvStore.StateMachine.Sessions;
 internal sealed class SessionTransfer(SessionTable sessions)
 {
     /// <summary>
-    /// Every session that counts for the range, with the results of that range. A session without results travels too,
-    /// because its client may have to retry a write whose outcome it does not know.
+    /// Returns every session that is valid for the range, with its results for that range. Sessions without results are
+    /// included, because their clients may have to retry a write whose outcome is unknown.
     /// </summary>
     public List<SessionState> Export(HostedRange range) =>
     [
@@ -26,13 +26,18 @@ internal sealed class SessionTransfer(SessionTable sessions)
         }
     }
 
-    /// <summary>The whole range has left the group.</summary>
+    /// <summary>Ends the sessions that arrived with a range, after the whole range has left the group.</summary>
     public void Forget(RangeId range) => sessions.EndArrived(range);
 
-    /// <summary>A result names no key, so the part that stays keeps all results, as does the part that left.</summary>
+    /// <summary>
+    /// Assigns a range's results to the part that stays after a split. A result does not record its key, so both parts
+    /// keep all results.
+    /// </summary>
     public void Split(RangeId range, RangeId kept) => sessions.Rename(range, kept);
 
-    /// <summary>A session counts for the merged range only if it counts for both ranges.</summary>
+    /// <summary>
+    /// Merges the sessions of two ranges. A session is valid for the merged range only if it is valid for both ranges.
+    /// </summary>
     public void Merge(HostedRange lower, HostedRange upper, HostedRange merged)
     {
         var others = Export(upper).ToDictionary(record => (record.SessionGroup, record.SessionIndex));

@@ -4,9 +4,9 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Sessions;
 
-/// <summary>A kept <see cref="CommandResult"/>.</summary>
-/// <param name="sequence">0: an empty slot.</param>
-/// <param name="range">Where it was applied: a move of that range takes the result along.</param>
+/// <summary>A <see cref="CommandResult"/> that is stored in a client session.</summary>
+/// <param name="sequence">The command's sequence number, or 0 for an empty slot.</param>
+/// <param name="range">The range to which the command was applied. The result moves with that range.</param>
 internal readonly struct StoredAnswer(ulong sequence, RangeId range, in CommandResult result)
 {
     public ulong Sequence { get; } = sequence;
@@ -37,7 +37,7 @@ internal readonly struct StoredAnswer(ulong sequence, RangeId range, in CommandR
         var result =
             new CommandResult((CommandStatus)record.Status, new Revision(record.Revision), record.Flag, record.Number);
         if (record.HasResponse) result = result with { Response = record.Response.ToByteArray() };
-        // A live key's mod revision is never 0, so that marks its presence.
+        // A live key's mod revision is never 0, so a non-zero value means that the result has a current value.
         if (record.CurrentModRevision != 0)
         {
             var current =

@@ -4,14 +4,14 @@ namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
 /// The keys that a transaction without <c>across_ranges</c> may combine with a given key (docs/internals/promises.md).
-/// These are its colocation unit as it was before any prefix was spread, or all keys of a keyspace that is not sharded
-/// by prefix.
+/// In a keyspace that is sharded by prefix, this is the key's colocation unit, ignoring spread prefixes. In any other
+/// keyspace, it is all keys.
 /// </summary>
 internal readonly ref struct ColocationUnit
 {
     private const byte Separator = (byte)'/';
     private readonly bool _isKeyspace;
-    /// <summary>Up to and including the first separator; the whole key when it has none.</summary>
+    /// <summary>The key up to and including its first separator, or the whole key if it has no separator.</summary>
     private readonly ReadOnlySpan<byte> _prefix;
     private readonly bool _isSingleKey;
 
@@ -27,13 +27,14 @@ internal readonly ref struct ColocationUnit
         _isKeyspace || (_isSingleKey ? key.SequenceEqual(_prefix) : key.StartsWith(_prefix));
 
     /// <summary>
-    /// Whether it contains all of [start, end); an empty end is that of the keyspace. The interval is not empty.
+    /// Whether the unit contains the whole interval [start, end), which must not be empty. An empty end means the end
+    /// of the keyspace.
     /// </summary>
     public bool Contains(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
     {
         if (_isKeyspace) return true;
         if (!Contains(start) || end.IsEmpty) return false;
-        // The end is excluded: the least key above all of the unit is allowed, too.
+        // The end is exclusive, so it may also be the first key after the unit.
         if (_isSingleKey) return end.Length == _prefix.Length + 1 && end[^1] == 0 && end.StartsWith(_prefix);
         return end.StartsWith(_prefix)
             || (end.Length == _prefix.Length && end[^1] == Separator + 1 && end[..^1].SequenceEqual(_prefix[..^1]));

@@ -4,7 +4,7 @@ using KeyValue = KvStore.Storage.Engine.KeyValue;
 
 namespace KvStore.StateMachine.Transactions;
 
-/// <summary>Whether compares hold in the newest state of a range.</summary>
+/// <summary>Evaluates the conditions of a transaction against the newest state of a range.</summary>
 internal sealed class CompareEvaluation(TransactionReads reads, VersionOverflow overflow)
 {
     public bool AllHold(IEnumerable<Compare> compares)
@@ -45,7 +45,9 @@ internal sealed class CompareEvaluation(TransactionReads reads, VersionOverflow 
         ? IsIn(compare.Relation, found.Value.Span.SequenceCompareTo(compare.Value.Span))
         : Holds(compare, new KeyState(found.Create, found.Modified, found.Version, found.Lease));
 
-    /// <summary>A key that does not exist has the default state: version 0.</summary>
+    /// <summary>
+    /// Evaluates a condition on a key's metadata. A key that does not exist has the default state, with version 0.
+    /// </summary>
     private bool Holds(Compare compare, in KeyState state) => compare.TargetCase switch
     {
         Compare.TargetOneofCase.Version => IsIn(compare.Relation, state.Version.CompareTo(compare.Version)),

@@ -5,9 +5,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
-/// Finds keys that two operations of one branch could both write: two puts, or a put and a delete. The branches of a
-/// nested transaction exclude each other. It looks at the transaction alone, not at what is stored, so that a program
-/// either always or never gets the error.
+/// Finds keys that two operations of one branch could both write, either with two puts or with a put and a delete. The
+/// two branches of a nested transaction do not conflict, because only one of them runs. The check ignores the stored
+/// data, so a given transaction either always or never fails it.
 /// </summary>
 /// <remarks>
 /// etcd accepts a put inside a delete that has no end, and a put in one nested transaction that another one deletes.
@@ -15,11 +15,13 @@ namespace KvStore.StateMachine.Transactions;
 /// </remarks>
 internal sealed class DuplicateWrites(TransactionDialect dialect)
 {
-    /// <summary>In etcd's dialect, all nested transactions of a list count as this one operation for deletes.</summary>
+    /// <summary>
+    /// In etcd's dialect, all nested transactions of a branch share this owner, so their puts and deletes may overlap.
+    /// </summary>
     private const int AnyNested = -1;
 
     /// <summary>
-    /// A put or a deleted interval, by the operation of the list at hand that holds it. A put and a delete may overlap
+    /// A put, with the index of the operation in the current branch that contains it. A put and a delete may overlap
     /// only if they have the same owner.
     /// </summary>
     private readonly record struct Put(ReadOnlyMemory<byte> Key, int Operation, int Owner);
@@ -28,7 +30,8 @@ internal sealed class DuplicateWrites(TransactionDialect dialect)
     private readonly List<Put> _puts = [];
     private readonly List<Deletion> _deletions = [];
 
-    /// <exception cref="TransactionRefusedException">There is one; names it.</exception>
+    /// <exception cref="TransactionRefusedException">A key could be written twice. The message names the
+    /// key.</exception>
     public static void Check(Transaction transaction, TransactionDialect dialect)
     {
         Collect(transaction.Success, dialect);
@@ -88,7 +91,10 @@ internal sealed class DuplicateWrites(TransactionDialect dialect)
         }
     }
 
-    /// <summary>For each put the next one with another owner. A delete is then checked in logarithmic time.</summary>
+    /// <summary>
+    /// Returns, for each put, the index of the next put with a different owner. Each delete can then be checked in
+    /// logarithmic time.
+    /// </summary>
     private int[] NextOfOtherOwner()
     {
         var next = new int[_puts.Count];

@@ -2,12 +2,14 @@ using System.Text;
 
 namespace KvStore.StateMachine.Transactions;
 
-/// <summary>Keys in error messages.</summary>
+/// <summary>Formats keys for error messages.</summary>
 internal static class KeyText
 {
     private const int ShownMax = 64;
 
-    /// <summary>Printable ASCII in quotes, anything else in hexadecimal digits; long keys are cut off.</summary>
+    /// <summary>
+    /// Formats a key in quotes if it is printable ASCII, and otherwise in hexadecimal. Long keys are truncated.
+    /// </summary>
     public static string Of(ReadOnlySpan<byte> key)
     {
         var shown = key.Length > ShownMax ? key[..ShownMax] : key;

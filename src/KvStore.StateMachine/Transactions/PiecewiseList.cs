@@ -1,12 +1,15 @@
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
-/// A list that grows without being copied, in pieces that are no large objects: each of these brings the next
-/// collection of all garbage nearer, for which every thread of the node waits.
+/// A list that grows without being copied, in chunks that stay off the large object heap. Allocations on that heap
+/// trigger full garbage collections, which pause every thread of the node.
 /// </summary>
 internal sealed class PiecewiseList<T>
 {
-    /// <summary>24 KiB to 64 KiB for items of 12 to 32 bytes; from 85,000 bytes on an object is a large one.</summary>
+    /// <summary>
+    /// The number of items per chunk. That is 24 KiB to 64 KiB for items of 12 to 32 bytes, which is below the large
+    /// object threshold of 85,000 bytes.
+    /// </summary>
     private const int PieceLength = 2048;
 
     private readonly List<T[]> _pieces = [];
@@ -17,7 +20,7 @@ internal sealed class PiecewiseList<T>
 
     public void Add(T item)
     {
-        // The first piece grows with what most lists hold, which is little.
+        // The first chunk starts small and grows, because most lists have only a few items.
         if (Count == 0) _pieces.Add(new T[4]);
         else if (Count == _pieces[0].Length && Count < PieceLength) Grow();
         else if (Count % PieceLength == 0) _pieces.Add(new T[PieceLength]);

@@ -1,14 +1,18 @@
 namespace KvStore.StateMachine.Transactions;
 
-/// <summary>What a <see cref="TransactionRun"/> is for.</summary>
+/// <summary>The purpose of a <see cref="TransactionRun"/>.</summary>
 internal enum RunMode
 {
-    /// <summary>The transaction is answered and written by the same command.</summary>
+    /// <summary>One command both computes the transaction's response and writes its records.</summary>
     Direct,
 
-    /// <summary>A share is only answered. Its revision is not known yet, so keys that it writes show 0.</summary>
+    /// <summary>
+    /// The run only computes the response of a share. The revision is not known yet, so written keys report revision 0.
+    /// </summary>
     DryRun,
 
-    /// <summary>A share is only written. Its dry run has admitted its leases and answered its gets.</summary>
+    /// <summary>
+    /// The run only writes a share. Its dry run has already checked the leases and executed the gets.
+    /// </summary>
     Finish,
 }

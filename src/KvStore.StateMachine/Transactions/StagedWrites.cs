@@ -4,8 +4,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
-/// A write that a transaction will do if nothing refuses it. <see cref="Put"/>: as later reads of the transaction see
-/// it; null: it deletes the key. Small, for a transaction may delete a million keys.
+/// A write that a transaction will perform unless the transaction is refused. <see cref="Put"/> is the value that later
+/// reads in the transaction see, or null for a delete. The struct is small, because a transaction may delete a million
+/// keys.
 /// </summary>
 internal readonly record struct StagedWrite(ReadOnlyMemory<byte> Key, StagedPut? Put)
 {
@@ -15,8 +16,9 @@ internal readonly record struct StagedWrite(ReadOnlyMemory<byte> Key, StagedPut?
 internal sealed record StagedPut(KeyValue Value);
 
 /// <summary>
-/// What a transaction has written so far: in order, for the records, and by key, for its own reads. Only etcd's
-/// dialect writes a key twice. A deleted interval is staged as a whole if possible, and otherwise key by key.
+/// The buffered writes of a transaction. They are kept in execution order for writing the records, and by key for the
+/// transaction's own reads. Only etcd's dialect can write a key twice. A deleted interval is staged as a whole if
+/// possible, and otherwise key by key.
 /// </summary>
 internal sealed class StagedWrites
 {
@@ -27,8 +29,8 @@ internal sealed class StagedWrites
 
     private readonly PiecewiseList<StagedWrite> _inOrder = new();
     /// <summary>
-    /// The last write of each key among the first <see cref="_sorted"/> writes, which are those that the newest read
-    /// found: a transaction that only deletes a million keys sorts none.
+    /// The last write of each key among the first <see cref="_sorted"/> writes. The set is updated only when the
+    /// transaction reads, so a transaction that only deletes a million keys sorts nothing.
     /// </summary>
     private readonly SortedSet<StagedWrite> _byKey = new(new ByKey());
     private int _sorted;
@@ -48,7 +50,9 @@ internal sealed class StagedWrites
 
     public bool IsEmpty => _inOrder.Count == 0 && _intervals.Length == 0;
 
-    /// <summary>Whether there is room for another interval, and nothing that is staged lies in these keys.</summary>
+    /// <summary>
+    /// Whether another interval can be staged, which requires a free slot and no staged write within these keys.
+    /// </summary>
     public bool CanAddInterval(KeyBounds keys) =>
         _intervals.Length < IntervalsMax && !Array.Exists(_intervals, interval => interval.Keys.Overlaps(keys))
         && (_inOrder.Count == 0 || Between(keys.Start, keys.End).Count == 0);
@@ -59,7 +63,8 @@ internal sealed class StagedWrites
     public void Add(StagedWrite write) => _inOrder.Add(write);
 
     /// <summary>
-    /// One of many keys: it is copied to the others, so that the collector finds a few objects and not a million.
+    /// Stages the deletion of a key. The key is copied into a shared buffer, so that deleting a million keys allocates
+    /// only a few objects.
     /// </summary>
     public void AddDelete(ReadOnlySpan<byte> key)
     {
@@ -73,7 +78,9 @@ internal sealed class StagedWrites
         _keysRoom = _keysRoom[key.Length..];
     }
 
-    /// <summary>Writes all records at the range's next revision. Without a record, the revision stays.</summary>
+    /// <summary>
+    /// Writes all records at the range's next revision. If there are no records, the revision does not change.
+    /// </summary>
     public void WriteTo(HostedRange range, RecordWriter records)
     {
         if (IsEmpty) return;
@@ -106,7 +113,9 @@ internal sealed class StagedWrites
         return sub;
     }
 
-    /// <summary>In a large transaction, the index entries of the next keys are no longer in the CPU's cache.</summary>
+    /// <summary>
+    /// Prefetches the index entries of the next keys, which in a large transaction are no longer in the CPU cache.
+    /// </summary>
     private void Prefetch(RangeStore store, int first)
     {
         Span<ulong> hashes = stackalloc ulong[Math.Min(RangeStore.TouchedMax, _inOrder.Count - first)];
@@ -143,7 +152,7 @@ internal sealed class StagedWrites
         return _byKey;
     }
 
-    /// <summary>What is stored in [start, end), as the writes leave it; the same order.</summary>
+    /// <summary>Overlays the staged writes on the stored keys of [start, end), and preserves the scan order.</summary>
     public IEnumerable<KeyValue> Over(IEnumerable<KeyValue> stored, ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end, ScanOrder order)
     {
@@ -187,7 +196,7 @@ internal sealed class StagedWrites
         var high = end.IsEmpty ? last : Probe(end);
         if (_byKey.Comparer.Compare(low, high) > 0) return [];
         var between = _byKey.GetViewBetween(low, high);
-        // The view takes in its upper bound; the interval does not.
+        // The view includes its upper bound, but the interval excludes it.
         if (end.IsEmpty || !_byKey.Contains(high)) return between;
         var copy = new SortedSet<StagedWrite>(between, _byKey.Comparer);
         copy.Remove(high);

@@ -10,8 +10,8 @@ using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
-/// Executes a transaction on one range: first everything that can refuse it, then its records, all at one revision with
-/// sub-numbers from 0. Without a record the revision stays.
+/// Executes a transaction on one range. It first runs every check that can fail, and then writes all records at one
+/// revision, with sub-revisions counting from 0. If the transaction writes nothing, the revision does not change.
 /// </summary>
 internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments leases, PartTable parts,
     GroupTransactionExecutor acrossRanges, EntryContext entry)
@@ -23,7 +23,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
         try
         {
             var key = TransactionRules.Check(transaction, range.Descriptor.Colocation, LimitsOf(range));
-            // If the transaction may leave the range without across_ranges, the leader has set that field.
+            // If a transaction is allowed to cross ranges implicitly, the leader has already set across_ranges on it.
             if (!transaction.AcrossRanges
                 && !new ColocationUnit(range.Descriptor.Colocation, key.Span).LiesIn(range.Descriptor)
                 && !TransactionReach.LiesIn(transaction, range.Descriptor))

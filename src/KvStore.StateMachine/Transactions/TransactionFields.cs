@@ -3,8 +3,8 @@ using KvStore.StateMachine.Entries;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
-/// Whether the bytes of a <c>kvstore.statemachine.Transaction</c> hold only fields that this version knows, and are
-/// well-formed and not nested too deep: the generated code would pass over an unknown field that a newer replica obeys.
+/// Checks that a serialized <c>kvstore.statemachine.Transaction</c> is well-formed, is not nested too deeply, and has
+/// no unknown fields. The generated parser would ignore an unknown field that a newer replica acts on.
 /// </summary>
 internal static class TransactionFields
 {
@@ -12,7 +12,8 @@ internal static class TransactionFields
 
     private const uint V = WireReader.Varint, B = WireReader.LengthDelimited;
 
-    /// <exception cref="TransactionRefusedException">They are not.</exception>
+    /// <exception cref="TransactionRefusedException">The transaction is malformed, is nested too deeply, or has an
+    /// unknown field.</exception>
     public static void Check(ReadOnlySpan<byte> transaction, TransactionDialect dialect = TransactionDialect.Native) =>
         Check(transaction, Message.Transaction, 1,
             dialect == TransactionDialect.Etcd ? TransactionLimits.EtcdDepthMax : TransactionLimits.DepthMax);

@@ -3,8 +3,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
-/// Which branch a transaction takes, and each of those nested in it, in order. Decided for all of them before anything
-/// is written.
+/// The branch that a transaction takes, and the branches of its nested transactions, in order. All branches are chosen
+/// before anything is written.
 /// </summary>
 internal sealed record TransactionPath(bool Succeeded, IReadOnlyList<TransactionPath> Nested)
 {

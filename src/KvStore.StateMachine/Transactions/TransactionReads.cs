@@ -4,7 +4,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
-/// The reads of one transaction: what is stored, under what it has written itself. Counts the keys that it looks at.
+/// Serves the reads of one transaction from the stored data, overlaid with the transaction's own writes. It also counts
+/// the visited keys.
 /// </summary>
 internal sealed class TransactionReads(HostedRange range, StagedWrites staged,
     int keysVisitedMax = TransactionLimits.KeysVisitedMax) : IDisposable
@@ -14,7 +15,7 @@ internal sealed class TransactionReads(HostedRange range, StagedWrites staged,
 
     public int Visited { get; private set; }
 
-    /// <summary>False, and the default state, when there is no such key.</summary>
+    /// <summary>Gets a key's metadata. Returns false and the default state if the key does not exist.</summary>
     public bool TryGet(ReadOnlyMemory<byte> key, out KeyState state)
     {
         Visit();
@@ -33,8 +34,8 @@ internal sealed class TransactionReads(HostedRange range, StagedWrites staged,
     }
 
     /// <summary>
-    /// The keys of [start, end) that exist; an empty end is that of the range. What was staged before is not added to
-    /// while it is enumerated.
+    /// Enumerates the existing keys of [start, end). An empty end means the end of the range. If the transaction
+    /// already has staged writes, no more may be staged during the enumeration.
     /// </summary>
     public IEnumerable<KeyValue> Scan(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, ScanOrder order,
         ScanContent content)
@@ -47,7 +48,7 @@ internal sealed class TransactionReads(HostedRange range, StagedWrites staged,
         }
     }
 
-    /// <summary>The same at an earlier revision, which has none of the staged writes.</summary>
+    /// <summary>Enumerates the keys of [start, end) at an earlier revision, without the staged writes.</summary>
     public IEnumerable<KeyValue> ScanAt(Revision at, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
         ScanOrder order, ScanContent content)
     {
@@ -74,7 +75,10 @@ internal sealed class TransactionReads(HostedRange range, StagedWrites staged,
         return _store.IsUnchanged(key, range.StoredRevision(key, since), _store.Written);
     }
 
-    /// <summary>The same for all keys of [start, end). An empty end is that of the range.</summary>
+    /// <summary>
+    /// Whether no key of [start, end) has had a put or delete after a revision. An empty end means the end of the
+    /// range.
+    /// </summary>
     public bool IsUnchanged(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, Revision since)
     {
         Visit();
@@ -82,7 +86,7 @@ internal sealed class TransactionReads(HostedRange range, StagedWrites staged,
             Visit);
     }
 
-    /// <summary>Before the transaction's records are written.</summary>
+    /// <summary>Releases the snapshot. This must be called before the transaction's records are written.</summary>
     public void Dispose() => _snapshot?.Dispose();
 
     private void Visit() => Visit(keys: 1);

@@ -12,13 +12,15 @@ internal sealed class TransactionRefusedException(CommandStatus status, string m
 {
     public CommandStatus Status { get; } = status;
 
-    /// <summary>Of <see cref="CommandStatus.NotColocated"/>.</summary>
+    /// <summary>For <see cref="CommandStatus.NotColocated"/>, the two keys that are not colocated.</summary>
     public KeysApart? Keys { get; init; }
 
-    /// <summary>The text as a command's result carries it.</summary>
+    /// <summary>Returns the error message in the form that a command's result stores.</summary>
     public byte[] ToResponse() => System.Text.Encoding.UTF8.GetBytes(Message + RefusalTexts.NothingChanged);
 
-    /// <summary>The same, found further inside.</summary>
+    /// <summary>
+    /// Returns a copy of the exception whose message is prefixed with the path of the enclosing field.
+    /// </summary>
     public TransactionRefusedException At(FormattableString where) =>
         new(Status, where.ToString(System.Globalization.CultureInfo.InvariantCulture) + Message) { Keys = Keys };
 

@@ -8,26 +8,29 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
-/// What can be said of a transaction without looking at what is stored. Asked before proposing, for a good answer, and
-/// again in apply, where it decides.
+/// The validation rules for a transaction that do not depend on stored data. They are checked before the transaction is
+/// proposed, to give a helpful error, and again in apply, where the result is authoritative.
 /// </summary>
 internal sealed class TransactionRules
 {
     private readonly Colocation? _colocation;
     private readonly CommandLimits _limits;
-    /// <summary>The first key that the transaction names: all others have to be of its unit.</summary>
+    /// <summary>The transaction's first key. All other keys must be in the same colocation unit.</summary>
     private ReadOnlyMemory<byte>? _first;
 
-    /// <param name="colocation">Null: not known here; apply will know.</param>
-    /// <param name="limits">Apply passes only the frozen ones, since nodes may differ.</param>
+    /// <param name="colocation">The sharding mode, or null if it is not known here, in which case only apply checks
+    /// colocation.</param>
+    /// <param name="limits">The size limits. Apply passes only the fixed limits, because the settings of nodes may
+    /// differ.</param>
     private TransactionRules(Colocation? colocation, CommandLimits limits)
     {
         _colocation = colocation;
         _limits = limits;
     }
 
-    /// <returns>A key of the transaction's unit.</returns>
-    /// <exception cref="TransactionRefusedException">A rule is broken; the message says where.</exception>
+    /// <returns>The transaction's first key, which identifies its colocation unit.</returns>
+    /// <exception cref="TransactionRefusedException">The transaction violates a rule. The message names the
+    /// field.</exception>
     public static ReadOnlyMemory<byte> Check(Transaction transaction, Colocation? colocation,
         CommandLimits? limits = null)
     {

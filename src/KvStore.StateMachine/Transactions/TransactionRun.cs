@@ -13,25 +13,26 @@ using KeyValue = KvStore.Storage.Engine.KeyValue;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
-/// Carries out one transaction up to the point where its records would be written: what it answers, and what it stages.
+/// Executes the operations of one transaction without writing records. It builds the response and stages the writes.
 /// </summary>
 internal sealed class TransactionRun(HostedRange range, TransactionReads reads, StagedWrites staged,
     LeaseAttachments leases, EntryContext entry, RunMode mode = RunMode.Direct, long attachedBytes = 0)
 {
-    /// <summary>Protobuf's frame around a key and its value, at most.</summary>
+    /// <summary>The maximum protobuf overhead of one returned key and its value.</summary>
     private const int BytesPerKeyMax = 64;
     private readonly Revision _revision = mode == RunMode.DryRun ? default : range.Revision.Next;
     private long _responseBytes;
 
     public int ResponseBytesMax { get; init; } = TransactionLimits.ResponseBytesMax;
 
-    /// <summary>The room in the lease table that the puts so far need, including that of earlier shares.</summary>
+    /// <summary>The bytes that the puts so far need in the lease table, including the puts of earlier shares.</summary>
     public long AttachedBytes { get; private set; } = attachedBytes;
 
     /// <summary>How many operations have begun, counting nested ones and placeholders.</summary>
     public uint Position { get; private set; }
 
-    /// <exception cref="TransactionRefusedException">It cannot be carried out in the present state.</exception>
+    /// <exception cref="TransactionRefusedException">The transaction cannot be executed in the current
+    /// state.</exception>
     public TransactionResponse Execute(Transaction transaction, TransactionPath path)
     {
         var response = new TransactionResponse { Succeeded = path.Succeeded };
@@ -160,7 +161,10 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         return result;
     }
 
-    /// <summary>What was staged before may not change while it is enumerated; what is stored does not.</summary>
+    /// <summary>
+    /// Scans the keys to delete. If writes are already staged, the keys are copied to a list first, because the staged
+    /// writes must not change while they are enumerated.
+    /// </summary>
     private IEnumerable<KeyValue> Scan(TransactionDelete delete, ScanContent content)
     {
         var found = reads.Scan(delete.Key.Memory, delete.End.Memory, ScanOrder.Ascending, content);
@@ -177,7 +181,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     private Protos.Commands.KeyValue ToProto(in KeyValue value, bool keysOnly)
     {
         _responseBytes += value.Key.Length + (keysOnly ? 0 : value.Value.Length) + BytesPerKeyMax;
-        // An estimate from above would refuse what fits; the exact size is checked at the end.
+        // The size is overestimated, so allow twice the limit here. The exact size is checked at the end.
         if (_responseBytes > 2L * ResponseBytesMax) throw TransactionExecutor.TooLarge(ResponseBytesMax);
         return new Protos.Commands.KeyValue
         {

@@ -1,6 +1,6 @@
 namespace KvStore.StateMachine.Users;
 
-/// <summary>What may be administered. Persisted numbers.</summary>
+/// <summary>The administrative permissions. The numeric values are persisted.</summary>
 [Flags]
 internal enum AdminRights : uint
 {

@@ -4,7 +4,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Users;
 
-/// <summary>The users and roles of one etcd keyspace. Neither the table nor its record is ever changed.</summary>
+/// <summary>The users and roles of one etcd keyspace. The table and its record are immutable.</summary>
 internal sealed class EtcdAuthTable(EtcdAuthRecord record)
 {
     /// <summary>The name of etcd's administrator, and of the role that has every permission in the keyspace.</summary>
@@ -17,7 +17,9 @@ internal sealed class EtcdAuthTable(EtcdAuthRecord record)
 
     public EtcdUserRecord? FindUser(string name) => _users.GetValueOrDefault(name);
 
-    /// <summary>Returns permissions that name only this keyspace, and include no admin permission.</summary>
+    /// <summary>
+    /// Returns the user's permissions. They cover only this keyspace, and include no administrative permission.
+    /// </summary>
     public UserRights RightsOf(EtcdUserRecord user) =>
         _rights.GetOrAdd(user.Name, static (_, given) => given.Table.Derive(given.User), (Table: this, User: user));
 

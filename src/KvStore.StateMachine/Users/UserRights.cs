@@ -3,10 +3,13 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Users;
 
-/// <summary>What a user may by all roles together. Immutable.</summary>
+/// <summary>The combined permissions of all roles of a user. Immutable.</summary>
 internal sealed class UserRights
 {
-    /// <summary>Each with what is given for all keyspaces.</summary>
+    /// <summary>
+    /// The readable and writable keys of each explicitly named keyspace. They include the permissions that apply to all
+    /// keyspaces.
+    /// </summary>
     private readonly Dictionary<string, (KeyIntervalSet Read, KeyIntervalSet Write)> _named = [];
     private readonly (KeyIntervalSet Read, KeyIntervalSet Write) _others;
 
@@ -15,7 +18,7 @@ internal sealed class UserRights
         User = user;
         Admin = roles.Aggregate(AdminRights.None, (all, role) => all | (AdminRights)role.Admin);
         var permissions = roles.SelectMany(role => role.Permissions).ToList();
-        // A backup holds all keys.
+        // The backup permission implies read access to all keys, because a backup contains them all.
         if (Admin.HasFlag(AdminRights.Backups))
             permissions.Add(new PermissionRecord { Keyspace = UserTable.AllKeyspaces, Rights = (uint)KeyRights.Read });
         HasKeys = permissions.Count > 0;
@@ -41,7 +44,7 @@ internal sealed class UserRights
 
     public AdminRights Admin { get; }
 
-    /// <summary>Some key may be read or written.</summary>
+    /// <summary>Whether the user may read or write at least one key.</summary>
     public bool HasKeys { get; }
 
     /// <summary>Whether a permission names this keyspace, as opposed to applying to all keyspaces.</summary>
@@ -51,7 +54,8 @@ internal sealed class UserRights
     public bool HasKeysIn(string keyspace) => _named.GetValueOrDefault(keyspace, _others) is var (read, write)
         && (read.Count > 0 || write.Count > 0);
 
-    /// <param name="end">Null: the one key; else all of [key, end), and empty: to the end of the keyspace.</param>
+    /// <param name="end">The exclusive end of the interval, or null for a single key. An empty end means the end of the
+    /// keyspace.</param>
     public bool May(KeyRights rights, string keyspace, ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? end)
     {
         var (read, write) = _named.TryGetValue(keyspace, out var named) ? named : _others;

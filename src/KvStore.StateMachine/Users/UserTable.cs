@@ -4,14 +4,16 @@ using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.Users;
 
-/// <summary>The users and roles of a cluster at one revision. Neither it nor its records are ever changed.</summary>
+/// <summary>The users and roles of a cluster at one revision. The table and its records are immutable.</summary>
 internal sealed class UserTable(UsersState state)
 {
     public const string AllKeyspaces = "*";
-    /// <summary>Frozen: it is state.</summary>
+    /// <summary>
+    /// The number of recent change ids that are kept. It must never change, because the ids are replicated state.
+    /// </summary>
     private const int ChangeIdsKept = 256;
 
-    /// <summary>The role that is built in, and gives everything.</summary>
+    /// <summary>The built-in role, which has all permissions.</summary>
     public static readonly RoleRecord Admin = new()
     {
         Name = "admin", Admin = (uint)AdminRights.All,
@@ -24,20 +26,22 @@ internal sealed class UserTable(UsersState state)
     private readonly Dictionary<uint, UserRecord> _usersById =
         state.Users.DistinctBy(user => user.Id).ToDictionary(user => user.Id);
     private readonly Dictionary<string, RoleRecord> _roles = state.Roles.ToDictionary(role => role.Name);
-    /// <summary>Worked out by who asks first, not in apply.</summary>
+    /// <summary>A cache of each user's permissions. They are computed on first use instead of during apply.</summary>
     private readonly ConcurrentDictionary<string, UserRights> _rights = [];
     private readonly Dictionary<string, EtcdAuthTable> _etcd =
         state.EtcdAuth.ToDictionary(auth => auth.Keyspace, auth => new EtcdAuthTable(auth));
 
     public UsersState State => state;
 
-    /// <summary>Grows with every change, including those of the users of etcd keyspaces.</summary>
+    /// <summary>A counter that grows with every change, including changes to the users of etcd keyspaces.</summary>
     public ulong Version => state.Revision + state.EtcdRevision;
 
     /// <summary>Whether some etcd keyspace has authentication enabled.</summary>
     public bool HasEtcdAuth { get; } = state.EtcdAuth.Any(auth => auth.Enabled);
 
-    /// <summary>The cluster has never had a user. Once false, false at all later revisions.</summary>
+    /// <summary>
+    /// Whether the cluster has never had a user. Once this is false, it stays false at all later revisions.
+    /// </summary>
     public bool IsEmpty => state.Revision == 0;
 
     public UserRecord? FindUser(string name) => _users.GetValueOrDefault(name);
@@ -46,7 +50,7 @@ internal sealed class UserTable(UsersState state)
 
     public RoleRecord? FindRole(string name) => name == Admin.Name ? Admin : _roles.GetValueOrDefault(name);
 
-    /// <summary>Null: there is no such user.</summary>
+    /// <summary>Returns the user's permissions, or null if the user does not exist.</summary>
     public UserRights? RightsOf(string name)
     {
         if (_rights.TryGetValue(name, out var rights)) return rights;
@@ -69,7 +73,7 @@ internal sealed class UserTable(UsersState state)
         return new UserTable(next);
     }
 
-    /// <summary>The next revision.</summary>
+    /// <summary>Returns the next revision of the table, with the change applied.</summary>
     public UserTable After(ChangeUsers change)
     {
         var next = new UsersState
