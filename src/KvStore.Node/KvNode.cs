@@ -23,7 +23,9 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node;
 
-/// <summary>One node: its replicas, their loops, the WAL, and what requests need. Thread-safe.</summary>
+/// <summary>
+/// One node of a cluster. It owns the replicas, their loops, the WAL and the request paths. Thread-safe.
+/// </summary>
 public sealed class KvNode : IDisposable
 {
     private readonly NodeOptions _options;
@@ -54,10 +56,10 @@ public sealed class KvNode : IDisposable
     }
 
     /// <summary>
-    /// Opens or creates the data directory, recovers, and joins its groups. Nothing runs before <see cref="Start"/>.
+    /// Opens or creates the data directory and recovers the node's replicas. Nothing runs before <see cref="Start"/>.
     /// </summary>
-    /// <exception cref="NodeStartException">The directory is in use, damaged, of another node or cluster: one line with
-    /// the remedy.</exception>
+    /// <exception cref="NodeStartException">The directory is in use or corrupt, or belongs to another node or cluster.
+    /// The message is one line and includes the remedy.</exception>
     public static KvNode Open(NodeOptions options, NodeServices services)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -132,18 +134,21 @@ public sealed class KvNode : IDisposable
     public NodeId Id => _options.Id;
     public ReadOnlyMemory<byte> ClusterId => Identity.ClusterId;
 
-    /// <summary>What this node tells others of itself in a Hello.</summary>
+    /// <summary>The identity that this node sends to its peers in the Hello handshake.</summary>
     public NodeIdentity Identity => _directory.Identity;
 
-    /// <summary>Whom the transport asks about the Hello of another node.</summary>
+    /// <summary>
+    /// The known identities of other nodes, against which the transport checks their Hello handshakes.
+    /// </summary>
     public PeerIdentities Peers { get; }
 
-    /// <summary>The newest cluster map that this node knows; null before the first start has finished.</summary>
+    /// <summary>The newest cluster map that this node knows, or null until the first start has finished.</summary>
     public ClusterMap? Map => _replicas.View.Map;
 
     /// <summary>
-    /// A node of the map with its addresses: this node's own as its configuration has them. Others tell the map
-    /// themselves; before it can change, this node's configuration may be newer.
+    /// Returns a node of the map with its current addresses. This node's own addresses come from its configuration, and
+    /// other nodes publish theirs in the map. At cluster versions where the map cannot change, this node's
+    /// configuration supplies the addresses of all initial members, because it may be newer than the map.
     /// </summary>
     public NodeDescriptor WithAddresses(NodeDescriptor node)
     {
@@ -157,8 +162,8 @@ public sealed class KvNode : IDisposable
     }
 
     /// <summary>
-    /// Null when the node serves: it has the map, and every local replica knows a leader and has caught up since the
-    /// start; else why not.
+    /// The reason why the node is not ready, or null if it is. A node is ready when it has the map, and every local
+    /// replica knows a leader and has caught up since the node started.
     /// </summary>
     public string? NotReadyReason => NotReady?.Text;
 
@@ -186,7 +191,7 @@ public sealed class KvNode : IDisposable
 
     internal Transport.RoundTrips RoundTrips => _runtime.RoundTrips;
 
-    /// <summary>Locks and elections.</summary>
+    /// <summary>The operations on locks and elections.</summary>
     public NodeLocks Locks { get; }
 
     /// <summary>Reservations of keys, and the locks of snapshots.</summary>
@@ -234,28 +239,29 @@ public sealed class KvNode : IDisposable
     internal Scrubbing.Scrubber? Scrubber { get; }
 
     /// <summary>
-    /// Set once, when the node has stopped by itself (failed disk, broken invariant): the host exits non-zero.
+    /// The fatal error that has stopped the node, such as a failed disk or a broken invariant, or null. It is set once,
+    /// and the host then exits with a non-zero code.
     /// </summary>
     public Exception? Failure => _failure.Exception;
 
     /// <summary>Called once when <see cref="Failure"/> is set.</summary>
     public event Action<Exception>? Failed { add => _failure.Reported += value; remove => _failure.Reported -= value; }
 
-    /// <summary>The node that leads a group as far as this node knows; none when unknown.</summary>
+    /// <summary>Returns the group's leader as far as this node knows, or none if the leader is unknown.</summary>
     public NodeId LeaderOf(GroupId group) => _replicas.View.Find(group)?.View.Leader ?? NodeId.None;
 
     /// <inheritdoc cref="NodeView.NodeToAsk"/>
     public NodeId NodeToAsk(GroupId group, NodeId hint, int attempt) =>
         _replicas.View.NodeToAsk(group, Id, hint, attempt);
 
-    /// <summary>The newest term of a group that this node knows; none when it has no replica of it.</summary>
+    /// <summary>Returns the newest known term of the group, or none if this node has no replica of the group.</summary>
     public Term TermOf(GroupId group) => _replicas.View.Find(group)?.View.Term ?? Term.None;
 
     /// <summary>Whether this node leads the group now.</summary>
     public bool Leads(GroupId group) => _replicas.View.Find(group)?.View.IsLeader ?? false;
 
     /// <summary>
-    /// Whether this node has a replica of the group that runs, and so hears of its leader when there is one.
+    /// Whether this node has a running replica of the group, and therefore learns who the group's leader is.
     /// </summary>
     public bool Hears(GroupId group) => _replicas.View.Find(group) is { StoppedReason: null };
 
@@ -264,21 +270,22 @@ public sealed class KvNode : IDisposable
         .Where(replica => !_runtime.IsStopping && Readiness.IsCurrent(replica, now)).Select(replica => replica.Group);
 
     /// <summary>
-    /// How long a request waits for its group to have a leader: two elections. Then it is refused, and nothing was
-    /// proposed.
+    /// How long a request waits for its group to have a leader, which is twice the maximum election timeout. After
+    /// that, the request is rejected without being proposed.
     /// </summary>
     public TimeSpan LeaderPatience => _options.LeaderPatience;
 
     /// <summary>
-    /// It has found that its clock or another node's runs outside the bound, and asks a quorum for every read.
+    /// Whether the node has detected clock drift beyond the configured bound, in its own clock or another node's. It
+    /// then confirms every linearizable read with a quorum.
     /// </summary>
     internal bool HasSeenWrongClock => _options.LeaseReads && !_runtime.LeaseTrust.Holds;
 
     internal long BackupHistoryBytesMax => _options.BackupHistoryBytesMax;
 
     /// <summary>
-    /// Asks the group's leader, if it is this node, to hand leadership to another node. False: not leader here or no
-    /// such replica.
+    /// Starts to transfer the group's leadership to another node. Returns false if this node is not the leader, or if
+    /// the target is not another voter of the group.
     /// </summary>
     public bool TransferLeadership(GroupId group, NodeId target)
     {
@@ -295,7 +302,9 @@ public sealed class KvNode : IDisposable
     public Task<string?> TakeOverAsync(GroupId group, RecoveryMark recovery) =>
         TakeOver.RequestAsync(this, _replicas, Reads, group, recovery, _services.Time.Now);
 
-    /// <summary>Below this revision a range's history is gone; null when this node does not hold the range.</summary>
+    /// <summary>
+    /// Returns the revision below which the range's history is compacted, or null if this node does not have the range.
+    /// </summary>
     public Storage.Engine.Revision? CompactRevisionOf(RangeId range) =>
         Map?.Find(range) is { } known
             ? _replicas.View.Find(known.Group)?.Machine?.Owned.Find(range)?.Store.CompactRevision : null;
@@ -310,8 +319,8 @@ public sealed class KvNode : IDisposable
         ReplicaStatus.Of(replica, _services.Time.Now, _runtime.Transactions.Torn.Of(replica.Group));
 
     /// <summary>
-    /// Graceful end: transfers leadership away, refuses new work, lets what is in flight finish up to
-    /// <paramref name="deadline"/>, syncs. Complete when the returned task is.
+    /// Shuts the node down gracefully. It transfers its leaderships, refuses new work, lets requests in flight finish
+    /// within <paramref name="deadline"/>, and syncs the WAL.
     /// </summary>
     public async Task StopAsync(TimeSpan deadline)
     {
@@ -325,7 +334,9 @@ public sealed class KvNode : IDisposable
         Close(Ending.Orderly);
     }
 
-    /// <summary>Ends at once, as a crash would but for open files: what was acknowledged is durable already.</summary>
+    /// <summary>
+    /// Stops the node immediately, like a crash except that files are closed. Acknowledged writes are already durable.
+    /// </summary>
     public void Dispose()
     {
         _runtime.BeginStopping();

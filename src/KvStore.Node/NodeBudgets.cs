@@ -16,15 +16,16 @@ internal sealed class NodeBudgets(NodeOptions options)
     private volatile Division _division = new(options.DataGroups, new Dictionary<GroupId, int>());
 
     /// <summary>
-    /// The amount of log after which a group is checkpointed. Each replica retains two such amounts, and all of them
-    /// must fit into half of the write-ahead log.
+    /// The number of log bytes after which a group is checkpointed. Each replica retains twice this amount, and the
+    /// total for all replicas must fit into half of the write-ahead log.
     /// </summary>
     public long CheckpointBytes =>
         Math.Min(options.CheckpointLogBytes, options.WalTargetBytes / (4L * _division.Shares));
 
     /// <summary>
-    /// The number of equal shares in a node's record memory and log. A node with few replicas reserves shares for the
-    /// usual number, because a node that has just joined receives its replicas one by one.
+    /// Returns the number of equal parts into which a node's record memory and log are divided. A node with few
+    /// replicas reserves parts for the usual number, because a node that has just joined receives its replicas one by
+    /// one.
     /// </summary>
     public static int SharesOf(NodeId node, ClusterMap map) => Math.Max(
         map.Groups.Count(group => group.Id != GroupId.Meta && NodesOf(group).Contains(node)),
@@ -61,8 +62,7 @@ internal sealed class NodeBudgets(NodeOptions options)
         group.Replicas.Concat(group.Wanted).Select(replica => replica.Node);
 
     /// <param name="Shares">See <see cref="SharesOf"/>.</param>
-    /// <param name="Crowded">
-    /// The groups with a node that holds more replicas than usual, each with the number on its fullest node.
-    /// </param>
+    /// <param name="Crowded">The groups that have a node with more replicas than usual, each with the replica count of
+    /// its fullest node.</param>
     private sealed record Division(int Shares, Dictionary<GroupId, int> Crowded);
 }

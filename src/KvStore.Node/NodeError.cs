@@ -4,8 +4,8 @@ using KvStore.StateMachine.Commands;
 namespace KvStore.Node;
 
 /// <summary>
-/// Why an operation was not done. With <see cref="OutcomeUnknown"/> a write was proposed and may or may not take
-/// effect; without it, it certainly does not.
+/// The reason why an operation failed. If <see cref="OutcomeUnknown"/> is set, a write was proposed and may or may not
+/// take effect. Otherwise it definitely has no effect.
 /// </summary>
 public sealed record NodeError(NodeErrorCode Code, string Message)
 {
@@ -20,16 +20,16 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     /// <summary>The name of the keyspace of <see cref="Range"/>, under which clients store their routes.</summary>
     public string? Keyspace { get; init; }
     /// <summary>
-    /// Of <see cref="NodeErrorCode.Compacted"/> from a watch: history up to this is gone; a watch may begin at the next
-    /// revision.
+    /// For a watch that fails with <see cref="NodeErrorCode.Compacted"/>, the last compacted revision. A new watch may
+    /// begin at the next revision.
     /// </summary>
     public Storage.Engine.Revision? CompactRevision { get; init; }
-    /// <summary>Of <see cref="NodeErrorCode.NotColocated"/>: what is apart.</summary>
+    /// <summary>For <see cref="NodeErrorCode.NotColocated"/>, the keys that are not colocated.</summary>
     public KeysApart? Keys { get; init; }
-    /// <summary>Of a read that has waited for key locks in vain: those of its keys that are still locked.</summary>
+    /// <summary>For a read that timed out waiting for key locks, the keys that are still locked.</summary>
     public IReadOnlyList<Transactions.KeySpan>? LockedKeys { get; init; }
 
-    /// <summary>None when unknown.</summary>
+    /// <summary>The node that leads the group, or none if it is unknown.</summary>
     public NodeId LeaderNode { get; init; }
 
     public static NodeError Of(CommandRefusal refusal)

@@ -1,6 +1,6 @@
 namespace KvStore.Node;
 
-/// <summary>Numbers as in kvstore.v1 ErrorCode.</summary>
+/// <summary>The error codes of a node. The numbers match kvstore.v1 ErrorCode.</summary>
 public enum NodeErrorCode
 {
     InvalidArgument = 1, EpochNotMatch = 2, NotLeader = 3, ResourceExhausted = 4, DeadlineExceeded = 5, Unavailable = 6,

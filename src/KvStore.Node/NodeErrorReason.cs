@@ -17,7 +17,7 @@ public enum NodeErrorReason
     Migrating = 5,
     /// <summary>A transaction writes a key twice in one branch.</summary>
     DuplicateKey = 6,
-    /// <summary>A put was to keep the value or the lease of a key that does not exist.</summary>
+    /// <summary>A put asked to keep the current value or lease, but the key does not exist.</summary>
     KeyNotFound = 7,
     /// <summary>The lease, user or role to be created exists, or the cluster already has users.</summary>
     AlreadyExists = 8,

@@ -7,16 +7,23 @@ namespace KvStore.Node;
 /// <summary>Settings of one node. The host validates them before anything opens.</summary>
 public sealed record NodeOptions
 {
-    /// <summary>None: the one that the data directory has; in an empty one 1.</summary>
+    /// <summary>
+    /// The node id. If it is none, the id comes from the data directory, or is 1 if the directory is empty.
+    /// </summary>
     public required NodeId Id { get; init; }
     public required string DataDirectory { get; init; }
-    /// <summary>Every founder of the cluster, the same list on each; one without an id is this node.</summary>
+    /// <summary>
+    /// The initial members of the cluster. The list must be the same on each of them. An entry without an id refers to
+    /// this node.
+    /// </summary>
     public required IReadOnlyList<Founder> Founders { get; init; }
-    /// <summary>The same secret word on each founder; with the founders it names the cluster.</summary>
+    /// <summary>
+    /// A secret that all initial members share. Together with their list, it determines the cluster id.
+    /// </summary>
     public required string Token { get; init; }
     /// <inheritdoc cref="NodeDescriptor.EtcdPorts"/>
     public string EtcdPorts { get; init; } = "";
-    /// <summary>The id of the cluster that this directory was copied from and is to leave, or empty.</summary>
+    /// <summary>The id of the cluster from which this copied directory is to be separated, or empty.</summary>
     public string SeparateFromCluster { get; init; } = "";
     /// <summary>In a separated copy, the addresses that replace those of the original cluster.</summary>
     internal IReadOnlyList<Startup.Relocation> Relocations { get; init; } = [];
@@ -27,7 +34,9 @@ public sealed record NodeOptions
     /// <summary>Whether the meta group's leader looks for large prefixes even while balancing is off.</summary>
     internal bool SurveysWhileOff { get; init; }
     internal Balancing.BalancingPolicy BalancingPolicy { get; init; } = new();
-    /// <summary>This node as its configuration has it; null when that does not say where it is.</summary>
+    /// <summary>
+    /// This node's configured addresses and location, or null if the configuration does not specify them.
+    /// </summary>
     internal Founder? Own { get; init; }
 
     internal NodeOptions Of(NodeId id) => this with
@@ -37,13 +46,15 @@ public sealed record NodeOptions
     };
 
     internal Founding Founding => new(Token, Founders, DataGroups, ReplicasPerGroup);
-    /// <summary>The replicas of a node that nobody has heard of for so long get other places.</summary>
+    /// <summary>After a node has been unresponsive for this long, its replicas are moved to other nodes.</summary>
     public TimeSpan ReplaceSilentAfter { get; init; } = TimeSpan.FromMinutes(30);
-    /// <summary>No replica is waited for any longer on a node that went silent before it came.</summary>
+    /// <summary>A pending replica move is cancelled if its target node has been unresponsive for this long.</summary>
     public TimeSpan MoveBackAfter { get; init; } = TimeSpan.FromSeconds(20);
-    /// <summary>What the node sends of RaftSnapshots, all together; 0: no limit.</summary>
+    /// <summary>
+    /// The combined rate limit for the Raft snapshots and range copies that the node sends, or 0 for no limit.
+    /// </summary>
     public long CopyBytesPerSecondMax { get; init; }
-    /// <summary>Null: the node has no scrubber, as in simulations.</summary>
+    /// <summary>The scrubber's settings, or null if the node has no scrubber, as in simulations.</summary>
     public Scrubbing.ScrubOptions? Scrub { get; init; }
     /// <summary>The node's memory limit, and the budgets that have no option of their own.</summary>
     internal MemoryPlan Memory { get; init; } = MemoryPlan.Unlimited;
@@ -52,55 +63,61 @@ public sealed record NodeOptions
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);
     public TimeSpan ElectionTimeoutMin { get; init; } = TimeSpan.FromMilliseconds(500);
     public TimeSpan ElectionTimeoutMax { get; init; } = TimeSpan.FromMilliseconds(1000);
-    /// <summary>For how long a request may wait for a leader to be known or to answer.</summary>
+    /// <summary>How long a request may wait for a leader to be known or to respond.</summary>
     public TimeSpan LeaderPatience => ElectionTimeoutMax * 2;
     public double ClockDriftMax { get; init; } = 0.05;
     /// <summary>
-    /// Linearizable reads at a leader rely on its lease, and so on clocks; false: every one asks a quorum.
+    /// Whether a leader serves linearizable reads under its leader lease, which relies on clocks. If false, every such
+    /// read is confirmed with a quorum.
     /// </summary>
     public bool LeaseReads { get; init; } = true;
     /// <summary>A group's log is checkpointed after this many bytes.</summary>
     public long CheckpointLogBytes { get; init; } = 64L << 20;
     /// <summary>
-    /// A start without a quorum learns of no commit: whoever has to go on alone knows only a checkpoint's map.
-    /// Simulations also go without, so that nodes start on maps as old as a crash before the checkpoint leaves them.
+    /// Whether each new cluster map triggers a checkpoint. A node that starts without a quorum learns of no commits, so
+    /// a recovery on that node knows only the map in its checkpoint. Simulations also run with this option off, so that
+    /// nodes start with old maps, as they would after a crash before the checkpoint.
     /// </summary>
     internal bool CheckpointsEachMap { get; init; } = true;
     /// <summary>
-    /// How often each replica confirms with a quorum that it is up to date, which bounds the loss in a recovery. Null:
-    /// only once after its start.
+    /// How often each replica confirms with a quorum that it is up to date, which bounds the loss in a recovery. If
+    /// null, it does so only once after its start.
     /// </summary>
     internal TimeSpan? RecoveryPointInterval { get; init; } = TimeSpan.FromSeconds(2);
     public long FollowerLagBytesMax { get; init; } = 256L << 20;
     public int EntryBytesMax { get; init; } = 1 << 20;
-    /// <summary>Proposals waiting in one group's queue beyond this are refused at once.</summary>
+    /// <summary>The size limit of one group's proposal queue. Further proposals are rejected immediately.</summary>
     public long QueueBytesMax { get; init; } = 64L << 20;
     /// <summary>
-    /// What the write-ahead log takes at most. With less than what all groups write between two checkpoints, these come
-    /// more often.
+    /// The maximum size of the write-ahead log. If all groups together write more than this between two checkpoints,
+    /// checkpoints are taken more often.
     /// </summary>
     public long WalTargetBytes { get; init; } = 1536L << 20;
     public int WalSegmentBytes { get; init; } = 64 << 20;
     public long DiskReserveBytes { get; init; } = 256L << 20;
     public TimeSpan SessionTimeToLive { get; init; } = TimeSpan.FromMinutes(10);
     /// <summary>
-    /// What a group keeps of client sessions and their results; beyond it whole sessions end, the longest unused first.
+    /// The size limit for a group's client sessions and their results. Above it, whole sessions are evicted, least
+    /// recently used first.
     /// </summary>
     public long SessionBytesMax { get; init; } = 64L << 20;
     public TimeSpan HistoryKept { get; init; } = TimeSpan.FromHours(1);
     public ulong HistoryRevisionsKept { get; init; } = 1_000_000;
-    /// <summary>Beyond so much unsaved history of a range, compaction does not wait for a backup.</summary>
+    /// <summary>Compaction stops waiting for a backup once a range has this many bytes of unsaved history.</summary>
     public long BackupHistoryBytesMax { get; init; } = 1L << 30;
-    /// <summary>A watch whose consumer has left so many bytes untaken gets no more before it takes some.</summary>
+    /// <summary>
+    /// The size limit of one watch's event queue. A full queue receives no events until the consumer reads some.
+    /// </summary>
     public int WatchQueueBytes { get; init; } = 256 << 10;
-    /// <summary>What consumers of all watches may leave untaken together.</summary>
+    /// <summary>The size limit for the event queues of all watches together.</summary>
     public long WatchQueueBytesMax { get; init; } = 256L << 20;
-    /// <summary>Watches on this node; more are refused.</summary>
+    /// <summary>The maximum number of watches on this node. Further watches are rejected.</summary>
     public int WatchesMax { get; init; } = 100_000;
-    /// <summary>A watch that has told nothing for so long tells how far it is.</summary>
+    /// <summary>A watch that has sent nothing for this long sends a bookmark with its current revision.</summary>
     public TimeSpan WatchBookmarkInterval { get; init; } = TimeSpan.FromSeconds(5);
     /// <summary>
-    /// A replica that knows no leader for so long ends its watches, so that they go where something may happen.
+    /// A replica that has known no leader for this long cancels its watches, so that their clients move to another
+    /// node.
     /// </summary>
     public TimeSpan WatchLeaderlessMax { get; init; } = TimeSpan.FromSeconds(5);
 }

@@ -228,8 +228,8 @@ internal sealed class NodeRuntime
     }
 
     /// <summary>
-    /// The map's address comes first from the cluster version at which the map can change. The configured address lets
-    /// initial members find each other after all of them have moved at once.
+    /// Returns the peer addresses to try for a node. At cluster versions where the map can change, the map's address
+    /// comes first. The configured address lets initial members find each other after all of them have moved at once.
     /// </summary>
     private IReadOnlyList<string> PeerAddressesOf(NodeDescriptor node, ClusterMap map) =>
         _options.Founders.FirstOrDefault(founder => founder.Id == node.Id) is not { } configured ? [node.PeerAddress]

@@ -8,18 +8,20 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node;
 
-/// <summary>The world as a node sees it: everything that simulation replaces.</summary>
+/// <summary>The environment of a node: all dependencies that the simulator replaces.</summary>
 public sealed record NodeServices(IFileSystem FileSystem, IRecordStoreFactory RecordStores, ITimeSource Time,
     ITransport Transport, IWorkerHost Workers, ILoggerFactory Loggers, ulong Seed)
 {
-    /// <summary>The wall clock, which dates writes for a continuous backup and decides nothing else.</summary>
+    /// <summary>
+    /// The wall clock. It timestamps writes for continuous backups, and no other decision depends on it.
+    /// </summary>
     internal Func<DateTimeOffset> WallClock { get; init; } = TimeProvider.System.GetUtcNow;
 
-    /// <summary>Sees what replicas log and apply; null: nobody looks.</summary>
+    /// <summary>An optional observer of the entries that replicas log and apply.</summary>
     internal Replicas.IReplicaObserver? Observer { get; init; }
 
     /// <summary>
-    /// What the workers count; null: nobody asks, and they look at the clock no more often than they must.
+    /// The metrics that the workers record. If it is null, the workers skip the clock reads that only metrics need.
     /// </summary>
     internal Measures.NodeMeasures? Measures { get; init; }
 
@@ -32,7 +34,9 @@ public sealed record NodeServices(IFileSystem FileSystem, IRecordStoreFactory Re
     /// <summary>Receives a description of each stage of opening the node, on any thread.</summary>
     internal Action<string>? ReportStartupStage { get; init; }
 
-    /// <summary>The meta group holds a few records.</summary>
+    /// <summary>
+    /// Returns the store factory for a group. The meta group gets small stores, because it has few records.
+    /// </summary>
     internal IRecordStoreFactory RecordStoresOf(GroupId group) =>
         group == GroupId.Meta ? RecordStores.ForFewRecords : RecordStores;
 }

@@ -1,4 +1,6 @@
 namespace KvStore.Node;
 
-/// <summary>The node cannot start: one line that names file or setting, what is wrong and the remedy.</summary>
+/// <summary>
+/// The node cannot start. The one-line message names the file or setting, the problem and the remedy.
+/// </summary>
 public sealed class NodeStartException(string message, Exception? inner = null) : Exception(message, inner);

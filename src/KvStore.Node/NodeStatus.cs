@@ -12,8 +12,9 @@ public sealed record NodeStatus(NodeId Id, ReadOnlyMemory<byte> ClusterId, NotRe
     IReadOnlyList<ReplicaStatus> Replicas, long WalBytes);
 
 /// <summary>
-/// <see cref="StateHash"/> is that of the state at <see cref="Applied"/>. <see cref="StoppedReason"/>: it serves no
-/// more. <see cref="Alarm"/>: its state hash has differed from another replica's.
+/// The status of one replica. <see cref="StateHash"/> is the hash of the state at <see cref="Applied"/>.
+/// <see cref="StoppedReason"/> is set if the replica has stopped. <see cref="Alarm"/> is set if its state hash has
+/// differed from another replica's.
 /// </summary>
 public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Role, Term Term, NodeId Leader,
     LogIndex Commit, LogIndex Applied, LogIndex Last, LogIndex First,
@@ -30,7 +31,7 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>Whether a fault has stopped the replica. A move or a rebuild is not a fault.</summary>
     internal bool HasFailed => StoppedReason is not (null or RemovedReason);
 
-    /// <summary>Of the entry at <see cref="Last"/>.</summary>
+    /// <summary>The term of the entry at <see cref="Last"/>.</summary>
     public Term LastTerm { get; init; }
 
     /// <inheritdoc cref="RecoveryPointTracker.WholeAt"/>
@@ -42,22 +43,24 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>What remains to be reconciled after a recovery; null if nothing does.</summary>
     internal string? Reconciliation { get; init; }
 
-    /// <summary>It has applied every write acknowledged before this time; null if no such time is known.</summary>
+    /// <summary>
+    /// The replica has applied every write that was acknowledged before this time. Null if no such time is known.
+    /// </summary>
     internal MonotonicTime? CompleteAt { get; init; }
 
-    /// <summary>How often it has become the group's leader since the node's start.</summary>
+    /// <summary>How often the replica has become the group's leader since the node started.</summary>
     internal long TimesLed { get; init; }
 
     /// <inheritdoc cref="ReplicaView.LeadersSeen"/>
     internal long LeadersSeen { get; init; }
 
-    /// <summary>The group's other members, as its leader sees them; none from who does not lead.</summary>
+    /// <summary>The leader's view of the group's other members. Empty if this replica is not the leader.</summary>
     internal IReadOnlyList<FollowerStatus> Followers { get; init; } = [];
 
     /// <summary>The ranges that the replica has applied; null while it has no state.</summary>
     internal OwnedRanges? Owned { get; init; }
 
-    /// <summary>The continuous backups, range by range.</summary>
+    /// <summary>The status of each continuous backup in each range.</summary>
     internal IEnumerable<HoldStatus> Holds { get; init; } = [];
 
     /// <summary>The transactions, reservations and snapshots that hold key locks in the group.</summary>
@@ -69,7 +72,9 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>The committed transactions whose participants are not yet known to have finished.</summary>
     public int CommitRecords { get; init; }
 
-    /// <summary>Describes the transactions that this node has found possibly torn by a recovery.</summary>
+    /// <summary>
+    /// Describes the transactions that this node has found to be possibly only partly applied after a recovery.
+    /// </summary>
     internal IReadOnlyList<string> TornTransactions { get; init; } = [];
 
     internal static ReplicaStatus Of(GroupReplica replica, MonotonicTime now = default,
@@ -79,7 +84,8 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
         var parts = machine?.Parts.Open?.All ?? [];
         var (view, statistics) = (replica.View, replica.Statistics);
         var keys = replica.Machine?.Owned.All.Sum(range => range.Store.Keys) ?? 0;
-        // Not the replica's own applied index, which runs ahead of the hash within a turn.
+        // Use the index from the statistics, because the replica's applied index runs ahead of the hash during an
+        // iteration.
         return new ReplicaStatus(replica.Group, replica.Id, view.Role, view.Term, view.Leader, replica.Commit,
             statistics.Applied, replica.Last, replica.First, keys, statistics.StateHash, statistics.Sessions,
             replica.StoppedReason)

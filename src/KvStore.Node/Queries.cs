@@ -5,7 +5,7 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node;
 
 /// <summary>
-/// How fresh and how safe a read is (docs/internals/promises.md). Numbers as in kvstore.v1 Consistency.
+/// The consistency level of a read (docs/internals/promises.md). The numbers match kvstore.v1 Consistency.
 /// </summary>
 public enum ReadConsistency
 {
@@ -28,8 +28,8 @@ public readonly record struct GetQuery(RangeRoute Route, ReadOnlyMemory<byte> Ke
 public readonly record struct GetAnswer(KeyValue? Value, Revision Revision);
 
 /// <summary>
-/// One page of a scan inside one range. Empty End: to the end of the range. <see cref="At"/>: the snapshot revision of
-/// the page before.
+/// A request for one page of a scan within one range. An empty End means the end of the range. For later pages,
+/// <see cref="At"/> is the snapshot revision of the previous page.
 /// </summary>
 public readonly record struct ScanQuery(RangeRoute Route, ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End,
     int Limit, int BytesMax, ScanContent Content, ScanOrder Order, ScanResultKind Kind,
@@ -49,12 +49,15 @@ public readonly record struct ScanQuery(RangeRoute Route, ReadOnlyMemory<byte> S
 public enum ScanResultKind { Records, Count }
 
 /// <summary>
-/// <see cref="More"/>: the limit was reached before the end; go on behind the last key (before it, when descending).
+/// One page of scan results. <see cref="More"/> is true if the limit was reached before the end. The scan then
+/// continues after the last key, or before it in descending order.
 /// </summary>
 public sealed record ScanAnswer(IReadOnlyList<KeyValue> Values, long Count, bool More, Revision Revision)
 {
     public long TotalCount { get; init; }
 
-    /// <summary>The range's newest revision, which is later than the one that was read in a scan of the past.</summary>
+    /// <summary>
+    /// The range's newest revision. In a historical scan, it is later than the revision that was read.
+    /// </summary>
     public Revision Newest { get; init; }
 }

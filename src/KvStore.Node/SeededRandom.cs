@@ -1,6 +1,8 @@
 namespace KvStore.Node;
 
-/// <summary>SplitMix64: all randomness of a node comes from the seed that it was started with. Thread-safe.</summary>
+/// <summary>
+/// A SplitMix64 generator. All randomness of a node derives from the seed that it was started with. Thread-safe.
+/// </summary>
 internal sealed class SeededRandom(ulong seed)
 {
     private ulong _state = seed;

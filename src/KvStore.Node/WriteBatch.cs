@@ -6,14 +6,14 @@ using KvStore.StateMachine.Commands;
 namespace KvStore.Node;
 
 /// <summary>
-/// Commands of one caller on one range, proposed together. Exactly one of <see cref="Applied"/> and
-/// <see cref="Failed"/> is called, once, on a worker of the node: both must be quick and must not throw.
+/// One caller's commands for one range, which are proposed together. Exactly one of <see cref="Applied"/> and
+/// <see cref="Failed"/> is called, once, on a worker of the node. Both must be quick and must not throw.
 /// </summary>
 public abstract class WriteBatch
 {
     public required ValidatedCommands Commands { get; init; }
 
-    /// <summary>Not proposed after this time.</summary>
+    /// <summary>The time after which the batch is no longer proposed.</summary>
     public required MonotonicTime Deadline { get; init; }
 
     /// <summary>Whether the batch is part of a bulk load, which counts as background work.</summary>
@@ -21,7 +21,7 @@ public abstract class WriteBatch
 
     internal CallOrigin Origin { get; init; }
 
-    /// <summary>Complete when the outcome is reported.</summary>
+    /// <summary>The time spent in each stage. The values are final when the outcome is reported.</summary>
     internal CallStages Stages;
 
     /// <summary>Set when the batch first waits for a hand-off, so that repeated waits share one limit.</summary>

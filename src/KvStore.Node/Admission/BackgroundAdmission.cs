@@ -8,7 +8,7 @@ namespace KvStore.Node.Admission;
 /// </summary>
 internal sealed class BackgroundAdmission
 {
-    /// <summary>Even on a saturated node, this copies 500 GB in about six hours.</summary>
+    /// <summary>The minimum rate. Even on a saturated node, it copies 500 GB in about six hours.</summary>
     internal const double BytesPerSecondMin = 22 << 20;
     private const double BytesPerSecondMax = 1 << 30;
 
@@ -22,14 +22,14 @@ internal sealed class BackgroundAdmission
     private const double SlowFactor = 2.5;
 
     /// <summary>
-    /// The rate falls in proportion to the share of slow writes. In a window with few writes a single outlier exceeds
-    /// the permitted share, so the reduction is chosen to balance the growth at about that share.
+    /// The rate falls in proportion to the fraction of slow writes. In a window with few writes, a single outlier
+    /// exceeds the permitted fraction, so the reduction is chosen to cancel out the growth at about that fraction.
     /// </summary>
     private const double SlowShareMax = 0.01, ReductionPerSlowShare = 3;
 
     /// <summary>
-    /// Copies always get this multiple of the write rate, so that two at a time catch up. The write rate is that of the
-    /// busiest recent window, because bulk loads write in bursts.
+    /// A copy may always run at this multiple of the write rate, so that two concurrent copies can catch up. The write
+    /// rate is taken from the busiest recent window, because bulk loads write in bursts.
     /// </summary>
     private const double CopyMultiple = 4, WriteRateDecay = 0.9;
 
@@ -39,12 +39,12 @@ internal sealed class BackgroundAdmission
     internal static readonly TimeSpan QueueMax = TimeSpan.FromMilliseconds(25);
 
     /// <summary>
-    /// A piece uses the rate of this time, or of the usual p99 if that is longer. Where writes are slow anyway, small
-    /// pieces would keep a task from reaching its rate.
+    /// A piece of background work contains the bytes that the rate allows in this time, or in the usual p99 latency if
+    /// that is longer. On a node with slow writes, smaller pieces would keep a task from reaching its rate.
     /// </summary>
     private static readonly TimeSpan PieceTimeMin = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>A task that comes this late loses nothing of its rate.</summary>
+    /// <summary>A task may start its next piece this much too late without losing throughput.</summary>
     private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(10);
 
     private readonly Lock _lock = new();
@@ -52,7 +52,7 @@ internal sealed class BackgroundAdmission
     private double _rate = BytesPerSecondMin, _growth = GrowthAtStart, _writeRate;
     private MonotonicTime _foregroundUntil, _backgroundUntil, _next, _windowStart;
 
-    // These describe the current window.
+    // Statistics of the current window.
     private long _writtenBytes, _backgroundBytes;
     private int _writes, _slowWrites;
     private TimeSpan _slowest;
@@ -96,7 +96,7 @@ internal sealed class BackgroundAdmission
         return secondsMax < (admitted - now).TotalSeconds ? now + TimeSpan.FromSeconds(secondsMax) : admitted;
     }
 
-    /// <summary>The size for a copy's next piece. A client's write may have to wait behind one piece.</summary>
+    /// <summary>Returns the size of a copy's next piece. A client's write may have to wait for one piece.</summary>
     public int PieceBytes(int bytesMax, MonotonicTime now)
     {
         lock (_lock)
@@ -125,7 +125,7 @@ internal sealed class BackgroundAdmission
     {
         if (_slowWrites <= SlowShareMax * _writes)
         {
-            // A rate that no task has come close to has not been shown to be harmless.
+            // The rate grows to at most twice the measured rate, because an unused rate has not been tested.
             _rate = Math.Clamp(Math.Min(_rate * _growth, 2 * usedRate), _rate, BytesPerSecondMax);
             return;
         }

@@ -31,6 +31,6 @@ internal sealed class UsualLatency
         Value = _percentiles.Min();
     }
 
-    /// <summary>Moves the estimate a step towards a latency that the background work does not explain.</summary>
+    /// <summary>Raises the estimate by one step, after a slow write that background work did not cause.</summary>
     public void Raise(TimeSpan latency) => Value = Value == TimeSpan.Zero ? latency : Value * RaiseFactor;
 }

@@ -33,14 +33,14 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
 
     public required BackgroundAdmission Admission { get; init; }
 
-    /// <summary>Takes over the answer to a batch in which a command has met a key lock.</summary>
+    /// <summary>Takes over responding to a batch in which a command was blocked by a key lock.</summary>
     public Action<GroupReplica, WriteBatch, CommandResult[]> Park { get; init; } =
         static (_, batch, results) => batch.Applied(results);
 
     /// <inheritdoc cref="HandOffs.MovingWrites.TryRepeat"/>
     public Func<WriteBatch, bool> TryRepeat { get; init; } = static _ => false;
 
-    /// <summary>Called on the apply worker when a step of a hand-off has changed what the group serves.</summary>
+    /// <summary>Called on the apply worker when a hand-off step has changed the ranges that the group serves.</summary>
     public Action HandOffChanged { get; init; } = static () => { };
 
     /// <summary>The callers on this node that are waiting for locks.</summary>

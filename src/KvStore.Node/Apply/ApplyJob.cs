@@ -20,8 +20,8 @@ internal readonly struct ApplyJob
     public ReplicaApplier Applier { get; }
 
     /// <summary>
-    /// The estimated cost: the size of entries that are quick to apply, 0 for reads, which are only woken, and more
-    /// than <see cref="BriefEntry.BytesMax"/> for everything else.
+    /// The estimated cost of the job. For entries that are quick to apply, it is their size. For a read, which only
+    /// wakes its caller, it is 0. For all other jobs, it exceeds <see cref="BriefEntry.BytesMax"/>.
     /// </summary>
     public int Load { get; }
 

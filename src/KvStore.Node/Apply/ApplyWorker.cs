@@ -24,14 +24,16 @@ internal sealed class ApplyWorker : NodeWorker
 
     public override WorkerRole Role => WorkerRole.Apply;
 
-    /// <summary>The node's budget. While it has pages on disk, every write may have to read one.</summary>
+    /// <summary>
+    /// The node's index budget. While index pages are evicted to disk, any write may need a disk read.
+    /// </summary>
     public IndexBudget? Index { get; init; }
 
     /// <summary>True if only small entries that need no disk read are queued.</summary>
     public override bool IsBrief => Volatile.Read(ref _load) is var load && load <= BriefEntry.BytesMax
         && (load == 0 || Index is not { HasPagesOnDisk: true });
 
-    /// <summary>The results of brief entries. They are sent after the last job, or before a slow one.</summary>
+    /// <summary>The results of quick entries. They are sent after the last queued job, or before a slow job.</summary>
     public PendingResponses Responses { get; } = new();
 
     public void Post(ApplyJob job)

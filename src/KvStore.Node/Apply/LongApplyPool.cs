@@ -14,7 +14,7 @@ internal sealed class LongApplyPool(IWorkerHost host, NodeFailure failure)
     private readonly Lock _lock = new();
     private readonly LongApplyWorker?[] _workers = new LongApplyWorker?[Workers];
 
-    /// <summary>Gives the entries to the least busy worker. Among equals, a group keeps using the same one.</summary>
+    /// <summary>Posts the entries to the least busy worker. In a tie, a group always uses the same worker.</summary>
     public void Post(ReplicaApplier applier, ApplyJob.Committed entries)
     {
         lock (_lock) WorkerFor(applier.Replica.Group).Post(applier, entries);

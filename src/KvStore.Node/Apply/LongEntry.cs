@@ -5,9 +5,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// Identifies entries that may take seconds to apply: those with a transaction over key intervals, which may examine
-/// and delete a million keys, the end of a hand-off or of a keyspace, which may drop or rewrite a range, and the
-/// steps of a migration.
+/// Identifies entries that may take seconds to apply. These are transactions over key intervals (which may examine and
+/// delete a million keys), the end of a hand-off or keyspace (which may drop or rewrite a range), and migration steps.
 /// </summary>
 internal static class LongEntry
 {
@@ -26,7 +25,8 @@ internal static class LongEntry
     private const uint EndTag = (2 << 3) | WireReader.LengthDelimited;
 
     /// <summary>
-    /// Above the nesting limit of transactions. A deeper transaction is rejected before it examines any key.
+    /// The maximum depth to parse. It exceeds the nesting limit of transactions, so a deeper transaction is rejected
+    /// before it examines any key.
     /// </summary>
     private const int DepthMax = 64;
 
@@ -45,7 +45,9 @@ internal static class LongEntry
         return false;
     }
 
-    /// <summary>The coordinator marks the steps of a transaction across ranges that work on intervals.</summary>
+    /// <summary>
+    /// Whether the coordinator has marked this step of a cross-range transaction as using key intervals.
+    /// </summary>
     private static bool IsLongStep(ReadOnlySpan<byte> command) =>
         HasFlag(command, GroupCommand.PreparePartFieldNumber, PreparePart.IsLongFieldNumber)
         || HasFlag(command, GroupCommand.RerunPartFieldNumber, RerunPart.IsLongFieldNumber)

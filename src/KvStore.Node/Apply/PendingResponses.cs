@@ -1,8 +1,8 @@
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// The response buffers that have received results since the last flush. A caller whose writes span many ranges and
-/// groups thus gets one message, and is woken once. One thread owns it.
+/// The response buffers that have received results since the last flush. Flushing them together means that a caller
+/// whose writes span many ranges and groups receives one message and is woken once. Not thread-safe.
 /// </summary>
 internal sealed class PendingResponses
 {

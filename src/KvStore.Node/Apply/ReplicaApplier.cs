@@ -23,11 +23,13 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     ApplierServices services)
 {
     private const int CutStepGrowth = 8;
-    /// <summary>With fewer voters, a group has no quorum to replace one that has stopped.</summary>
+    /// <summary>
+    /// The minimum number of voters with which a group still has a quorum to replace a stopped replica.
+    /// </summary>
     private const int VotersToReplaceOne = 3;
 
     private readonly List<CommandResult> _results = [];
-    /// <summary>The results of an entry that is not brief. They are sent before the next entry is applied.</summary>
+    /// <summary>The results of a slow entry. They are sent before the next entry is applied.</summary>
     private readonly PendingResponses _entryResponses = new();
     private readonly PriorityQueue<ReadWaiter, LogIndex> _readers = new();
     private readonly HashComparison _hashes = new(replica, services.Logger);
@@ -44,10 +46,13 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private IReadOnlyList<PendingRemoval> _removals = [];
     private CheckpointTrigger _trigger = new(store.WrittenRecords, store.RecoveredState?.Length ?? 0);
     private bool _checkpointWanted;
-    /// <summary>The wanted checkpoint only shortens a start, and keeps the log that followers may need.</summary>
+    /// <summary>
+    /// True if the requested checkpoint serves only to speed up a restart. It then does not truncate the log, which
+    /// followers may need.
+    /// </summary>
     private bool _keepsLog;
     private volatile bool _mustTruncateLog;
-    /// <summary>The number of steps that the wanted checkpoint has taken to empty the tombstone backlog.</summary>
+    /// <summary>The number of steps spent on emptying the tombstone backlog for the requested checkpoint.</summary>
     private long _cutSteps;
     private bool _isBacklogStepPosted;
     private bool _detached;
@@ -217,7 +222,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         foreach (var (node, report) in _reports) services.Frames.To(node).Hashes.Add(report);
         _reports.Clear();
         services.Frames.Send();
-        // The barrier follows the publication of revisions, so a watch that is missed here sees them itself.
+        // The barrier follows the publication of the revisions. A watch that registers too late to be woken here
+        // therefore sees the new revisions itself.
         Interlocked.MemoryBarrier();
         Replica.Watching?.Wake();
         if (_isBacklogStepPosted || (_store.TombstoneBacklog.IsEmpty && _store.CompactionBacklog.IsEmpty)) return;
@@ -279,7 +285,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         _results.Clear();
         var map = _machine.Map;
         _machine.Apply(entry, waiting is null ? null : _results);
-        // A follower that is catching up applies changes of any age, so it cannot date them.
+        // A follower that is catching up may apply old changes, so it cannot give their events a correct time.
         if (map is not null && map != _machine.Map && (Replica.HasCaughtUp || Replica.View.IsLeader))
             services.Events?.MapChanged(map, _machine.Map!);
         Replica.Applied = entry.Index;
@@ -327,7 +333,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         return false;
     }
 
-    /// <summary>A batch of which any command was applied must not be proposed again.</summary>
+    /// <summary>
+    /// Whether a hand-off rejected the whole batch. If any command was applied, the batch must not be proposed again.
+    /// </summary>
     private static bool MeetsHandOff(ReadOnlySpan<CommandResult> results)
     {
         foreach (ref readonly var result in results)
@@ -355,13 +363,13 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         services.Maintenance.WantCheckpoint(this);
     }
 
-    /// <summary>Makes the next checkpoint truncate the log, whatever has caused it. Thread-safe.</summary>
+    /// <summary>Makes the next checkpoint truncate the log, regardless of its trigger. Thread-safe.</summary>
     public void RequireTruncation() => _mustTruncateLog = true;
 
     private void Cut()
     {
-        // A checkpoint would write the whole backlog at once, so the job takes a step and queues again instead. The
-        // steps grow slowly, so that further deletes cannot postpone the checkpoint indefinitely.
+        // A checkpoint would write the whole backlog at once, so this job writes a part and requeues itself instead.
+        // The parts grow slowly, so that further deletes cannot postpone the checkpoint indefinitely.
         _store.TombstoneBacklog.Write(TombstoneBacklog.StepRecords + CutStepGrowth * _cutSteps++);
         if (!_store.TombstoneBacklog.IsEmpty)
         {

@@ -4,25 +4,31 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Backups;
 
-/// <summary>Writes of a range that a backup holds, in order, each with the second in which it was proposed.</summary>
-/// <param name="Changes">May end within a revision.</param>
-/// <param name="More">Whether there may be more of what was asked for.</param>
+/// <summary>
+/// A page of writes from the history that a backup retains in a range. The writes are in order, and each has the
+/// timestamp (in seconds) of its proposal.
+/// </summary>
+/// <param name="Changes">The writes. The page may end in the middle of a revision.</param>
+/// <param name="More">Whether the requested revisions may contain further writes.</param>
 internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, bool More)
 {
     public const int BytesByDefault = 1 << 20;
     private const int OverheadBytes = 64;
 
-    /// <summary>Few, since each may be as large as a page.</summary>
+    /// <summary>The number of values per read. It is small, because each value may be as large as a page.</summary>
     private const int ReadTogether = 16;
 
-    /// <summary>For each change, the lowest second of it and of all later writes that were asked for.</summary>
+    /// <summary>For each change, the earliest timestamp of that change and all later requested writes.</summary>
     public ulong[] EarliestSeconds { get; private init; } = [];
 
-    /// <summary>No write with a later second belongs to a transaction across ranges.</summary>
+    /// <summary>The newest timestamp with which a transaction across ranges has written to the range.</summary>
     public ulong TransactionSecond { get; private init; }
 
-    /// <summary>The first writes after one revision and up to another, but for the first so many.</summary>
-    /// <exception cref="NodeException">They are not held, or not dated yet.</exception>
+    /// <summary>
+    /// Reads a page of the writes in the revisions after <paramref name="after"/> and up to <paramref name="through"/>,
+    /// skipping the first <paramref name="skip"/> writes.
+    /// </summary>
+    /// <exception cref="NodeException">The revisions are not retained, or have no timestamp yet.</exception>
     public static ChangePage Read(OwnedRange owned, Revision after, ulong skip, Revision through, int bytesMax)
     {
         if (owned.Held.Floor is not { } floor || after < floor)

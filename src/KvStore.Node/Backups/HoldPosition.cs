@@ -2,11 +2,13 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Backups;
 
-/// <summary>How far the history of a range has come, as a continuous backup sees it.</summary>
-/// <param name="Revision">Every write that is dated before <paramref name="Second"/> is at or before it.</param>
-/// <param name="Second">It stays at the date of an open transaction, and is 0 while nothing is known.</param>
+/// <summary>The current end of a range's history, as reported to a continuous backup.</summary>
+/// <param name="Revision">A revision that includes every write with a timestamp before
+/// <paramref name="Second"/>.</param>
+/// <param name="Second">The covered time, in Unix seconds. It does not advance past the timestamp of an open
+/// transaction, and is 0 while unknown.</param>
 internal readonly record struct HoldPosition(Revision Revision, ulong Second)
 {
-    /// <summary>No write up to <see cref="Revision"/> has a later date.</summary>
+    /// <summary>An upper bound for the timestamps of all writes up to <see cref="Revision"/>.</summary>
     public ulong LatestSecond { get; init; }
 }

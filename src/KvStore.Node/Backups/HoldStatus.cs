@@ -4,12 +4,12 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Backups;
 
-/// <summary>How a continuous backup stands with one range.</summary>
-/// <param name="Name">The backup's.</param>
+/// <summary>The progress of a continuous backup in one range.</summary>
+/// <param name="Name">The name of the backup.</param>
 /// <param name="Range">The range.</param>
-/// <param name="SavedSecond">The newest moment that it has saved, in Unix time.</param>
-/// <param name="HeldBytes">History that waits to be saved.</param>
-/// <param name="IsLost">History went that was not saved.</param>
+/// <param name="SavedSecond">The newest recovery point that the backup has saved, in Unix seconds.</param>
+/// <param name="HeldBytes">The size of the history that the backup has not saved yet.</param>
+/// <param name="IsLost">Whether history was compacted before the backup saved it.</param>
 internal sealed record HoldStatus(string Name, RangeId Range, ulong SavedSecond, long HeldBytes, bool IsLost)
 {
     public static IEnumerable<HoldStatus> Of(OwnedRange owned) => owned.Held.Holds.Select(hold =>
@@ -17,8 +17,8 @@ internal sealed record HoldStatus(string Name, RangeId Range, ulong SavedSecond,
             hold.IsLost ? 0 : BytesAfter(owned.Store, hold.Saved), hold.IsLost));
 
     /// <summary>
-    /// The share of the history that lies after a revision, as if all revisions were of one size. It is exact when it
-    /// matters: once compaction has come up to that revision.
+    /// Estimates the size of the history after a revision, assuming that all revisions have the same size. The result
+    /// is exact in the case that matters, which is when compaction has reached that revision.
     /// </summary>
     public static long BytesAfter(RangeReader store, Revision saved)
     {

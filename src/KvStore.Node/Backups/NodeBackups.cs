@@ -11,15 +11,20 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Backups;
 
-/// <summary>What backups and restores ask of a node. Each call throws <see cref="NodeException"/>.</summary>
+/// <summary>A node's operations for backup and restore. They report errors as <see cref="NodeException"/>.</summary>
 internal sealed class NodeBackups(KvNode node)
 {
     private const int NameLengthMax = 64;
 
-    /// <summary>The part of a call's time that is not spent waiting for hand-offs.</summary>
+    /// <summary>
+    /// The time before the deadline that is reserved for the second release, after waiting for hand-offs.
+    /// </summary>
     private static readonly TimeSpan SecondReleaseTime = TimeSpan.FromSeconds(1.5);
 
-    /// <summary>Places or advances a hold through the group's log, so that no deposed leader answers.</summary>
+    /// <summary>
+    /// Creates or advances a retention hold. The command goes through the group's log, so that a deposed leader cannot
+    /// answer.
+    /// </summary>
     public async Task<HoldPosition> HoldAsync(GroupId group, HoldHistory hold, MonotonicTime deadline)
     {
         RequireName(hold.Name);
@@ -43,7 +48,7 @@ internal sealed class NodeBackups(KvNode node)
         };
     }
 
-    /// <returns>Whether anything was held under that name.</returns>
+    /// <returns>Whether a retention hold with that name existed.</returns>
     public async Task<bool> ReleaseAsync(string name, MonotonicTime deadline)
     {
         RequireName(name);
@@ -56,7 +61,7 @@ internal sealed class NodeBackups(KvNode node)
         {
             var until = deadline + SecondReleaseTime.Negate();
             foreach (var handOff in now.HandOffs) await node.HandOffs.WaitAsync(handOff.Id, until);
-            // Until its hand-off has ended, a closed range can arrive in a group that the command has passed.
+            // Until its hand-off has ended, a closed range can move to a group that has already applied the command.
             isRefused &= now.HandOffs.Any(handOff => node.Map?.HandOffs.Any(other => other.Id == handOff.Id) == true);
             var repeated = await ProposeToAllAsync(now, command, deadline);
             isRefused |= repeated.Exists(IsRefused);
@@ -83,7 +88,7 @@ internal sealed class NodeBackups(KvNode node)
         var map = MapOf(ClusterVersions.Restoring, "restoring a backup");
         var command = new GroupCommand { StartAbove = new StartAbove { Number = number, LeaseNumber = leaseNumber } };
         var results = await ProposeToAllAsync(map, command, deadline);
-        // A range may have moved from a group that the command had not reached to one that it had passed.
+        // A range may have moved from a group that had not applied the command yet to a group that already had.
         if (results.Any(result => result.Status == CommandStatus.ResourceExhausted) || HasRangeMoved(map))
             throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
         if (results.Any(result => result.Status != CommandStatus.Ok))
@@ -91,7 +96,7 @@ internal sealed class NodeBackups(KvNode node)
                 "number or lease_number is too large: the counters would overflow");
     }
 
-    /// <summary>Notes the completion of a full backup in the cluster map, for monitoring.</summary>
+    /// <summary>Records the completion of a full backup in the cluster map, for monitoring.</summary>
     public Task RecordAsync(DateTimeOffset completed, MonotonicTime deadline)
     {
         MapOf(ClusterVersions.MovingRanges, "recording a backup");

@@ -3,14 +3,14 @@ using KvStore.StateMachine.Leases;
 namespace KvStore.Node.Backups;
 
 /// <summary>
-/// The values above which a restored cluster continues counting. The source cluster kept running after its backup, so
-/// they leave room for everything that it may have issued since. In particular, a fencing token never repeats.
+/// The starting values for the counters of a restored cluster. The source cluster kept running after its backup, so
+/// these values leave room for all numbers that it may have issued since. In particular, a fencing token never repeats.
 /// </summary>
-/// <param name="Number">For revisions, fencing tokens and client sessions.</param>
-/// <param name="LeaseNumber">For the counter in the lease ids of each group.</param>
+/// <param name="Number">The starting value for revisions, fencing tokens and client session ids.</param>
+/// <param name="LeaseNumber">The starting value for the counter in each group's lease ids.</param>
 internal readonly record struct RestoredCounters(ulong Number, ulong LeaseNumber)
 {
-    /// <summary>The margin that remains if the clock is wrong.</summary>
+    /// <summary>The minimum margin above the highest known revision, in case the wall clock is wrong.</summary>
     private const ulong RevisionGap = 1UL << 32;
 
     /// <summary>Covers 10,000 leases per second for 39 days. A lease id has room for about 250 such gaps.</summary>
@@ -20,7 +20,7 @@ internal readonly record struct RestoredCounters(ulong Number, ulong LeaseNumber
 
     /// <param name="revision">The highest revision that the source cluster is known to have issued.</param>
     /// <param name="leases">The newest known lease ids of the source cluster.</param>
-    /// <param name="unixMicroseconds">The current time, which grows faster than any cluster counts.</param>
+    /// <param name="unixMicroseconds">The current time, which grows faster than any cluster's counters.</param>
     public static RestoredCounters After(ulong revision, IEnumerable<ulong> leases, ulong unixMicroseconds) => new(
         Math.Max(unixMicroseconds, Math.Min(revision, ulong.MaxValue - RevisionGap) + RevisionGap),
         leases.Select(lease => lease & LeaseNumberMask).DefaultIfEmpty().Max() + LeaseGap);

@@ -5,10 +5,10 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Balancing;
 
 /// <summary>The outcome of one round of the planner, for operators and metrics.</summary>
-/// <param name="Survey">What the planner has seen.</param>
-/// <param name="Plan">What it has decided.</param>
+/// <param name="Survey">The planner's input.</param>
+/// <param name="Plan">The planner's decision.</param>
 /// <param name="Reports">The leaders' reports.</param>
-/// <param name="Advice">The conditions that balancing cannot change.</param>
+/// <param name="Advice">Advice for operators about problems that balancing cannot solve.</param>
 internal sealed record BalanceReport(ClusterSurvey Survey, BalancePlan Plan,
     IReadOnlyDictionary<RangeId, RangeReport> Reports, ILookup<RangeId, RangeAdvice> Advice)
 {

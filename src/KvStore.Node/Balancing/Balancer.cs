@@ -22,7 +22,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
     private Tenure? _tenure;
     private bool _isRunning;
 
-    /// <summary>What belongs to one term as the leader.</summary>
+    /// <summary>The balancer's state during one term as the leader.</summary>
     private sealed class Tenure(Term term, Surveyor surveyor)
     {
         public Term Term { get; } = term;
@@ -79,7 +79,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
         return done.Task;
     }
 
-    /// <summary>Forgets the observations of this node's time as the leader.</summary>
+    /// <summary>Discards the observations that this node made as the leader.</summary>
     public void Resign()
     {
         lock (_lock)

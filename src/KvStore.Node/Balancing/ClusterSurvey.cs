@@ -3,8 +3,8 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Balancing;
 
-/// <summary>Everything that the planner decides on. Immutable.</summary>
-/// <param name="Map">The cluster map from before the leaders were asked.</param>
+/// <summary>The complete input of the planner. Immutable.</summary>
+/// <param name="Map">The cluster map from before the leaders' reports were requested.</param>
 /// <param name="Groups">The groups among which ranges are balanced.</param>
 /// <param name="History">The recently ended hand-offs.</param>
 /// <param name="Now">The time of the survey.</param>
@@ -17,7 +17,7 @@ internal sealed record ClusterSurvey(ClusterMap Map, IReadOnlyList<GroupSurvey> 
     /// <summary>Why no hand-off should begin in the whole cluster, or null.</summary>
     public string? Obstacle { get; init; }
 
-    /// <summary>Whether some group is far from its share, but too little data is involved to move any.</summary>
+    /// <summary>Whether a group is far from its target size, but by too few bytes to justify a move.</summary>
     public bool IsTooSmall { get; init; }
 
     /// <summary>The operations per second above which a group of this pool is too busy.</summary>

@@ -14,16 +14,18 @@ internal static class GroupShares
     /// <summary>The tolerances aim to keep every node below this multiple of the mean.</summary>
     private const double NodeHigh = 1.25, ToleranceMin = 0.06;
 
-    /// <summary>How much more an uneven node matters than an uneven group.</summary>
+    /// <summary>The weight of an imbalance between nodes, relative to an imbalance between groups.</summary>
     private const double NodePriority = 6;
 
-    /// <summary>The exponent of the mean over a group's nodes. It lets the fullest of them count most.</summary>
+    /// <summary>
+    /// The exponent of the power mean over a group's nodes. It gives the fullest node the most weight.
+    /// </summary>
     private const double Emphasis = 8;
 
     private const double Damping = 0.1;
     private const int Iterations = 50;
 
-    /// <summary>Returns a weight for each group. The mean is 1, and only the placement matters.</summary>
+    /// <summary>Returns a weight for each group. The weights average 1 and depend only on replica placement.</summary>
     public static double[] WeightsOf(IReadOnlyList<GroupDescriptor> groups)
     {
         var indexes = new Dictionary<NodeId, int>();
@@ -51,8 +53,8 @@ internal static class GroupShares
     }
 
     /// <summary>
-    /// Returns the fraction by which each group may exceed its share. It is lower for the groups of a node that is
-    /// fuller than the others even when all groups have their shares.
+    /// Returns the fraction by which each group may exceed its target size. The fraction is lower for the groups of a
+    /// node that would be fuller than the others even if all groups had their target sizes.
     /// </summary>
     public static double[] TolerancesOf(IReadOnlyList<GroupDescriptor> groups, double[] weights)
     {

@@ -29,7 +29,8 @@ internal sealed class HandOffHistory
     /// <summary>Adds the hand-offs that have ended since the last map.</summary>
     /// <param name="map">The newest map.</param>
     /// <param name="now">The current time.</param>
-    /// <param name="unixMilliseconds">The wall clock, which dates the hand-offs from before this node's start.</param>
+    /// <param name="unixMilliseconds">The wall-clock time, used to compute the age of hand-offs that ended before this
+    /// node started.</param>
     public HandOffHistory With(ClusterMap map, MonotonicTime now, long unixMilliseconds)
     {
         if (ReferenceEquals(map.EndedHandOffs, _seen)) return this;
@@ -57,8 +58,8 @@ internal sealed class HandOffHistory
         _entries.Count(entry => entry.HandOff.Phase == HandOffPhase.Aborted && entry.HandOff.Source.Id == range);
 
     /// <summary>
-    /// Returns the number of the group's aborted moves since its last complete one, the time until which it should be
-    /// left alone, and the cause of the last abort. Aborted merges do not count, because they have copied nothing.
+    /// Returns the number of the group's aborted moves since its last successful move, the end of its backoff, and the
+    /// cause of the last abort. Aborted merges do not count, because they have copied nothing.
     /// </summary>
     public (int Aborts, MonotonicTime? Until, string Cause) BackoffOf(GroupId group, TimeSpan first)
     {

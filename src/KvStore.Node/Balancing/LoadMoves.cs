@@ -1,24 +1,32 @@
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Takes load from groups that have been too busy for long enough. A move leaves its target less busy than its source
-/// was, so under a steady load the moves come to an end.
+/// Moves load away from groups that have been too busy for long enough. A move leaves its target less busy than its
+/// source was, so balancing converges under a steady load.
 /// </summary>
 internal static class LoadMoves
 {
-    /// <summary>A smaller fraction of a group's load is within the error of a range's samples.</summary>
+    /// <summary>
+    /// The minimum fraction of a group's load that a split moves. Less would be within the sampling error.
+    /// </summary>
     private const double PartMin = 0.09;
 
-    /// <summary>The load of a whole range is counted, so a smaller fraction is still worth a move.</summary>
+    /// <summary>
+    /// The minimum fraction of a group's load for moving a whole range. It is lower than for a split, because a range's
+    /// total load is counted and not sampled.
+    /// </summary>
     private const double WholeMin = 0.02;
 
     /// <summary>A target should stay below this fraction of the load limit.</summary>
     private const double Headroom = 0.9;
 
-    /// <summary>A move closes at most this fraction of the difference between the two groups.</summary>
+    /// <summary>A move transfers at most this fraction of the load difference between the two groups.</summary>
     private const double GapUsedMax = 0.75;
 
-    /// <summary>A source with load for more groups than this gives half away, so that two can split it.</summary>
+    /// <summary>
+    /// If a source has surplus load for more targets than this, a move transfers half of the difference, so that both
+    /// groups can then shed load in parallel.
+    /// </summary>
     private const int SerialMovesMax = 7;
 
     private const double SplitCost = 0.3;
@@ -40,7 +48,7 @@ internal static class LoadMoves
         double level)
     {
         var (surplus, gap, bytesMax) = (source.Load - level, source.Load - target.Load, draft.MoveBytes);
-        // Where all groups have some load, filling them only to the mean would use up the ranges in tiny parts.
+        // If all groups have some load, filling each target only to the mean would create many tiny ranges.
         var room = Math.Max(level - target.Load, Math.Min(level / 2, Headroom * survey.LoadLimit - target.Load));
         var wanted = surplus > SerialMovesMax * room ? gap / 2 : Math.Min(surplus, room);
         return draft.TryMove(BalanceGoal.Load, source.Ranges.SelectMany(RangePart.All), target,

@@ -26,7 +26,10 @@ internal static class PlacementMoves
         }
     }
 
-    /// <summary>The target's voters move first, while that still copies little or nothing.</summary>
+    /// <summary>
+    /// Whether the target's voters already match the policy. They move before the range does, while they have little or
+    /// no data to copy.
+    /// </summary>
     private static bool IsReady(ClusterMap map, GroupDescriptor target, PlacementPolicy policy) =>
         map.Policies.Serves(target, policy) && target.Wanted.Count == 0
         && PolicyViolations.OfVoters(map, target) is null;

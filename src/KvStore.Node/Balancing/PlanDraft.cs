@@ -7,10 +7,12 @@ namespace KvStore.Node.Balancing;
 /// <summary>Collects the steps of one plan, and enforces the limits that all goals have in common.</summary>
 internal sealed class PlanDraft(ClusterSurvey survey, BalancingPolicy policy)
 {
-    /// <summary>A source that has nothing for this many targets is unlikely to have something for the others.</summary>
+    /// <summary>
+    /// The number of targets tried per source. If no move fits these, a move to the others is unlikely to fit.
+    /// </summary>
     private const int TargetsTried = 4;
 
-    /// <summary>How much one earlier abort of a range counts against it, in the units of <see cref="Miss"/>.</summary>
+    /// <summary>The cost added to a range for each earlier abort, in the units of <see cref="Miss"/>.</summary>
     private const double AbortPenalty = 2;
 
     private readonly List<PlannedStep> _steps = [];
@@ -19,21 +21,27 @@ internal sealed class PlanDraft(ClusterSurvey survey, BalancingPolicy policy)
 
     public IReadOnlyList<PlannedStep> Steps => _steps;
 
-    /// <summary>A quarter of the nodes copy at a time, so that balancing leaves room for the clients' work.</summary>
+    /// <summary>
+    /// Whether the limit on concurrent hand-offs is reached. The limit is a quarter of the number of nodes, but at
+    /// least two, which leaves capacity for clients.
+    /// </summary>
     public bool IsFull => survey.Map.HandOffs.Count + _steps.Count >= Math.Max(2, survey.Map.Nodes.Count / 4);
 
     /// <summary>Larger clusters move larger parts, because the number of ranges is limited.</summary>
     public double MoveBytes => Math.Max(policy.MoveBytes, survey.MeanBytes * survey.Groups.Count / 256);
 
-    /// <summary>How badly an amount fits. Too much is worse, because the excess must move again.</summary>
+    /// <summary>
+    /// The cost of moving a different amount than wanted. Too much costs more than too little, because the excess must
+    /// move again.
+    /// </summary>
     public static double Miss(double amount, double wanted) =>
         amount > wanted ? 3 * Math.Log(amount / wanted) : Math.Log(wanted / amount);
 
     public bool IsFree(GroupSurvey group) => group.Obstacle is null && !_taken.Contains(group.Id);
 
     /// <summary>
-    /// Orders the free targets for a source. Those with at least half of the greatest room come first, in the order in
-    /// which the consistent hash ring prefers them for the source's largest range.
+    /// Orders the available targets for a source. Targets with at least half as much spare capacity as the best target
+    /// come first, in consistent-hash order for the source's largest range.
     /// </summary>
     public IEnumerable<GroupSurvey> TargetsFor(GroupSurvey source, Func<GroupSurvey, bool> fits,
         Func<GroupSurvey, double> room)
@@ -51,10 +59,10 @@ internal sealed class PlanDraft(ClusterSurvey survey, BalancingPolicy policy)
     }
 
     /// <summary>Adds the move of the part with the lowest cost. Returns false if no part may move.</summary>
-    /// <param name="goal">What the move improves.</param>
+    /// <param name="goal">The goal of the move.</param>
     /// <param name="parts">The candidates, which belong to one group.</param>
     /// <param name="target">The receiving group.</param>
-    /// <param name="cost">Null for a part that must not move.</param>
+    /// <param name="cost">Returns the cost of moving a part, or null if the part must not move.</param>
     /// <param name="reason">The explanation for operators.</param>
     public bool TryMove(BalanceGoal goal, IEnumerable<RangePart> parts, GroupSurvey target,
         Func<RangePart, double?> cost, string reason)

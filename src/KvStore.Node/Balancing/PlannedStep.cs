@@ -6,9 +6,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Balancing;
 
 /// <summary>A hand-off that the planner has chosen.</summary>
-/// <param name="Goal">What it improves.</param>
+/// <param name="Goal">The goal of the hand-off.</param>
 /// <param name="Range">The range to move, split or merge.</param>
-/// <param name="Target">The group that receives the range or its part. In a merge, the range's own.</param>
+/// <param name="Target">The group that receives the range or its part. In a merge, it is the range's own group.</param>
 /// <param name="Reason">The explanation for operators.</param>
 internal sealed record PlannedStep(BalanceGoal Goal, RangeDescriptor Range, GroupId Target, string Reason)
 {
@@ -19,7 +19,9 @@ internal sealed record PlannedStep(BalanceGoal Goal, RangeDescriptor Range, Grou
     /// <summary>The other range of a merge.</summary>
     public RangeDescriptor? Neighbour { get; init; }
 
-    /// <summary>The request id follows from the map, so a command that is sent twice begins one hand-off.</summary>
+    /// <summary>
+    /// Builds the command. Its request id is derived from the map, so a duplicate starts no second hand-off.
+    /// </summary>
     public ChangeClusterMap ToCommand(ClusterMap map, long unixMilliseconds)
     {
         var request = StableHash.Compute(map.Revision, Range.Id.Value) | 1;

@@ -49,7 +49,7 @@ internal static class Planner
             .SelectMany(group => new[] { policy.LoadDelay - group.BusyFor, policy.SizeDelay - group.UnevenFor })
             .Where(time => time > TimeSpan.Zero).Min();
         var blocker = survey.Groups.Select(group => group.Blocker).FirstOrDefault(each => each is not null);
-        // The backoff after an abort is an obstacle as well, but waiting for its end would not help.
+        // The backoff after an abort also counts as an obstacle, but waiting for it to expire would not help.
         var isOnlyBlocked = survey.Obstacle is null && left is null
             && survey.Groups.All(group => group.Obstacle is null || group.Aborts > 0);
         return survey.Map.Balancing switch

@@ -4,7 +4,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Balancing;
 
-/// <summary>Finds the prefixes that should be spread, and the busy ranges that no cut can help.</summary>
+/// <summary>Finds the prefixes that should be spread, and the busy ranges that no split can relieve.</summary>
 internal static class RangeAdvisor
 {
     public static ILookup<RangeId, RangeAdvice> Advise(ClusterMap map,
@@ -12,7 +12,7 @@ internal static class RangeAdvisor
     {
         var groups = BalancingPolicy.SharedGroups(map);
         var shared = map.Ranges.Where(range => !map.IsDedicated(range.Group) && reports.ContainsKey(range.Id)).ToList();
-        // A unit is too large once it alone makes a group too large.
+        // A colocation unit is too large if it alone makes a group too large.
         var bytesMax = Math.Max(
             BalancingPolicy.IsFullyReplicated(groups) ? policy.MoveBytes / 4 : policy.ClusterBytesMin,
             BalancingPolicy.SizeHigh * shared.Sum(range => reports[range.Id].Bytes) / groups.Count);

@@ -11,7 +11,9 @@ internal static class RangeMerges
     /// <summary>With more ranges per group, a small range also moves to its neighbour's group to be merged.</summary>
     private const int RangesPerGroup = 4;
 
-    /// <summary>Such a move keeps both groups within this fraction of their shares, unless it is tiny.</summary>
+    /// <summary>
+    /// A move for a merge must keep both groups within this fraction of their target sizes, unless it is tiny.
+    /// </summary>
     private const double SizeTolerance = 0.1;
 
     private const long TinyBytes = 16 << 10;
@@ -22,7 +24,7 @@ internal static class RangeMerges
         if (pairs.Count == 0) return;
         var groups = survey.Groups.ToDictionary(group => group.Id);
         var together = pairs.FindAll(pair => pair.Lower.Descriptor.Group == pair.Upper.Descriptor.Group);
-        // Before cluster version 4, an attempt on ranges with different revisions only aligns them.
+        // Before cluster version 4, an attempt to merge ranges with different revisions only aligns their revisions.
         var alignedFirst = together.OrderBy(pair => pair.Lower.Report.Revision != pair.Upper.Report.Revision);
         foreach (var (lower, upper) in alignedFirst)
         {
@@ -53,7 +55,10 @@ internal static class RangeMerges
             && draft.IsFree(groups[range.Descriptor.Group]);
     }
 
-    /// <summary>Ranges that have never been split or moved are left as the cluster or their keyspace began.</summary>
+    /// <summary>
+    /// Finds pairs of small adjacent ranges. Ranges that have never been split or moved are excluded, which preserves
+    /// the initial layout of the cluster or keyspace.
+    /// </summary>
     private static List<(RangeSurvey Lower, RangeSurvey Upper)> SmallNeighbours(ClusterSurvey survey,
         BalancingPolicy policy)
     {

@@ -3,7 +3,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Balancing;
 
-/// <summary>A whole range, or its part on one side of a cut, with its estimated size and load.</summary>
+/// <summary>A whole range, or its part on one side of a split key, with the estimated size and load.</summary>
 internal readonly record struct RangePart(RangeDescriptor Range, HandOffPart Part, ReadOnlyMemory<byte> SplitKey,
     double Bytes, double Load, bool IsLoadSteady)
 {
@@ -12,7 +12,7 @@ internal readonly record struct RangePart(RangeDescriptor Range, HandOffPart Par
     public static RangePart Whole(RangeSurvey range) =>
         new(range.Descriptor, HandOffPart.Whole, default, range.Bytes, range.Load, IsLoadSteady: true);
 
-    /// <summary>Returns the whole range and both sides of each of its cuts.</summary>
+    /// <summary>Returns the whole range and the two parts for each candidate split key.</summary>
     public static IEnumerable<RangePart> All(RangeSurvey range)
     {
         yield return Whole(range);

@@ -1,21 +1,25 @@
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Brings groups that have been too large or too small for long enough to their share. A move is smaller than the
-/// difference between its two groups, so it lowers the sum of the squared surpluses, and the moves come to an end.
+/// Brings groups that have been too large or too small for long enough to their target size. A move is smaller than the
+/// difference between its two groups, so it lowers the sum of the squared surpluses, and balancing converges.
 /// </summary>
 internal static class SizeMoves
 {
-    /// <summary>A move closes at most this fraction of the difference between the two groups.</summary>
+    /// <summary>A move transfers at most this fraction of the size difference between the two groups.</summary>
     private const double GapUsedMax = 0.75;
 
-    /// <summary>As fractions of the mean: the least that a move aims at, and the least that it takes.</summary>
+    /// <summary>
+    /// The minimum planned size and the minimum actual size of a move, as fractions of the mean group size.
+    /// </summary>
     private const double WantedMin = 0.1, MovedMin = 0.01;
 
-    /// <summary>A group within this fraction of its share is neither a source nor a target of a direct move.</summary>
+    /// <summary>A group within this fraction of its target size takes no part in a direct move.</summary>
     private const double Even = 0.05;
 
-    /// <summary>A target stays below this fraction of the load limit, so that it need not give the part away.</summary>
+    /// <summary>
+    /// A target must stay below this fraction of the load limit, so that the part need not move again.
+    /// </summary>
     private const double LoadHeadroom = 0.9, LoadNegligible = 0.02;
 
     private const double SplitCost = 0.5, LoadCost = 0.5;
@@ -26,7 +30,7 @@ internal static class SizeMoves
         // Direct moves go from a surplus to a deficit, so each byte moves once.
         Plan(survey, policy, draft,
             (source, target) => source.Surplus > Even * source.Share && -target.Surplus > Even * target.Share);
-        // The rest is a deficit without a matching surplus, or the reverse. It waits until no direct move can follow.
+        // A deficit without a matching surplus, or the reverse, is handled only when no more direct moves are possible.
         if (draft.Steps.Count == 0 && survey.Groups.All(group => group.Obstacle is null))
             Plan(survey, policy, draft, (_, _) => true);
     }

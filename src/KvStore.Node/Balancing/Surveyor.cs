@@ -108,7 +108,7 @@ internal sealed class Surveyor(BalancingPolicy policy)
     /// <summary>Records that the planner has chosen this step.</summary>
     public void NoteBegun(PlannedStep step)
     {
-        // The load has already proved to last, so the target may pass on a part of it at once.
+        // The load has already proved to be persistent, so the target may shed a part of it without a new delay.
         if (step.Goal == BalanceGoal.Load) _groups[step.Target].BusyFor = _groups[step.Range.Group].BusyFor;
         // If the step fails, the ranges wait again before another attempt.
         _idle.Remove(step.Range.Id);
@@ -156,7 +156,7 @@ internal sealed class Surveyor(BalancingPolicy policy)
             .Where(report => report.IsFromLeader).ToList();
         var (running, isComplete) = (map.HandOffOf(group.Id), known.Count == ranges.Count);
         var isMeasured = known.TrueForAll(report => report is { OperationsPerSecond: not null, IsSampling: false });
-        // Both groups of a hand-off keep their earlier numbers, so that no byte counts twice or not at all.
+        // Both groups of a hand-off keep their earlier statistics, so that every byte is counted exactly once.
         if (isComplete && (running is null || trend.Bytes is null))
         {
             trend.Bytes = known.Sum(report => report.Bytes);

@@ -6,7 +6,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Calls;
 
-/// <summary>Results and errors of calls as they travel between nodes.</summary>
+/// <summary>Converts the results and errors of calls to and from the messages that nodes exchange.</summary>
 internal static class CallRecords
 {
     public static GroupCallReply Reply(ulong call, LogIndex index, in CommandResult result, NodeError? error)

@@ -1,17 +1,18 @@
 namespace KvStore.Node.Calls;
 
 /// <summary>
-/// What becomes of a call whose outcome is unknown (a lost frame, a leader that fell after it had proposed).
+/// Specifies how to handle a call whose outcome is unknown, for example because a frame was lost or the leader failed
+/// after proposing the command.
 /// </summary>
 public enum CallRetry
 {
     /// <summary>
-    /// It is made again until it is answered or its deadline has passed: for commands that may be applied twice.
+    /// The call is retried until it is answered or its deadline passes. Use this for idempotent commands.
     /// </summary>
     UntilAnswered,
     /// <summary>
-    /// It fails with <see cref="NodeError.OutcomeUnknown"/>. Refusals that are certain (no leader here, a full queue)
-    /// are tried again all the same.
+    /// The call fails with <see cref="NodeError.OutcomeUnknown"/>. It is still retried after a definite rejection, for
+    /// example if the node is not the leader or its queue is full.
     /// </summary>
     WhenRefused,
 }

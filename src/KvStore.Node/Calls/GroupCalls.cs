@@ -13,16 +13,15 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Calls;
 
 /// <summary>
-/// Proposes group commands to any group, wherever it is led: here, or by a frame to the node that leads it. It looks
-/// for the leader, waits a while if there is none, and answers each call exactly once: with what apply said, with a
-/// definite error, or, when no leader was found in time or the deadline has passed, with an error that says whether the
-/// command may have been proposed. This is how one group's leader makes another group do its part (the end of a lease,
-/// a fence), and how a node serves requests for groups that it does not lead.
+/// Proposes group commands to the leader of any group, either locally or in a frame to the leader's node. It finds the
+/// leader, and waits for a limited time if there is none. Each call completes exactly once, with the applied result or
+/// an error. If no leader was found in time or the deadline has passed, the error says whether the command may have
+/// been proposed. Leaders use this class to coordinate with other groups (for example, to end a lease or register a
+/// fence), and nodes use it to serve requests for groups that they do not lead.
 /// </summary>
 /// <remarks>
-/// Nothing here survives a crash: whoever drives a protocol over groups keeps its state in a group's log and calls
-/// again, and its commands have to bear being applied twice. Frames are best effort; a call without an answer is sent
-/// again.
+/// No state of this class survives a crash. A protocol that spans groups must keep its state in a group's log and
+/// repeat its calls, and its commands must be idempotent. Frames may be lost, so an unanswered call is sent again.
 /// </remarks>
 internal sealed class GroupCalls : NodeWorker
 {
@@ -41,7 +40,10 @@ internal sealed class GroupCalls : NodeWorker
     private readonly List<OutgoingCall> _due = [];
     /// <summary>The node that last answered for each group of which this node has no replica.</summary>
     private readonly Dictionary<GroupId, NodeId> _remoteLeaders = [];
-    /// <summary>Starts anywhere, so that an answer to a call from before a restart meets no call of now.</summary>
+    /// <summary>
+    /// The last call id. It starts at a random value, so that a reply to a call from before a restart matches no
+    /// current call.
+    /// </summary>
     private ulong _lastId;
 
     public GroupCalls(NodeOptions options, Func<NodeView> view, ITransport transport, ITimeSource time,
@@ -53,7 +55,7 @@ internal sealed class GroupCalls : NodeWorker
         _inbox = new Inbox<Action>(this);
     }
 
-    /// <summary>For callers whose time limits span several calls.</summary>
+    /// <summary>The measured round-trip times, for callers whose time limits span several calls.</summary>
     public RoundTrips RoundTrips { get; }
 
     /// <summary>Set before the worker starts.</summary>
@@ -63,10 +65,10 @@ internal sealed class GroupCalls : NodeWorker
     public RangeChecks? Checks { get; set; }
 
     /// <summary>
-    /// Any thread. <paramref name="completed"/> is called once, on a worker of the node: it must be quick and must not
-    /// throw. It gets the entry's index and the result, or an error.
+    /// Sends a command to the group's leader. Thread-safe. <paramref name="completed"/> is called once on a worker of
+    /// the node, with the entry's index and the result, or with an error. It must be quick and must not throw.
     /// </summary>
-    /// <param name="leader">Who is asked first; none: whoever leads as far as this node knows.</param>
+    /// <param name="leader">The node to ask first. The default is the leader that this node knows of.</param>
     public void Call(GroupId group, GroupCommand command, MonotonicTime deadline, CallRetry retry,
         Action<LogIndex, CommandResult, NodeError?> completed, NodeId leader = default) => _inbox.Post(() =>
     {
@@ -79,8 +81,8 @@ internal sealed class GroupCalls : NodeWorker
     });
 
     /// <summary>
-    /// Any thread. Lets the group's leader check a range, which proposes nothing. <paramref name="completed"/> is
-    /// called as for a command.
+    /// Asks the group's leader to check a range, without proposing anything. Thread-safe. <paramref name="completed"/>
+    /// is called as for a command.
     /// </summary>
     public void Check(GroupId group, RangeCheck check, MonotonicTime deadline,
         Action<LogIndex, CommandResult, NodeError?> completed) => _inbox.Post(() =>
@@ -92,7 +94,9 @@ internal sealed class GroupCalls : NodeWorker
         _calls.Add(call.Id, call);
     });
 
-    /// <summary>Any thread. Asks one node a question that needs no leader, and does not repeat it.</summary>
+    /// <summary>
+    /// Sends a check that needs no leader to one node, and does not resend it if it is lost. Thread-safe.
+    /// </summary>
     public void CheckAt(NodeId node, RangeCheck check, MonotonicTime deadline,
         Action<LogIndex, CommandResult, NodeError?> completed) => _inbox.Post(() =>
     {
@@ -103,10 +107,10 @@ internal sealed class GroupCalls : NodeWorker
         _calls.Add(call.Id, call);
     });
 
-    /// <summary>Any thread: runs something on this worker, after what was posted before.</summary>
+    /// <summary>Runs an action on this worker, after all previously posted work. Thread-safe.</summary>
     public void Post(Action work) => _inbox.Post(work);
 
-    /// <summary>From the transport.</summary>
+    /// <summary>Handles the calls and replies in a frame that the transport has received.</summary>
     public void Received(NodeId from, PeerFrame frame) => _inbox.Post(() =>
     {
         foreach (var call in frame.Calls) Serve(from, call);
@@ -119,7 +123,7 @@ internal sealed class GroupCalls : NodeWorker
         }
     });
 
-    /// <summary>From the transport: what was sent there may be lost.</summary>
+    /// <summary>Called by the transport when frames sent to the node may have been lost.</summary>
     public void Unreachable(NodeId node) => _inbox.Post(() =>
     {
         foreach (var call in _calls.Values.Where(call => call.SentTo == node).ToList())

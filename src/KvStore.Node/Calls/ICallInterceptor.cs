@@ -4,15 +4,19 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Calls;
 
-/// <summary>Runs on the worker of the calls, and may hold back or answer commands before they are proposed.</summary>
+/// <summary>
+/// May delay or answer commands before they are proposed. Runs on the <see cref="GroupCalls"/> worker.
+/// </summary>
 internal interface ICallInterceptor
 {
-    /// <summary>Returns false if the caller should propose the command, which has reached its group's leader.</summary>
+    /// <summary>
+    /// Offers a command that has reached its group's leader. Returns false if the caller should propose it.
+    /// </summary>
     bool TryTake(GroupReplica replica, GroupProposal proposal);
 
-    /// <summary>Called in every turn. Returns when it must be called again at the latest, or null.</summary>
+    /// <summary>Called in every iteration of the worker. Returns the latest time for the next call, or null.</summary>
     MonotonicTime? Tick(MonotonicTime now);
 
-    /// <summary>The node has stopped, and every waiting caller must be answered.</summary>
+    /// <summary>Called when the node has stopped. It must fail every waiting caller.</summary>
     void Abandon(NodeError error);
 }

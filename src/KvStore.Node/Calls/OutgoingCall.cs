@@ -5,7 +5,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Calls;
 
-/// <summary>A call of this node that is not yet answered. Only the worker of the calls touches it.</summary>
+/// <summary>An unanswered call made by this node. Only the <see cref="GroupCalls"/> worker accesses it.</summary>
 internal sealed class OutgoingCall(ulong id, GroupId group, GroupCommand? command, MonotonicTime deadline,
     CallRetry retry, Action<LogIndex, CommandResult, NodeError?> completed)
 {
@@ -18,19 +18,21 @@ internal sealed class OutgoingCall(ulong id, GroupId group, GroupCommand? comman
     public CallRetry Retry { get; } = retry;
     public Action<LogIndex, CommandResult, NodeError?> Completed { get; } = completed;
 
-    /// <summary>When it is made, or made again.</summary>
+    /// <summary>The time of the next attempt.</summary>
     public MonotonicTime Due { get; set; }
-    /// <summary>Where it is under way; none: nowhere.</summary>
+    /// <summary>The node to which the current attempt was sent, or none if no attempt is in flight.</summary>
     public NodeId SentTo { get; set; }
-    /// <summary>Who leads, as the last refusal said; none: look it up.</summary>
+    /// <summary>The leader named in the last rejection, or none if the leader must be looked up.</summary>
     public NodeId Hint { get; set; }
     public int Attempts { get; set; }
-    /// <summary>Some attempt may have been proposed.</summary>
+    /// <summary>Whether any attempt may have been proposed.</summary>
     public bool MayBeProposed { get; set; }
-    /// <summary>An attempt was never answered, so that a refusal of a later one does not speak for all.</summary>
+    /// <summary>
+    /// Whether an attempt was never answered. If so, a later rejection does not prove that the command was not applied.
+    /// </summary>
     public bool HasLostAttempt { get; set; }
-    /// <summary>From then on it is not kept waiting for a leader.</summary>
+    /// <summary>The time after which the call fails if no leader is known.</summary>
     public MonotonicTime PatientUntil { get; set; } = new(long.MaxValue);
-    /// <summary>The newest refusal, told when the deadline passes.</summary>
+    /// <summary>The most recent rejection, which is included in the error when the deadline passes.</summary>
     public NodeError? LastError { get; set; }
 }

@@ -1,17 +1,20 @@
 namespace KvStore.Node.Checkpoints;
 
 /// <summary>
-/// Decides when a replica is due for a checkpoint. A start replays the log after the last checkpoint, which takes time
-/// for each record, so many small records cause an extra checkpoint before their bytes would.
+/// Decides when a replica is due for a checkpoint. A restart replays the log after the last checkpoint, and each record
+/// takes time. Many small records therefore trigger an extra checkpoint before the byte limit is reached.
 /// </summary>
 /// <param name="writtenRecords">The records that the store has written up to the last checkpoint.</param>
 /// <param name="stateBytes">The size of the state in that checkpoint.</param>
 internal sealed class CheckpointTrigger(long writtenRecords, int stateBytes)
 {
-    /// <summary>A start replays this many records in about half a second.</summary>
+    /// <summary>The minimum record limit. A restart replays this many records in about half a second.</summary>
     internal const long RecordsMin = 128 << 10;
 
-    /// <summary>A longer configured interval, and a large state that each checkpoint rewrites, allow more.</summary>
+    /// <summary>
+    /// The record limit grows with the configured checkpoint interval, and with the size of the state that each
+    /// checkpoint rewrites.
+    /// </summary>
     private const int LogBytesPerRecord = 512, StateBytesPerRecord = 64;
 
     /// <summary>The size of the entries that were applied since the last checkpoint that truncated the log.</summary>

@@ -8,15 +8,15 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Checkpoints;
 
 /// <summary>
-/// What may be done to a group's store by one group at a time on a node: checkpoints with the reclaim pass that
-/// follows, and the switch to a received snapshot. All but <see cref="WantCheckpoint"/> and <see cref="Finished"/>
-/// happens on the background worker.
+/// Runs store maintenance for one group at a time on a node. A job is either a checkpoint followed by a reclaim pass,
+/// or the installation of a received snapshot. Except for <see cref="WantCheckpoint"/> and <see cref="Finished"/>,
+/// everything runs on the background worker.
 /// </summary>
 internal sealed class MaintenanceQueue
 {
     /// <summary>
-    /// Writes bring checkpoints, and these bring passes and give the space back. Where nothing is written, because the
-    /// disk was full or nobody has anything to write, stores with garbage get theirs after this time.
+    /// The interval at which stores with garbage get a checkpoint. Normally, writes trigger the checkpoints whose
+    /// reclaim passes free space. This timer covers stores without writes, for example because the disk was full.
     /// </summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(10);
 
@@ -24,13 +24,16 @@ internal sealed class MaintenanceQueue
     private readonly Func<IEnumerable<ReplicaApplier>> _appliers;
     private readonly Func<bool> _isDiskScarce;
     private readonly Queue<Job> _waiting = new();
-    /// <summary>Whose checkpoint found no room, or whose last pass has not given its space back yet.</summary>
+    /// <summary>
+    /// The replicas whose checkpoint failed for lack of disk space, or whose last reclaim pass has not freed its space
+    /// yet.
+    /// </summary>
     private readonly List<ReplicaApplier> _unfinished = [];
     private Job? _running;
     private MonotonicTime _nextLook;
 
-    /// <param name="background">Not started yet.</param>
-    /// <param name="appliers">Those of the node.</param>
+    /// <param name="background">The background worker, which must not have started yet.</param>
+    /// <param name="appliers">Returns the appliers of all replicas on the node.</param>
     /// <param name="isDiskScarce">Whether the disk is so full that even a little garbage is worth reclaiming.</param>
     public MaintenanceQueue(BackgroundWorker background, Func<IEnumerable<ReplicaApplier>> appliers,
         Func<bool> isDiskScarce)
@@ -45,7 +48,7 @@ internal sealed class MaintenanceQueue
 
     private enum JobKind { Checkpoint, Install }
 
-    /// <summary>From any thread. A checkpoint of that replica that waits already is enough.</summary>
+    /// <summary>Queues a checkpoint of the replica, unless one is already queued. Thread-safe.</summary>
     public void WantCheckpoint(ReplicaApplier applier) => _background.Post(() =>
     {
         if (_waiting.Any(job => job.Applier == applier && job.Kind == JobKind.Checkpoint)) return;
@@ -53,16 +56,19 @@ internal sealed class MaintenanceQueue
     });
 
     /// <summary>
-    /// Background worker: runs <paramref name="start"/> when no other job runs; it ends with <see cref="Finished"/>.
+    /// Runs <paramref name="start"/> when no other job is running. The job must call <see cref="Finished"/> when it is
+    /// done. Call this method on the background worker.
     /// </summary>
     public void Install(ReplicaApplier applier, Action start) => Enqueue(new Job(applier, JobKind.Install, start));
 
     /// <summary>
-    /// From any thread: the running job is done; its store is given a reclaim pass when it wants one.
+    /// Completes the running job, and runs a reclaim pass on its store if one is needed. Thread-safe.
     /// </summary>
     public void Finished(GroupStore? store) => _background.Post(() => End(store));
 
-    /// <summary>As <see cref="Finished"/>, but the disk had no room for the checkpoint: another one is tried.</summary>
+    /// <summary>
+    /// Like <see cref="Finished"/>, for a checkpoint that failed for lack of disk space. It is retried later.
+    /// </summary>
     public void Refused(GroupStore store) => _background.Post(() =>
     {
         _unfinished.Add(_running!.Applier);
@@ -92,7 +98,10 @@ internal sealed class MaintenanceQueue
         return _nextLook;
     }
 
-    /// <summary>Each pass over a store with a corrupt record would copy records and then fail at that one.</summary>
+    /// <summary>
+    /// Whether the store needs a reclaim pass or a sweep. A corrupt store is skipped, because each pass would copy
+    /// records and then fail at the corrupt record.
+    /// </summary>
     private bool HasWork(GroupStore store, GroupReplica replica) =>
         replica.Corruption is null && (store.NeedsReclaim || NeedsSweep(store));
 

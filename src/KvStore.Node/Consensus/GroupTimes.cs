@@ -8,10 +8,10 @@ namespace KvStore.Node.Consensus;
 internal sealed class GroupTimes(RaftNode raft, GroupClock clock)
 {
     /// <summary>
-    /// A follower takes the time only from the leader of the current term, because an old leader's time may be far
-    /// behind. A candidate takes it from vote responses, because it may have been down and may be elected before it
-    /// hears from any leader. It trusts only voters with the same log: the clock of a partitioned voter has run at its
-    /// own rate since its last entry, and leases have been renewed since then.
+    /// Adopts the group time from a message. A follower accepts it only from the leader of the current term, because an
+    /// old leader's time may be far behind. A candidate accepts it from vote responses, because the candidate may have
+    /// been down and may be elected before it hears from any leader. The candidate trusts only voters with the same
+    /// log: the clock of a partitioned voter has drifted since its last entry, and leases have been renewed since then.
     /// </summary>
     public void Learn(GroupMessage message, RaftMessage decoded, MonotonicTime now)
     {

@@ -40,8 +40,8 @@ internal sealed class HistoryCompaction(NodeOptions options)
     private TimeSpan SampleInterval => options.HistoryKept / SamplesMax;
 
     /// <summary>
-    /// Divides the group's budget of revisions. Ranges with little history leave their share to the others, and ranges
-    /// that have never moved always bring their own.
+    /// Divides the group's budget of revisions among its ranges. Ranges with little history leave their unused part to
+    /// the others, and each range that has never moved adds its own allowance to the budget.
     /// </summary>
     public void DivideBudget(IReadOnlyList<OwnedRange> ranges)
     {
@@ -94,7 +94,10 @@ internal sealed class HistoryCompaction(NodeOptions options)
         return command.Revision > owned.Store.CompactRevision.Value ? command : null;
     }
 
-    /// <summary>etcd clients watch from the newest revision, which needs the revision before it.</summary>
+    /// <summary>
+    /// Limits a compaction so that etcd clients can watch from the newest revision, which requires the previous
+    /// revision.
+    /// </summary>
     private static Revision? Watchable(OwnedRange owned, Revision? wanted)
     {
         if (!owned.Descriptor.IsEtcd || wanted is not { } revision) return wanted;
@@ -102,7 +105,10 @@ internal sealed class HistoryCompaction(NodeOptions options)
         return limited > owned.Store.CompactRevision ? limited : null;
     }
 
-    /// <summary>The events of the requested revision stay, and a requested compaction never breaks a hold.</summary>
+    /// <summary>
+    /// Returns the next step of a requested compaction. It keeps the events of the requested revision, and never breaks
+    /// a retention hold.
+    /// </summary>
     private static CompactRange? NextRequestedStep(OwnedRange owned, ulong groupTime)
     {
         var compacted = owned.Store.CompactRevision.Value;

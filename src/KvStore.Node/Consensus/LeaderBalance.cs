@@ -11,7 +11,9 @@ namespace KvStore.Node.Consensus;
 /// </summary>
 internal sealed class LeaderBalance(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {
-    /// <summary>The minimum tenure of a leader, and the minimum interval between two transfers from one node.</summary>
+    /// <summary>
+    /// The minimum time that a replica stays the leader, and the minimum interval between two transfers from one node.
+    /// </summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 

@@ -22,7 +22,7 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
 
     private readonly HistoryCompaction _history = new(services.Options);
     private readonly SortedDictionary<RangeId, MonotonicTime> _creating = [];
-    /// <summary>The map and the ranges with which the group last had nothing to create.</summary>
+    /// <summary>The last map and owned ranges for which the group had no range to create.</summary>
     private (ClusterMap? Map, OwnedRanges? Owned) _complete;
     private MonotonicTime _next;
     private MonotonicTime _mapPatience;
@@ -33,7 +33,8 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
 
     public void Run(RaftNode raft, ProposalQueue proposals, MonotonicTime now)
     {
-        // A former leader would otherwise keep the indexes of ranges that have moved or that a snapshot has replaced.
+        // A former leader would otherwise keep alive the key indexes of ranges that were moved or replaced by a
+        // snapshot.
         if (raft.Role != RaftRole.Leader) _complete = default;
         if (now < _next || raft.Role != RaftRole.Leader || replica.Machine is not { } machine) return;
         _next = now + Interval;
@@ -62,13 +63,18 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
         return false;
     }
 
-    /// <summary>After an upgrade, any entry gives an empty etcd keyspace revision 1. An idle group needs one.</summary>
+    /// <summary>
+    /// After an upgrade, any log entry advances an empty etcd keyspace to revision 1. An idle group has no entries, so
+    /// this method returns a command to propose.
+    /// </summary>
     private CompactRange? StartEtcd(OwnedRange owned) =>
         owned is { Descriptor.IsEtcd: true, Store.Revision.Value: 0 } && EtcdRevisions.MaySkipRevision(owned.Held)
         && services.Map() is { ClusterVersion: >= ClusterVersions.Etcd }
             ? new CompactRange { RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch } : null;
 
-    /// <summary>Every compaction frees some of the keys that a split gave away, even if it drops no history.</summary>
+    /// <summary>
+    /// Returns a compaction that frees some of the keys that a split has moved away, without dropping history.
+    /// </summary>
     private static CompactRange? FreeHiddenKeys(OwnedRange owned) => owned.Store.HasHiddenKeys
         ? new CompactRange { RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch } : null;
 

@@ -20,7 +20,9 @@ namespace KvStore.Node.Consensus;
 /// </summary>
 internal sealed class LeaderTasks
 {
-    /// <summary>Only a new leader waits this long to continue a hand-off. A new map starts it at once.</summary>
+    /// <summary>
+    /// The polling interval for hand-offs. It delays only a new leader, because a new map triggers a check at once.
+    /// </summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly GroupReplica _replica;
@@ -59,7 +61,8 @@ internal sealed class LeaderTasks
 
     public void Run(MonotonicTime now)
     {
-        // A follower gets here twice per entry, and has work only in the meta group, whose balancer keeps a history.
+        // A follower reaches this point twice per entry. It has work only in the meta group, where it keeps the
+        // balancer's history of hand-offs.
         var isLeader = _raft.Role == RaftRole.Leader;
         if (isLeader || _ranAsLeader || _replica.Group == GroupId.Meta) RunDuties(now);
         _ranAsLeader = isLeader;

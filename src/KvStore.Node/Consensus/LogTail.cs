@@ -48,10 +48,8 @@ internal sealed class LogTail(NodeOptions options, NodeBudgets budgets, LogIndex
     /// <param name="toForget">
     /// The index up to which the oversized WAL must discard entries, even if they are needed.
     /// </param>
-    /// <param name="returning">
-    /// The index that followers catching up from a snapshot have or will have. More log is retained for them than for
-    /// others. Null if there are none.
-    /// </param>
+    /// <param name="returning">The index that followers catching up from a snapshot have reached or will reach, or null
+    /// if there are no such followers. More log is retained for them than for others.</param>
     public LogIndex Checkpointed(LogIndex index, LogIndex? slowest, LogIndex toForget, LogIndex? returning = null)
     {
         var most = LogIndex.Min(index, LogIndex.Max(returning ?? index, toForget));

@@ -44,7 +44,7 @@ internal readonly struct LoopInput
     public static LoopInput Received(PeerFrame frame, NodeId from) => new(LoopInputKind.Frame, null, frame, from.Value);
     public PeerFrame Frame => (PeerFrame)_subject!;
 
-    /// <summary>Frames to the node may have been lost.</summary>
+    /// <summary>Reports that frames to the node may have been lost.</summary>
     public static LoopInput Unreachable(NodeId node) => new(LoopInputKind.Unreachable, null, number: node.Value);
 
     /// <summary>Transfers the group's leadership to another node.</summary>
@@ -77,7 +77,7 @@ internal readonly struct LoopInput
     /// <summary>The applied index, or the index of the checkpoint.</summary>
     public LogIndex Index => new(_number);
 
-    /// <summary>The replica has switched to the state of a snapshot.</summary>
+    /// <summary>Reports that the replica has switched to the state of a snapshot.</summary>
     public static LoopInput SnapshotInstalled(GroupReplica replica, InstalledSnapshot installed) =>
         new(LoopInputKind.SnapshotInstalled, replica, installed);
     public InstalledSnapshot Installed => (InstalledSnapshot)_subject!;
@@ -99,7 +99,7 @@ internal readonly struct LoopInput
         new(LoopInputKind.Outdated, replica, reason);
     public string Damage => (string)_subject!;
 
-    /// <summary>The apply worker has stopped the replica.</summary>
+    /// <summary>Reports that the apply worker has stopped the replica.</summary>
     public static LoopInput StopReplica(GroupReplica replica) => new(LoopInputKind.StopReplica, replica);
 
     /// <summary>The replica was removed and has stopped, so its log must be discarded.</summary>

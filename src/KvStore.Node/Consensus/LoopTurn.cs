@@ -14,10 +14,12 @@ internal sealed class LoopTurn(OutgoingFrames frames)
 
     public required WalSubmission Wal { get; set; }
 
-    /// <summary>The time that the whole iteration uses.</summary>
+    /// <summary>The current time, which is read once per iteration.</summary>
     public MonotonicTime Now { get; set; }
 
-    /// <summary>The replicas that must be gathered again at <see cref="ResumeAt"/>, even without an input.</summary>
+    /// <summary>
+    /// The replicas whose output must be collected again at <see cref="ResumeAt"/>, even without new input.
+    /// </summary>
     public List<ReplicaDriver> Resuming { get; } = [];
 
     /// <summary>Has no meaning while <see cref="Resuming"/> is empty.</summary>

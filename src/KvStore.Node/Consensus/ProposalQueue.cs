@@ -27,8 +27,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     public bool IsEmpty => _batches.Count == 0 && _groupCommands.Count == 0 && _appended.Count == 0;
 
     /// <summary>
-    /// While set, batches wait until their deadline, and the Prepares of transactions are sent back to be repeated.
-    /// Other group commands continue, because they keep leases alive and release key locks.
+    /// While set, batches wait until their deadline, and Prepare commands of transactions are rejected so that they are
+    /// retried. Other group commands continue, because they keep leases alive and release key locks.
     /// </summary>
     public bool HoldsBatches { get; set; }
 
@@ -175,7 +175,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     public void RefuseGrowth(DiskLevel level, NodeError definite) => Refuse(definite,
         batch => ReserveRules.Permits(level, batch.Commands), command => ReserveRules.Permits(level, command));
 
-    /// <summary>Rejects the waiting proposals that the conditions do not keep.</summary>
+    /// <summary>Rejects the waiting proposals for which the given predicates return false.</summary>
     public void Refuse(NodeError definite, Func<WriteBatch, bool> keepsBatch, Func<GroupCommand, bool> keepsCommand)
     {
         for (var left = _batches.Count; left > 0; left--)

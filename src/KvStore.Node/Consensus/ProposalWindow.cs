@@ -4,14 +4,15 @@ using KvStore.Raft;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// Decides when a leader may append its next entry. A few entries may always be in flight. On a long link they would
-/// leave in a burst and make later proposals wait for most of a round trip, so further entries follow at a fixed
-/// spacing. Their bytes are limited, because a queue on a slow link also delays the heartbeats.
+/// Decides when a leader may append its next entry. A few entries may always be in flight. On a high-latency link,
+/// these would be sent in a burst and make later proposals wait for most of a round trip, so further entries are
+/// allowed at fixed intervals. Their total size is limited, because a queue on a slow link also delays heartbeats.
 /// </summary>
 internal sealed class ProposalWindow(RoundTrips roundTrips, int entryBytesMax)
 {
     /// <summary>
-    /// High enough to overlap replication with the next sync, and low enough that batches grow under load.
+    /// The number of entries that may always be in flight. It is high enough to overlap replication with the next sync,
+    /// and low enough that batches grow under load.
     /// </summary>
     private const int UnspacedEntries = 4;
 
@@ -33,6 +34,8 @@ internal sealed class ProposalWindow(RoundTrips roundTrips, int entryBytesMax)
 
     public void Appended(long bytesInFlight, MonotonicTime now) => (_bytesInFlight, _appendedAt) = (bytesInFlight, now);
 
-    /// <summary>A commit within two round trips shows that the link carries the bytes that are in flight.</summary>
+    /// <summary>
+    /// Records a commit. A latency below two round trips shows that the link can carry the bytes in flight.
+    /// </summary>
     public void Committed(TimeSpan latency) => _bytesProven = latency < 2 * roundTrips.Distance ? _bytesInFlight : 0;
 }

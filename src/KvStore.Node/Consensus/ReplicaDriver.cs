@@ -16,7 +16,8 @@ using KvStore.Storage.Wal;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// The consensus side of one replica: feeds its <see cref="RaftNode"/> and carries out each Ready. Owned by one loop.
+/// The consensus side of one replica. It passes inputs to the <see cref="RaftNode"/> and processes each Ready. One
+/// replica loop owns it.
 /// </summary>
 internal sealed class ReplicaDriver
 {
@@ -39,7 +40,7 @@ internal sealed class ReplicaDriver
     private readonly RemovalDetector _removalDetector = new();
     private MonotonicTime? _transferUntil;
     /// <summary>
-    /// The latest of the reads by which the replica confirms that it is up to date; null before the first.
+    /// The most recent read that the replica issued to confirm that it is up to date, or null before the first read.
     /// </summary>
     private ReadWaiter? _catchingUp;
 
@@ -84,10 +85,10 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// In a group that has never had a leader, the lowest replica campaigns as early as possible, and repeats that
-    /// until a term begins. A first start thus waits for no election timeout, and the leaders are where the first map
-    /// intends them. The repetition is needed because replicas that started later refuse to vote for correspondingly
-    /// longer.
+    /// In a group that has never had a leader, the replica with the lowest id campaigns as early as possible, and
+    /// retries until a term begins. A new cluster thus waits for no election timeout, and its leaders are on the nodes
+    /// that the first map intends. Retries are needed because each replica refuses to vote for a while after its own
+    /// start.
     /// </summary>
     private void LeadFirst(MonotonicTime now)
     {
@@ -281,7 +282,7 @@ internal sealed class ReplicaDriver
             ? _followers.Slowest(_raft.Configuration, Replica.Id) : (LogIndex?)null;
         var toForget = _services.IndexToForget(Replica.Group);
         var until = _tail.Checkpointed(index, slowest, toForget, _returning.HeldByAll(turn.Now));
-        // The WAL may hold entries from before the core's log (Recovery.Start).
+        // The WAL may contain entries from before the start of the Raft core's log (see Recovery.Start).
         var least = toForget == LogIndex.None ? _raft.FirstIndex : _raft.FirstIndex.Previous;
         if (until > index || until < least || until == LogIndex.None) return;
         turn.Wal.Records.Add(WalRecord.Compacted(Replica.Group, until, _raft.TermAt(until)));

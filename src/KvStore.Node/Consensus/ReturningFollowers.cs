@@ -16,7 +16,7 @@ internal sealed class ReturningFollowers
 
     private readonly SortedDictionary<ReplicaId, Return> _returns = [];
 
-    /// <param name="Has">The index that the follower has at least, or will have with the snapshot.</param>
+    /// <param name="Has">The minimum index that the follower has, or will have after installing the snapshot.</param>
     /// <param name="Heard">The time of the follower's last message.</param>
     /// <param name="Committed">The commit index at <paramref name="Noted"/>.</param>
     /// <param name="Noted">The time of the last check. The next one is at least <see cref="Pace"/> later.</param>

@@ -44,7 +44,7 @@ internal static class ReserveRules
         Case.HoldSnapshot => command.HoldSnapshot.TimeToLiveUs == 0,
         Case.PreparePart => command.PreparePart.Kind != PartKind.Transaction
             || !command.PreparePart.Shares.Any(share => HasPut(Transaction.Parser.ParseFrom(share.Transaction))),
-        // Both continue a transaction whose part this group has already accepted.
+        // Both commands continue a transaction whose part this group has already accepted.
         Case.RerunPart or Case.DecideTransaction => true,
         Case.Migrate => command.Migrate.Abandon is not null,
         _ => false,

@@ -59,8 +59,8 @@ internal sealed class WalWriter : NodeWorker
 
     /// <summary>
     /// Whether the WAL is at its target size and a checkpoint will shrink it. Until then, writes wait and replicated
-    /// entries are refused. It is never true while the oldest entry is uncommitted, because committing that entry may
-    /// need those very entries.
+    /// entries are refused. This is never true while the oldest entry is uncommitted, because committing that entry may
+    /// require appending further entries.
     /// </summary>
     public bool AwaitsCheckpoint => _awaitsCheckpoint;
 
@@ -152,7 +152,7 @@ internal sealed class WalWriter : NodeWorker
         _batch.Records.Add(WalRecord.Compacted(group, until, last.Term));
         _wal.Write(_batch);
         _batch.Clear();
-        // Writing the seal releases the segments.
+        // The next iteration seals the WAL, which releases the segments.
         Wake();
     }
 

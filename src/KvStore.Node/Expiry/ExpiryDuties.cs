@@ -18,8 +18,8 @@ internal sealed class ExpiryDuties(GroupReplica replica)
     public const int BatchKeys = 500;
 
     /// <summary>
-    /// A batch grows by the keys that clients added since the previous one, so that expiry keeps up with them. This
-    /// limits the growth.
+    /// The maximum number of extra keys in a batch. A batch grows by the number of keys that clients added since the
+    /// previous batch, so that expiry keeps up with them.
     /// </summary>
     private const int ExtraKeysMax = 16_000;
 
@@ -57,7 +57,7 @@ internal sealed class ExpiryDuties(GroupReplica replica)
         proposals.Add(new GroupProposal(command, deadline, (index, result, error) =>
         {
             Volatile.Write(ref _inFlightUntil, 0);
-            // A backlog continues at once. Otherwise the loop checks again with its next input or tick.
+            // If more keys are due, wake the loop at once. Otherwise it checks again on its next input or tick.
             if (error is null && result.HasMoreDue) replica.Loop.Post(LoopInput.Applied(replica, index));
         }));
     }

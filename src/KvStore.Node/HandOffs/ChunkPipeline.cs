@@ -12,9 +12,10 @@ namespace KvStore.Node.HandOffs;
 /// The unanswered chunks of a range copy. Only the <see cref="HandOffWorker"/> uses it.
 /// </summary>
 /// <remarks>
-/// A chunk that finds the pipeline empty is repeated until it is answered. A chunk that follows others is sent only
-/// once, so a stalled target receives no repeated windows. The target of every release stores a chunk only at its exact
-/// position and always reports that position, so a lost, repeated or overtaken chunk only restarts the pipeline there.
+/// A chunk that is sent into an empty pipeline is retried until it is answered. A chunk that follows others is sent
+/// only once, so a stalled target is not flooded with retransmissions. In every release, the target stores a chunk only
+/// at its exact position and always reports its position. A lost, duplicated or reordered chunk therefore only restarts
+/// the pipeline at that position.
 /// </remarks>
 internal sealed class ChunkPipeline(HandOff handOff, StepCalls steps, HandOffWorker worker, RoundTrips roundTrips)
 {
@@ -50,8 +51,8 @@ internal sealed class ChunkPipeline(HandOff handOff, StepCalls steps, HandOffWor
     }
 
     /// <summary>
-    /// Waits for the oldest chunk. If the target is not at its end, this also waits for all others, which empties the
-    /// pipeline.
+    /// Waits for the answer to the oldest chunk. If the target reports a position other than the end of that chunk,
+    /// this method also waits for all other chunks, which empties the pipeline.
     /// </summary>
     /// <returns>The bytes that have left the pipeline, and the target's last report if there was one.</returns>
     /// <exception cref="StepFailedException">The target has refused a repeated chunk or does not respond.</exception>

@@ -8,8 +8,8 @@ using KvStore.StateMachine.Commands;
 namespace KvStore.Node.HandOffs;
 
 /// <summary>
-/// Asks a group's leader how many voters have stored a committed entry. The question runs on the group's loop, which
-/// owns the followers' progress, and proposes nothing.
+/// Asks a group's leader how many voters have stored a committed entry. The query runs on the group's loop, which owns
+/// the followers' progress, and proposes nothing.
 /// </summary>
 /// <param name="index">The index of the entry.</param>
 /// <param name="completed">Called once, with a <see cref="CopyCount"/> as the response, or with an error.</param>
@@ -23,7 +23,7 @@ internal sealed class CopyCounting(LogIndex index, Action<CommandResult, NodeErr
     public void Run(GroupReplica replica, RaftNode raft, FollowerProgress followers, Func<ReplicaId, NodeId> nodeOf,
         MonotonicTime now)
     {
-        // A leader that does not know of the commit may be a deposed one, with another entry at that index.
+        // A leader that does not know of the commit may have been deposed, and may have another entry at that index.
         if (raft.Role != RaftRole.Leader || raft.Commit < index)
         {
             Fail(replica.NotLeaderError());

@@ -14,13 +14,13 @@ internal sealed class CopyGuard(OutgoingHandOff source, StepCalls steps, HandOff
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(1);
 
     /// <summary>Waits until enough voters of the target have stored its log up to the index.</summary>
-    /// <exception cref="StepFailedException">They are unresponsive, missing or too slow.</exception>
+    /// <exception cref="StepFailedException">Too many voters are unresponsive, missing or slow.</exception>
     public async Task AwaitCopiesAsync(LogIndex index, TimeSpan patience)
     {
         var (target, until) = (source.HandOff.TargetGroup, services.Worker.Now + patience);
         for (var pause = FirstPause; CopiesNeeded() is > 1 and var needed; pause += FirstPause)
         {
-            // A leader of release 0.3.0 cannot count, and moves must continue during a rolling upgrade.
+            // A leader of release 0.3.0 cannot count copies, and moves must continue during a rolling upgrade.
             if (await steps.CountCopiesAsync(target, index, until) is not { } count || count.Copies >= needed) return;
             if (count.Copies + count.LaggingNodes.Count < needed || services.Worker.Now >= until)
                 throw new StepFailedException(StepFailure.Refused,
@@ -30,7 +30,10 @@ internal sealed class CopyGuard(OutgoingHandOff source, StepCalls steps, HandOff
         }
     }
 
-    /// <summary>A committed hand-off is copied again only after a recovery, and nothing may prevent that.</summary>
+    /// <summary>
+    /// The number of voters that must store the copy. It is waived for a committed hand-off, which is copied again only
+    /// after a recovery and must not be blocked.
+    /// </summary>
     private int CopiesNeeded()
     {
         if (source.HandOff.Phase == HandOffPhase.Committed || source.Store.Keys == 0) return 0;

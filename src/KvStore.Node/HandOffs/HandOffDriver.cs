@@ -9,13 +9,13 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.HandOffs;
 
 /// <summary>
-/// Drives one hand-off on the leader of its source group (docs/internals/ranges.md). It keeps nothing that a crash
-/// could lose: every step is idempotent, and a new leader starts again at the top.
+/// Drives one hand-off on the leader of its source group (docs/internals/ranges.md). It keeps no state that a crash
+/// could lose: every step is idempotent, and a new leader starts again with the first step.
 /// </summary>
 /// <remarks>
 /// <list type="number">
-/// <item>Start stops the range's compaction, and the range is copied while it serves.</item>
-/// <item>Close stops its writes once it has no prepared part. Callers wait from now on.</item>
+/// <item>Start suspends the range's compaction, and the range is copied while it serves requests.</item>
+/// <item>Close stops writes once the range has no prepared transaction. Callers wait from this point on.</item>
 /// <item>The rest is copied, and the target is sealed on as many replicas as the source has.</item>
 /// <item>Commit, or Abort, in the meta group decides the hand-off.</item>
 /// <item>Both groups apply the outcome, and the meta group ends the hand-off.</item>
@@ -50,7 +50,10 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         }
     }
 
-    /// <summary>The same while callers wait. It covers an election in the other group, or a slow disk.</summary>
+    /// <summary>
+    /// How long a group may be unresponsive while callers wait. It allows for an election in the other group, or a slow
+    /// disk.
+    /// </summary>
     private TimeSpan PausePatience =>
         services.Options.LeaderPatience > PausePatienceMin ? services.Options.LeaderPatience : PausePatienceMin;
 
@@ -59,7 +62,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     {
         var decided = begun.Phase == HandOffPhase.Copying ? await DecideAsync() : begun;
         if (decided.Phase == HandOffPhase.Committed) await OpenTargetAsync(decided);
-        // After an abort the source goes first, because an unresponsive target may be the cause.
+        // After an abort, the source is finished first, because an unresponsive target may have caused the abort.
         await _steps.RunAsync(decided.SourceGroup, HandOffSteps.Finish(decided), PausePatience);
         if (_closedAt is { } closed) services.Counts.Pauses.Add(_worker.Now - closed);
         if (decided is { Phase: HandOffPhase.Aborted, IsMerge: false })
@@ -139,8 +142,9 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     }
 
     /// <summary>
-    /// From the first Close on, apply accepts no new part in the range, so later transactions cannot starve it. Plain
-    /// writes continue until the last part is gone, and the copy keeps up with them.
+    /// Closes the source range. After the first Close, the range accepts no new transaction parts, so later
+    /// transactions cannot starve the hand-off. Plain writes continue until the last prepared part is resolved, and the
+    /// copy keeps up with them.
     /// </summary>
     private async Task CloseAsync(RangeCopy? copy)
     {
@@ -185,14 +189,17 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         }
         catch (StepFailedException e) when (e.Failure == StepFailure.Refused)
         {
-            // The target has lost its copy in a recovery. It gets another one if the source still has the range.
+            // The target has lost its copy in a recovery. The range is copied again if the source still has it.
             if (replica.Machine?.HandOffs.LastEnded >= Id) finish = HandOffRecovery.ForcedFinish(committed);
             else await PrepareAsync();
             await _steps.RunAsync(committed.TargetGroup, finish, PausePatience);
         }
     }
 
-    /// <summary>A merge loads all its records, which takes each replica twice the memory of deleting them.</summary>
+    /// <summary>
+    /// Fails if memory is too low for the merge. A merge loads all its records, which needs twice as much memory on
+    /// each replica as deleting them.
+    /// </summary>
     private void RequireMemoryForMerge()
     {
         var keys = begun.Sources.Sum(source => replica.Machine?.Owned.Find(source.Id)?.Store.Keys ?? 0);
@@ -202,14 +209,19 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
                 + "limit, or leave the ranges apart");
     }
 
-    /// <summary>Only the meta group can end the pause, so the range keeps serving while it has no leader.</summary>
+    /// <summary>
+    /// Only the meta group can end the write pause, so the range is not closed while that group has no leader.
+    /// </summary>
     private void RequireMetaLeader()
     {
         if (services.View().Find(GroupId.Meta)?.View.Leader == NodeId.None)
             throw new StepFailedException(StepFailure.Outdated, "the meta group has no leader");
     }
 
-    /// <summary>Another leader may have applied the step that was just answered.</summary>
+    /// <summary>
+    /// Returns the hand-off from the local replica's state. It may be missing, because another leader may have answered
+    /// the last step.
+    /// </summary>
     private OutgoingHandOff AppliedSource() =>
         replica.Machine?.HandOffs.Outgoing is { } source && source.HandOff.Id == Id ? source : throw Outdated();
 

@@ -8,8 +8,8 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.HandOffs;
 
 /// <summary>
-/// Finds the work on hand-offs that the cluster map and the applied state leave to the groups that this node leads, and
-/// runs one piece of it for each group at a time. Thread-safe.
+/// Finds pending hand-off work for the groups that this node leads, using the cluster map and the applied state. It
+/// runs at most one task per group at a time. Thread-safe.
 /// </summary>
 internal sealed class HandOffLeaders(HandOffServices services, NodeFailure failure)
 {
@@ -19,17 +19,19 @@ internal sealed class HandOffLeaders(HandOffServices services, NodeFailure failu
     private readonly ConcurrentDictionary<GroupId, HandOffDriver?> _running = [];
 
     /// <summary>
-    /// The hand-off that each group has last ended from here, which this node's map may still list. A later recovery
-    /// can lose its end.
+    /// For each group, the last hand-off that this node has ended, which the local map may still list. The number of
+    /// recoveries is stored too, because a later recovery can undo the end of the hand-off.
     /// </summary>
     private readonly ConcurrentDictionary<GroupId, (ulong Id, int Recoveries)> _ended = [];
 
-    /// <summary>The number of recoveries after which this node has compared the map with the groups' ranges.</summary>
+    /// <summary>
+    /// The cluster's number of recoveries when this node last compared the map with the groups' ranges.
+    /// </summary>
     private volatile int _recoveriesChecked;
 
     public CopyProgress? ProgressOf(ulong id) => _running.Values.FirstOrDefault(driver => driver?.Id == id)?.Progress;
 
-    /// <summary>Starts the replica's next piece of work, if it has any. It costs little if it has none.</summary>
+    /// <summary>Starts the replica's next hand-off task, if there is one. The call is cheap if there is none.</summary>
     public void Look(GroupReplica replica)
     {
         if (!replica.View.IsLeader || _running.ContainsKey(replica.Group) || FindWork(replica) is null

@@ -12,20 +12,24 @@ namespace KvStore.Node.HandOffs;
 /// </summary>
 /// <remarks>
 /// A data group that has lost steps applies the outcomes that the map still lists. If the meta group has lost a Commit,
-/// the groups are the evidence: only a committed hand-off makes a range with a higher epoch.
+/// the outcome is inferred from the data groups, because only a committed hand-off creates a range with a higher epoch.
 /// </remarks>
 internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices services)
 {
     private readonly StepCalls _steps = new(replica, services.Worker, services.Calls);
     private readonly TimeSpan _patience = services.Options.LeaderPatience;
 
-    /// <summary>A recovery skips so many revisions of the map that the id of an older hand-off reveals it.</summary>
+    /// <summary>
+    /// Whether the hand-off began before a recovery. A recovery skips many map revisions, so the id of such a hand-off
+    /// is far below the current revision.
+    /// </summary>
     public static bool MayHaveLostOutcome(ClusterMap map, HandOff handOff) =>
         map.Recoveries.Count > 0 && map.Revision >= handOff.Id + NodeChanges.LostChangesMax;
 
     /// <summary>
-    /// Asks the source and the target first. The keys can move on only after both have ended the hand-off, so the other
-    /// groups must answer only if one of them has. Otherwise a group without a quorum would keep the range closed.
+    /// Determines whether the hand-off was committed. It asks the source and the target first. The keys can move again
+    /// only after both have ended the hand-off, so the other groups must answer only if one of the two has ended it.
+    /// Otherwise an unrelated group without a quorum would keep the range closed.
     /// </summary>
     public static async Task<bool> WasCommittedAsync(HandOff handOff, StepCalls steps, ClusterMap map)
     {
@@ -88,7 +92,9 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
         await _steps.RunAsync(replica.Group, ForcedFinish(orphan with { Phase = outcome }), _patience);
     }
 
-    /// <summary>Makes the map list the ranges whose Commit it has lost. Call it on the meta group's leader.</summary>
+    /// <summary>
+    /// Adds the ranges whose Commit the meta group has lost to the map. Call it on the meta group's leader.
+    /// </summary>
     public async Task AdoptRangesAsync(ClusterMap map)
     {
         var newer = RangeAdoption.FindNewer(map, await _steps.ReadOwnedRangesAsync(map));

@@ -12,7 +12,10 @@ namespace KvStore.Node.HandOffs;
 internal sealed class HandOffWaits(IWorkerHost host, ITimeSource time, long bytesMax, NodeFailure failure)
     : NodeWorker("hand-off-waits", failure)
 {
-    /// <summary>A node without a replica of a range cannot see when an aborted hand-off has reopened it.</summary>
+    /// <summary>
+    /// The interval after which a request is routed again. A node without a replica of a range cannot see when an
+    /// aborted hand-off has reopened the range.
+    /// </summary>
     public static readonly TimeSpan PlanAgainAfter = TimeSpan.FromMilliseconds(20);
 
     private const int WaitersMax = 100_000;
@@ -25,7 +28,9 @@ internal sealed class HandOffWaits(IWorkerHost host, ITimeSource time, long byte
 
     private sealed record Waiter(Func<bool> IsReady, MonotonicTime Until, int Bytes, Action Resume);
 
-    /// <summary>Returns false if the request cannot wait, because too many do or the node stops. Thread-safe.</summary>
+    /// <summary>
+    /// Adds a waiting request. Returns false if too many requests are waiting or the node is stopping. Thread-safe.
+    /// </summary>
     /// <param name="isReady">The condition. It must be quick and thread-safe.</param>
     /// <param name="until">The time at which the request continues even if the condition does not hold.</param>
     /// <param name="bytes">The memory that the request holds.</param>

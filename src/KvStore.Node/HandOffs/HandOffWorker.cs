@@ -5,8 +5,8 @@ using KvStore.Raft;
 namespace KvStore.Node.HandOffs;
 
 /// <summary>
-/// Runs the hand-offs that this node drives. They are written as async methods, and every task that they await is
-/// completed here, so they never leave this worker. It may wait for the disk, and it starts when it is first needed.
+/// Runs the hand-offs that this node drives. They are async methods whose awaited tasks all complete on this worker, so
+/// their continuations also run here. The worker may block on the disk, and starts when it is first needed.
 /// </summary>
 internal sealed class HandOffWorker : NodeWorker
 {

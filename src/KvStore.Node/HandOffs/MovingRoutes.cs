@@ -5,12 +5,13 @@ using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Node.HandOffs;
 
-/// <summary>What the hand-offs in a cluster map mean for the route of a request.</summary>
+/// <summary>Determines how the hand-offs in a cluster map affect the route of a request.</summary>
 internal static class MovingRoutes
 {
     /// <summary>
-    /// Whether this node will soon know more about the route: its range is closed and the outcome is not in the map, or
-    /// it names a new range that the map or the local replica does not have yet.
+    /// Whether the route depends on a hand-off whose outcome this node will soon learn. Either the range is closed and
+    /// the outcome is not in the map yet, or the route names a new range that the map or the local replica does not
+    /// have yet.
     /// </summary>
     public static bool IsInTransit(NodeView view, RangeRoute route)
     {
@@ -44,7 +45,10 @@ internal static class MovingRoutes
             .FirstOrDefault(source => source.Id == retired) is { } old
             ? map.Resolve(old.Keyspace, key.IsEmpty ? old.Start.Span : key) : null;
 
-    /// <summary>Returns the new range of a route that has left a replica before this node's map shows it.</summary>
+    /// <summary>
+    /// Returns the successor of a range that has already left the replica, although this node's map does not show the
+    /// move yet.
+    /// </summary>
     public static RangeDescriptor? FindDeparted(ClusterMap map, GroupReplica replica, RangeRoute route) =>
         map.HandOffOf(replica.Group) is { Phase: HandOffPhase.Copying } handOff
         && handOff.Sources.Any(source => Names(route, source))
@@ -57,7 +61,9 @@ internal static class MovingRoutes
             RetryAfter = TimeSpan.FromMilliseconds(10),
         };
 
-    /// <summary>Distinguishes a range that has left from one that its group has not created yet.</summary>
+    /// <summary>
+    /// Distinguishes a range that has left its group from a range that the group has not created yet.
+    /// </summary>
     private static bool HasBegun(GroupStateMachine source, HandOff handOff) =>
         source.HandOffs is var status && (status.Outgoing?.HandOff.Id == handOff.Id || status.LastEnded >= handOff.Id);
 

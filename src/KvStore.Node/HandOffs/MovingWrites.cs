@@ -7,13 +7,13 @@ namespace KvStore.Node.HandOffs;
 /// <summary>Makes writes wait for a hand-off, and then proposes them again. Thread-safe.</summary>
 /// <param name="view">The node's replicas and map.</param>
 /// <param name="waits">Holds the writes.</param>
-/// <param name="patience">How long one write waits at most, over all its attempts.</param>
+/// <param name="patience">The maximum time that one write waits, over all its attempts.</param>
 /// <param name="time">The node's clock.</param>
 /// <param name="propose">The first stage of a write.</param>
 internal sealed class MovingWrites(Func<NodeView> view, HandOffWaits waits, TimeSpan patience, ITimeSource time,
     Action<WriteBatch> propose)
 {
-    /// <summary>Returns true if it has taken the batch, because its range is in transit or is throttled.</summary>
+    /// <summary>Holds the batch and returns true if its range is in transit or is throttled.</summary>
     public bool TryHold(WriteBatch batch)
     {
         var (now, route) = (view(), batch.Commands.Route);
@@ -30,8 +30,8 @@ internal sealed class MovingWrites(Func<NodeView> view, HandOffWaits waits, Time
     }
 
     /// <summary>
-    /// Takes a batch that was not applied because one of its ranges is closed or has left its group. Returns false if
-    /// the cluster has had no hand-off, so that the refusal must have another cause.
+    /// Retries a batch that was not applied because one of its ranges is closed or has left its group. Returns false if
+    /// the cluster has never had a hand-off, in which case the rejection has another cause.
     /// </summary>
     public bool TryRepeat(WriteBatch batch)
     {

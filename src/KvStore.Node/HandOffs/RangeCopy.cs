@@ -15,7 +15,10 @@ namespace KvStore.Node.HandOffs;
 internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, StepCalls steps,
     HandOffServices services) : IDisposable
 {
-    /// <summary>Transactions from other groups are not throttled, so the rounds need a limit.</summary>
+    /// <summary>
+    /// The maximum number of catch-up rounds. A limit is needed because transactions from other groups are not
+    /// throttled.
+    /// </summary>
     private const int RoundsMax = 16;
 
     private readonly ChunkReader _reader = new(source);
@@ -41,7 +44,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
 
     private ulong SourceTime => replica.GroupTimeAt(_worker.Now);
 
-    /// <summary>Also fails early if the target could not store enough copies.</summary>
+    /// <summary>Reads the target's position. Fails early if the target could not store enough copies.</summary>
     public async Task ReadPositionAsync()
     {
         await SendAsync(HandOffSteps.Stage(HandOff));
@@ -59,7 +62,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
             await SettleLeasesAsync();
             // The target's slowest replica catches up here, so that it does not prolong the write pause.
             await _guard.AwaitCopiesAsync(_targetIndex, Patience);
-            // The first round and the first registration of leases may take long, however few bytes they had.
+            // The first round and the first registration of leases may take a long time, even with little data.
             if (bytes <= _chunks.Capacity && (round > 0 || !hadLeases)) return;
             if (bytes > previous / 4 * 3) SlowWriters();
             previous = bytes;
@@ -112,7 +115,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
 
     private async Task SendChunkAsync(RecordPosition from, CopySpeed speed)
     {
-        // Each chunk takes a consensus round, so small ones are only for a copy that no writer waits for.
+        // Each chunk costs a consensus round, so small chunks are used only while no writer is waiting for the copy.
         var chunk = await ReadChunkAsync(from, speed == CopySpeed.Limited && _slowdown == 0
             ? _pace.ChunkBytes(HandOffSteps.ChunkBytes, _worker.Now) : HandOffSteps.ChunkBytes);
         var bytes = chunk.Records.Sum(record => record.Length);

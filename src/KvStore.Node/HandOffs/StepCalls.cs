@@ -24,7 +24,7 @@ internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, Group
 
     private bool IsLeading => leader.View.IsLeader && leader.StoppedReason is null;
 
-    /// <summary>Repeats a step until the group has accepted it, or until the patience has run out.</summary>
+    /// <summary>Repeats a step until the group accepts it or the timeout expires.</summary>
     public async Task<CommandResult> RunAsync(GroupId group, GroupCommand step, TimeSpan patience)
     {
         var until = worker.Now + patience;

@@ -9,7 +9,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Keyspaces;
 
-/// <summary>Answers the questions that <see cref="NodeKeyspaces"/> asks other nodes.</summary>
+/// <summary>Answers the queries that <see cref="NodeKeyspaces"/> sends to other nodes.</summary>
 internal static class KeyspaceChecks
 {
     public static bool Handles(RangeCheck check) =>
@@ -23,7 +23,10 @@ internal static class KeyspaceChecks
         : reads.InspectAsync(new GroupId(check.InheritedHoldsOfGroup), ReadConsistency.Linearizable,
             static (machine, _) => ListInheritedHolds(machine), CancellationToken.None);
 
-    /// <summary>The range of <c>system</c> never moves, and every backup of all keyspaces has a hold on it.</summary>
+    /// <summary>
+    /// Lists the retention holds that a new keyspace inherits. They are read from the range of <c>system</c>, which
+    /// never moves and has a hold from every backup of all keyspaces.
+    /// </summary>
     private static CommandResult ListInheritedHolds(GroupStateMachine machine)
     {
         var holds = machine.Owned.All.Where(range => range.Descriptor.Keyspace == KeyspaceId.System)

@@ -21,13 +21,13 @@ internal sealed class KeyspaceDuties(GroupReplica replica, GroupCalls calls, Fun
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
-    /// <summary>The least time between two attempts of one step, each of which writes a log entry.</summary>
+    /// <summary>The minimum interval between two attempts of one step, each of which writes a log entry.</summary>
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromMilliseconds(500);
 
     private readonly QuotaMonitor _quotas = new(calls);
     /// <summary>When each recent step may be sent again.</summary>
     private readonly Dictionary<(KeyspaceId Keyspace, GroupId Group, ulong QuotaVersion), MonotonicTime> _sent = [];
-    /// <summary>When this leader stops waiting for backups in each drop.</summary>
+    /// <summary>For each keyspace being dropped, the time at which this leader stops waiting for backups.</summary>
     private readonly Dictionary<KeyspaceId, MonotonicTime> _patience = [];
     private MonotonicTime _next;
 
@@ -87,8 +87,9 @@ internal sealed class KeyspaceDuties(GroupReplica replica, GroupCalls calls, Fun
     }
 
     /// <summary>
-    /// A group keeps the quota of a keyspace whose ranges have left it. After a recovery from quorum loss, it may also
-    /// have ranges whose drop it has lost, or whose creation the meta group has lost.
+    /// Removes leftover keyspace state. A group keeps the quota of a keyspace whose ranges have left it. After a
+    /// recovery from quorum loss, the group may also have ranges whose drop it has lost, or whose creation the meta
+    /// group has lost.
     /// </summary>
     private void RemoveLeftovers(ClusterMap map, GroupStateMachine machine, MonotonicTime now)
     {
@@ -98,7 +99,10 @@ internal sealed class KeyspaceDuties(GroupReplica replica, GroupCalls calls, Fun
             Send(id, replica.Group, new GroupCommand { DropRanges = new() { KeyspaceId = id.Value } }, now);
     }
 
-    /// <summary>A group drops only what the meta group has decided, so it is the evidence of a lost decision.</summary>
+    /// <summary>
+    /// Repeats drops that the meta group has lost in a recovery. A data group drops a keyspace only after the meta
+    /// group has decided to, so its state proves that decision.
+    /// </summary>
     private void RepeatLostDrops(ClusterMap map, GroupStateMachine machine, MonotonicTime now)
     {
         if (map.Recoveries.Count == 0) return;

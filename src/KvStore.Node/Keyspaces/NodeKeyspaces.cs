@@ -161,8 +161,8 @@ public sealed class NodeKeyspaces
                 .Select(group => CallAsync(group, new GroupCommand { SetKeyspaceQuota = quota }, deadline)));
 
     /// <summary>
-    /// Waits until every node has the map. A client takes its map from any node, and gives up on a keyspace that is
-    /// not in it. A node that does not answer cannot mislead clients, so its failure is not an error.
+    /// Waits until every node has the map. A client may fetch its map from any node, and fails requests for a keyspace
+    /// that the map does not list. An unresponsive node cannot mislead clients, so its failure is not an error.
     /// </summary>
     private Task AnnounceAsync(ClusterMap map) => Task.WhenAll(
         map.Nodes.Where(node => node is { IsExpected: false, IsGivenUp: false }).Select(async node =>

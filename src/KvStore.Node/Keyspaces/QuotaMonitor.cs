@@ -28,7 +28,7 @@ internal sealed class QuotaMonitor(GroupCalls calls)
         _next = now + Interval;
         var groups = limited.SelectMany(each => each.Ranges).Select(range => range.Group).Distinct().ToList();
         var (sizes, awaited) = (new Dictionary<(RangeId, ulong Epoch), long>(), groups.Count);
-        // All callbacks run on the worker of the calls.
+        // All callbacks run on the GroupCalls worker.
         foreach (var group in groups)
             calls.Check(group, new RangeCheck { StatisticsOfGroup = group.Value }, _next, (_, result, error) =>
             {
@@ -40,7 +40,10 @@ internal sealed class QuotaMonitor(GroupCalls calls)
             });
     }
 
-    /// <summary>While a range has not reported, the sum is a lower bound, which cannot lift the limit.</summary>
+    /// <summary>
+    /// Updates whether the keyspace has reached its quota. While a range has not reported, the sum is only a lower
+    /// bound, so it cannot mark the keyspace as below its quota.
+    /// </summary>
     private void Judge(KeyspaceQuota quota, List<RangeDescriptor> ranges, Dictionary<(RangeId, ulong), long> sizes,
         MonotonicTime deadline)
     {

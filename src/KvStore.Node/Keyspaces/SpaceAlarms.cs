@@ -19,7 +19,7 @@ internal sealed class SpaceAlarms(KvNode node)
     public bool LimitsDeletions(RangeDescriptor range) =>
         Find(range.Group) is { } replica && LargeDeletions.AreLimited(replica);
 
-    /// <summary>Whether the quota refuses a recent write, or the group's leases use 99 % of their limit.</summary>
+    /// <summary>Whether the quota has rejected a recent write, or the group's leases use 99 % of their limit.</summary>
     public bool IsAtLimit(RangeDescriptor range) => Find(range.Group)?.Machine is { } machine
         && (!machine.Leases.HasRoom((long)(machine.Leases.BytesMax / 100))
             || (machine.Owned.Find(range.Id) is { } owned

@@ -9,22 +9,25 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Leases;
 
 /// <summary>
-/// Makes leases of other groups known to a group before keys are attached to them: announced there, registered with the
-/// owner, confirmed there. Those who wait for the same lease in the same group wait together. Whoever dies half way
-/// leaves an announcement that is forgotten by itself, or a registration that the end of the lease takes away.
+/// Prepares a group for attaching keys to leases that other groups own. The lease is announced in the group, the group
+/// is registered with the lease's owner, and the lease is then confirmed in the group. Callers that need the same lease
+/// in the same group share one attempt. A crash in between leaves either an announcement, which expires, or a
+/// registration, which is removed when the lease ends.
 /// </summary>
 internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map)
 {
-    /// <summary>Only on the worker of the calls.</summary>
+    /// <summary>
+    /// The callbacks of each admission in progress. Only the <see cref="GroupCalls"/> worker accesses them.
+    /// </summary>
     private readonly SortedDictionary<(GroupId Group, LeaseId Lease), List<Action<NodeError?>>> _waiting = [];
 
     /// <summary>Set before the node starts.</summary>
     public KnownGroups? Groups { get; set; }
 
     /// <summary>
-    /// Any thread. Calls back, on a worker, when as much is known as can be: with null also when a lease has ended or
-    /// never was, for apply says so to the command in question; with a definite error when the owner or the group could
-    /// not be asked.
+    /// Admits the leases to the group, and then calls back on a worker. Thread-safe. The callback receives a definite
+    /// error if the owner or the group could not be reached, and otherwise null. It also receives null if a lease has
+    /// ended or never existed, because the state machine reports that when it applies the write.
     /// </summary>
     public void Admit(GroupId group, IReadOnlyList<LeaseId> leases, MonotonicTime deadline,
         Action<NodeError?> completed) => calls.Post(() =>
@@ -102,7 +105,7 @@ internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map)
             }
             else
             {
-                // What has ended never comes back: the announcement need not wait to be forgotten.
+                // An ended lease never returns, so the announcement is removed now instead of being left to expire.
                 Call(group, new GroupCommand { EndLeases = new EndLeases { Leases = { lease.Value } } }, deadline,
                     static (_, _) => { });
                 Finish(group, lease, null);
@@ -116,7 +119,7 @@ internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map)
     private void Finish(GroupId group, LeaseId lease, NodeError? error)
     {
         if (!_waiting.Remove((group, lease), out var waiting)) return;
-        // Nothing of the write itself was proposed, whatever became of the steps before it.
+        // The write itself was not proposed, regardless of the outcome of the admission steps.
         var definite = error is null ? null : error with
         {
             OutcomeUnknown = false, LeaderNode = NodeId.None,

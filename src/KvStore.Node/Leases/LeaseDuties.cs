@@ -8,18 +8,18 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Leases;
 
 /// <summary>
-/// What the leader of a group does for its leases: it proposes an entry when the next deadline has passed in group
-/// time, goes on until the keys of ended leases are deleted, and tells the groups that hold keys of them. All of it may
-/// happen twice, and a new leader begins anew from the applied state.
+/// The lease tasks of a group's leader. The leader proposes an entry when the next lease deadline has passed in group
+/// time, continues until the keys of ended leases are deleted, and notifies the other groups that have keys attached to
+/// those leases. Every step is idempotent, and a new leader starts again from the applied state.
 /// </summary>
 internal sealed class LeaseDuties(GroupReplica replica, GroupCalls calls)
 {
-    /// <summary>How long a proposal that has not shown its effect is waited for before it is made again.</summary>
+    /// <summary>How long a proposal may remain without effect before it is repeated.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// So much of the time that has passed is lost to leases when all nodes stop at once: an idle group that has leases
-    /// writes its time down so often.
+    /// How often an idle group with leases logs its time. If all nodes stop at once, up to this much elapsed time is
+    /// not counted against the leases.
     /// </summary>
     private static readonly TimeSpan TimeKeptEvery = TimeSpan.FromSeconds(10);
 
@@ -47,7 +47,7 @@ internal sealed class LeaseDuties(GroupReplica replica, GroupCalls calls)
             }, now + Patience, (index, _, error) =>
         {
             Volatile.Write(ref _advancingUntil, 0);
-            // There may be more to do: the loop looks at once, not with its next tick.
+            // More work may be due, so wake the loop now instead of waiting for its next tick.
             if (error is null) replica.Loop.Post(LoopInput.Applied(replica, index));
         }));
     }

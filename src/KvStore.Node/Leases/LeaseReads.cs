@@ -7,8 +7,8 @@ using KvStore.StateMachine.Leases;
 namespace KvStore.Node.Leases;
 
 /// <summary>
-/// Linearizable reads of the lease table, at the group's leader. The table belongs to the apply worker, which therefore
-/// carries them out.
+/// Serves linearizable reads of the lease table on the group's leader. The reads run on the apply worker, which owns
+/// the table.
 /// </summary>
 internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
 {
@@ -32,7 +32,10 @@ internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
         };
     }
 
-    /// <summary>A keyspace's live leases with greater ids, in order; with a granter, only that one's.</summary>
+    /// <summary>
+    /// Lists a keyspace's live leases with ids greater than <paramref name="after"/>, in order. If a granter is given,
+    /// only the leases that this user granted are listed.
+    /// </summary>
     public Task<IReadOnlyList<LeaseId>> ListAsync(GroupId group, LeaseId after, int limit, uint? granter,
         CancellationToken cancellationToken, KeyspaceId keyspace = default) =>
         ReadAsync<IReadOnlyList<LeaseId>>(group, (table, left) =>

@@ -7,7 +7,9 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Leases;
 
-/// <summary>Groups that hold keys of leases that have ended here delete them; then the leases are forgotten.</summary>
+/// <summary>
+/// Tells other groups to delete the keys attached to this group's ended leases. The leases are then removed.
+/// </summary>
 internal sealed class LeaseReleases(GroupReplica replica, GroupCalls calls)
     : CrossGroupTasks<LeaseRelease, GroupId>(replica, calls)
 {
@@ -15,7 +17,7 @@ internal sealed class LeaseReleases(GroupReplica replica, GroupCalls calls)
     protected override GroupId GroupOf(LeaseRelease task) => task.User;
     protected override GroupCommand CommandFor(LeaseRelease task) =>
         new() { EndLeases = new EndLeases { Leases = { Ids(task) } } };
-    /// <summary>It goes on until the last key is deleted.</summary>
+    /// <summary>The call is repeated until the other group has deleted the last key.</summary>
     protected override bool IsDone(in CommandResult answer) =>
         answer is { Status: CommandStatus.Ok, AreAllGone: true };
     protected override GroupCommand Confirmation(LeaseRelease task) =>

@@ -8,8 +8,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Leases;
 
 /// <summary>
-/// The keep-alives that reached a leader in the last 50 ms and go into the log together: one entry renews them all, and
-/// each caller hears of its own leases.
+/// Batches the keep-alives that reach a leader within 50 ms. One log entry renews all their leases, and each caller
+/// receives the results for its own leases.
 /// </summary>
 internal sealed class LeaseRenewals
 {

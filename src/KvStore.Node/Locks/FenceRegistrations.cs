@@ -11,23 +11,23 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Locks;
 
 /// <summary>
-/// Brings a group into the position to decide on a fencing token of a lock whose home is elsewhere, before a write that
-/// carries it is proposed: the home registers the group, then the group admits the token (the argument stands on
-/// <see cref="FenceTable"/>). A token that the home refuses is removed in the group for ever, so that apply says
-/// Fenced.
+/// Enables a group to check a fencing token of a lock that another group owns, before a write with that token is
+/// proposed. The owning group registers the writing group, which then admits the token (<see cref="FenceTable"/>
+/// explains why this is safe). A token that the owner rejects is permanently removed in the writing group, so that the
+/// write fails with Fenced when it is applied.
 /// </summary>
 internal sealed class FenceRegistrations(Func<NodeView> view, GroupCalls calls, ITimeSource time)
 {
-    /// <summary>Writes that wait for registrations; more are refused.</summary>
+    /// <summary>The maximum number of writes that wait for registrations. Further writes are rejected.</summary>
     private const int WaitingMax = 10_000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
-    /// <summary>Under way, each with those that wait for it.</summary>
+    /// <summary>The registrations in progress, each with the callbacks that wait for it.</summary>
     private readonly Dictionary<(GroupId, WriteFence), List<Action<NodeError?>>> _underWay = [];
     private int _waiting;
 
-    /// <summary>The first fence that the group cannot decide on yet; null: it can on all.</summary>
+    /// <summary>Returns the first fence that the group cannot check yet, or null if it can check all of them.</summary>
     public WriteFence? FindUnknown(GroupReplica replica, IReadOnlyList<WriteFence> fences)
     {
         if (replica.Machine is not { } machine || view().Map is not { } map) return null;
@@ -38,8 +38,8 @@ internal sealed class FenceRegistrations(Func<NodeView> view, GroupCalls calls, 
     }
 
     /// <summary>
-    /// Calls back once, on a worker of the node: null when the group can decide, else why the write cannot be proposed
-    /// (nothing was).
+    /// Registers the fence, and calls back once on a worker of the node. The callback receives null if the group can
+    /// now check the token. Otherwise it receives the reason why the write was not proposed.
     /// </summary>
     public void Register(GroupReplica replica, WriteFence fence, Action<NodeError?> completed)
     {
@@ -79,7 +79,8 @@ internal sealed class FenceRegistrations(Func<NodeView> view, GroupCalls calls, 
 
     private void Begin(GroupReplica replica, WriteFence fence, MonotonicTime deadline)
     {
-        // Before the home is asked: a removal of what it says now comes behind this index.
+        // Read the index before calling the lock's owner, so that any removal of the registered token has a later
+        // index.
         var began = replica.Applied;
         if (view().Map is not { } map)
         {
@@ -114,7 +115,7 @@ internal sealed class FenceRegistrations(Func<NodeView> view, GroupCalls calls, 
                 });
                 break;
             case CommandStatus.Fenced:
-                // It was given out and does not hold the lock: it never will again.
+                // The token was issued and no longer holds the lock, so it can never become valid again.
                 var remove = new GroupCommand
                 {
                     RemoveFence = new RemoveFence { Lock = fence.Lock, Token = fence.Token },

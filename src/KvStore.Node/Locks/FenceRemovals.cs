@@ -8,8 +8,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Locks;
 
 /// <summary>
-/// Groups that may still accept the last token of a lock that is at home here apply its removal; then the next token
-/// can be given out.
+/// Removes the previous fencing token of one of this group's locks from every group that may still accept it. The
+/// lock's next token can be issued only after that.
 /// </summary>
 internal sealed class FenceRemovals(GroupReplica replica, GroupCalls calls)
     : CrossGroupTasks<PendingRemoval, PendingRemoval>(replica, calls)

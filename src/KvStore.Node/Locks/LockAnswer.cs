@@ -1,14 +1,16 @@
 namespace KvStore.Node.Locks;
 
-/// <summary>What became of a claim. <see cref="Token"/> when it holds the lock.</summary>
+/// <summary>The outcome of a claim. <see cref="Token"/> is set if the claim holds the lock.</summary>
 public readonly record struct LockAnswer(LockOutcome Outcome, ulong Token = 0);
 
 public enum LockOutcome
 {
-    /// <summary>From now on no older token of the lock is accepted anywhere.</summary>
+    /// <summary>The claim holds the lock, and no group accepts an older token of the lock any more.</summary>
     Held,
-    /// <summary>It was not free, and the claim would not wait; or the claim was withdrawn while it waited.</summary>
+    /// <summary>
+    /// The lock was not free and the claim did not ask to wait, or the claim was withdrawn while it waited.
+    /// </summary>
     NotHeld,
-    /// <summary>The claim would not wait, but had a place in the queue from before; it keeps that.</summary>
+    /// <summary>The claim did not ask to wait, but its lease was already in the queue and keeps its position.</summary>
     Waiting,
 }

@@ -3,10 +3,10 @@ using KvStore.StateMachine.Commands;
 
 namespace KvStore.Node.Locks;
 
-/// <summary>What the results of commands about locks are to a caller.</summary>
+/// <summary>Translates the results of lock commands into errors for the caller.</summary>
 internal static class LockErrors
 {
-    /// <summary>Null for Ok.</summary>
+    /// <summary>Returns null if the status is Ok.</summary>
     public static NodeError? Of(in CommandResult result, string name) => result.Status switch
     {
         CommandStatus.Ok => null,

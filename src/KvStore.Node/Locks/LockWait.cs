@@ -5,14 +5,14 @@ using KvStore.StateMachine.Locks;
 namespace KvStore.Node.Locks;
 
 /// <summary>
-/// A caller of this node that waits for a claim to come to something. It was noted before the claim was proposed, so
-/// that it misses nothing; what happened before the claim's own entry does not concern it. Answered once.
+/// A caller on this node that waits for the outcome of a claim. The wait is registered before the claim is proposed, so
+/// that it misses no event. Events from before the claim's own log entry are ignored. The callback runs once.
 /// </summary>
 public sealed class LockWait
 {
     private readonly LockWaits _owner;
     private readonly Action<LockAnswer, NodeError?> _completed;
-    /// <summary>Seen before the claim's entry is known, in order.</summary>
+    /// <summary>The events, in order, that arrived before the index of the claim's entry was known.</summary>
     private List<(LogIndex Index, LockEvent Event)>? _early;
     private LogIndex? _claimed;
     private bool _done;
@@ -36,7 +36,7 @@ public sealed class LockWait
         }
     }
 
-    /// <summary>The caller waits no longer: it will not be called. The claim stays as it is.</summary>
+    /// <summary>Stops waiting, so that the callback is not called. The claim itself is not withdrawn.</summary>
     public void Stop()
     {
         lock (_owner.Gate)
@@ -47,7 +47,7 @@ public sealed class LockWait
         }
     }
 
-    /// <summary>The claim's entry was applied, with this result.</summary>
+    /// <summary>Handles the result of applying the claim's entry.</summary>
     internal void Claimed(LogIndex index, in CommandResult result)
     {
         if (result.IsGranted)

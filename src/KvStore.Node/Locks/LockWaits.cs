@@ -4,15 +4,15 @@ using KvStore.StateMachine.Locks;
 namespace KvStore.Node.Locks;
 
 /// <summary>
-/// Who on this node waits for locks and who watches them. Apply workers tell what entries did; any thread comes and
-/// goes.
+/// The callers on this node that wait for or watch locks. Apply workers report lock events to this class. Any thread
+/// may add and remove waits and watches.
 /// </summary>
 internal sealed class LockWaits
 {
     private readonly Dictionary<(GroupId, string, ulong), List<LockWait>> _waits = [];
     private readonly Dictionary<(GroupId, string), List<LockWatch>> _watches = [];
 
-    /// <summary>Guards this and its waits.</summary>
+    /// <summary>Guards this object and the state of each <see cref="LockWait"/>.</summary>
     internal Lock Gate { get; } = new();
 
     public LockWait Add(GroupId group, string name, ulong lease, Action<LockAnswer, NodeError?> completed)
@@ -54,7 +54,9 @@ internal sealed class LockWaits
         }
     }
 
-    /// <summary>On the group's apply worker, after the callers of the entry had their answers.</summary>
+    /// <summary>
+    /// Delivers an entry's lock events. Called on the group's apply worker, after the entry's callers were answered.
+    /// </summary>
     public void Happened(GroupId group, LogIndex index, IReadOnlyList<LockEvent> events)
     {
         foreach (var what in events)
@@ -67,7 +69,8 @@ internal sealed class LockWaits
     }
 
     /// <summary>
-    /// The group's state was replaced by a snapshot as of this index: what happened in between has to be read from it.
+    /// Called when a snapshot at this index has replaced the group's state. The skipped lock events are derived from
+    /// the new lock table.
     /// </summary>
     public void Replaced(GroupId group, LogIndex index, LockTable locks)
     {
@@ -89,7 +92,9 @@ internal sealed class LockWaits
         foreach (var watch in watching) watch.Changed();
     }
 
-    /// <summary>The replica of the group on this node applies nothing more.</summary>
+    /// <summary>
+    /// Fails the group's waits, because this node's replica of the group has stopped applying entries.
+    /// </summary>
     public void Fail(GroupId group, NodeError error)
     {
         List<LockWait> waiting;

@@ -3,7 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Locks;
 
 /// <summary>
-/// Somebody on this node who wants to know when a lock's holder or value has changed. What it is now has to be read.
+/// A subscription on this node to changes of a lock's holder or value. A notification carries no data, so the
+/// subscriber must read the lock's current state.
 /// </summary>
 public sealed class LockWatch : IDisposable
 {
@@ -16,6 +17,6 @@ public sealed class LockWatch : IDisposable
     internal string Lock { get; }
     internal Action Changed { get; }
 
-    /// <summary>From here on nobody is called, except by a change that is being told already.</summary>
+    /// <summary>Ends the subscription. A notification that is already in progress may still be delivered.</summary>
     public void Dispose() => _owner.Remove(this);
 }

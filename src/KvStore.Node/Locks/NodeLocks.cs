@@ -11,9 +11,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Locks;
 
 /// <summary>
-/// What a node does about locks for its callers. Any node proposes; to wait for a grant, to describe and to watch a
-/// lock takes a replica of the lock's home, which hears of grants by applying them. Callbacks run once, on a worker of
-/// the node: they must be quick and must not throw. Thread-safe.
+/// A node's lock operations. Any node can propose a lock command. Waiting for a grant, describing a lock and watching a
+/// lock require a local replica of the group that owns the lock, because the node learns of grants by applying them.
+/// Callbacks run once, on a worker of the node, so they must be quick and must not throw. Thread-safe.
 /// </summary>
 public sealed class NodeLocks
 {
@@ -28,18 +28,20 @@ public sealed class NodeLocks
     internal NodeLocks(ReplicaRegistry replicas, GroupCalls calls, LockWaits waits, ReadPath reads) =>
         (_replicas, _calls, _waits, _reads) = (replicas, calls, waits, reads);
 
-    /// <summary>The group that decides on the lock; null before there is a cluster map.</summary>
+    /// <summary>Returns the group that owns the lock, or null if there is no cluster map yet.</summary>
     public GroupId? HomeOf(string name) => _replicas.View.Map?.Resolve(KeyspaceId.System, LockKeys.KeyOf(name))?.Group;
 
-    /// <summary>Whether this node can wait for the lock, describe and watch it.</summary>
+    /// <summary>
+    /// Whether this node has a running replica of the lock's group, and so can wait for, describe and watch the lock.
+    /// </summary>
     public bool IsHere(string name) => HomeOf(name) is { } home && _replicas.View.Find(home) is { StoppedReason: null };
 
     /// <summary>
-    /// Claims a lock. Called back when the claim holds it, will not wait (any longer), or is taken out of the queue,
-    /// and with an error when it was not made, or when whether it was is unknown: the same claim may then be made
-    /// again. The deadline is for making the claim; it waits as long as its lease lives.
+    /// Claims a lock. The callback runs when the claim holds the lock, does not wait for it, or is removed from the
+    /// queue. It receives an error if the claim was not made or its outcome is unknown, and the same claim may then be
+    /// retried. The deadline applies only to making the claim, which then waits for as long as its lease lives.
     /// </summary>
-    /// <returns>Null: it has been answered already, as an error.</returns>
+    /// <returns>The wait, or null if the callback has already been called with an error.</returns>
     public LockWait? Acquire(LockAcquisition acquisition, MonotonicTime deadline,
         Action<LockAnswer, NodeError?> completed)
     {
@@ -63,13 +65,14 @@ public sealed class NodeLocks
         return wait;
     }
 
-    /// <summary>Gives up a lock; the callback gets whether the token held it until now.</summary>
+    /// <summary>Releases a lock. The callback receives whether the token was still holding the lock.</summary>
     public void Release(string name, ulong token, MonotonicTime deadline, Action<bool, NodeError?> completed) =>
         Call(name, new GroupCommand { ReleaseLock = new ReleaseLock { Lock = name, Token = token } }, deadline,
             (result, error) => completed(result.HasChanged, error));
 
     /// <summary>
-    /// Takes a waiting claim out of the queue; the callback gets the token if it holds the lock instead, else NotHeld.
+    /// Removes a waiting claim from the queue. The callback receives the token if the claim already holds the lock, and
+    /// otherwise NotHeld.
     /// </summary>
     public void Withdraw(string name, LeaseId lease, MonotonicTime deadline,
         Action<LockAnswer, NodeError?> completed) =>
@@ -80,14 +83,15 @@ public sealed class NodeLocks
             completed(result.Token != 0
                 ? new LockAnswer(LockOutcome.Held, result.Token) : new LockAnswer(LockOutcome.NotHeld), error));
 
-    /// <summary>Replaces the value that the holder shows.</summary>
-    /// <param name="name">The lock.</param>
-    /// <param name="token">The holder's.</param>
-    /// <param name="number">Which one of the holder's it is, from 1 on; one that is not greater than the last one has
-    /// been shown before and changes nothing. 0: it is not counted, and fails when its outcome is unknown.</param>
-    /// <param name="value">At most <see cref="LockLimits.ValueBytesMax"/> bytes.</param>
-    /// <param name="deadline">Until when it is tried.</param>
-    /// <param name="completed">Gets null when it is shown.</param>
+    /// <summary>Replaces the value that the lock's holder publishes.</summary>
+    /// <param name="name">The name of the lock.</param>
+    /// <param name="token">The holder's fencing token.</param>
+    /// <param name="number">The sequence number of the holder's value, starting at 1. A number that is not greater than
+    /// the previous number marks a duplicate, which changes nothing. With 0, duplicates are not detected, so the call
+    /// fails instead of retrying if its outcome is unknown.</param>
+    /// <param name="value">The new value, at most <see cref="LockLimits.ValueBytesMax"/> bytes.</param>
+    /// <param name="deadline">The time at which retries stop.</param>
+    /// <param name="completed">Receives null on success, and otherwise the error.</param>
     public void Proclaim(string name, ulong token, ulong number, ReadOnlyMemory<byte> value, MonotonicTime deadline,
         Action<NodeError?> completed)
     {
@@ -104,8 +108,8 @@ public sealed class NodeLocks
             number == 0 ? CallRetry.WhenRefused : CallRetry.UntilAnswered);
     }
 
-    /// <summary>Linearizable.</summary>
-    /// <exception cref="NodeException">The name is none, or it cannot be answered here and now.</exception>
+    /// <summary>Describes a lock. The read is linearizable.</summary>
+    /// <exception cref="NodeException">The name is invalid, or this node cannot serve the read now.</exception>
     public async ValueTask<LockDescription> DescribeAsync(string name, int waitingMax,
         CancellationToken cancellationToken)
     {
@@ -133,7 +137,8 @@ public sealed class NodeLocks
     /// Calls back, on an apply worker, after each change of the lock's holder or value that this node applies, until
     /// the watch is disposed.
     /// </summary>
-    /// <exception cref="NodeException">The name is none, or this node has no replica of the lock's home.</exception>
+    /// <exception cref="NodeException">The name is invalid, or this node has no replica of the lock's
+    /// group.</exception>
     public LockWatch Watch(string name, Action changed)
     {
         ArgumentNullException.ThrowIfNull(changed);
@@ -141,9 +146,11 @@ public sealed class NodeLocks
             ? throw new NodeException(error) : _waits.Watch(home, name, changed);
     }
 
-    /// <summary>Whether this node's replica of the lock's home knows a leader, so that it hears of changes.</summary>
-    /// <exception cref="NodeException">The name is none, or this node has no replica of the lock's home (any
-    /// more).</exception>
+    /// <summary>
+    /// Whether this node's replica of the lock's group knows a leader, and therefore receives changes.
+    /// </summary>
+    /// <exception cref="NodeException">The name is invalid, or this node has no replica of the lock's
+    /// group.</exception>
     public bool HearsOf(string name) =>
         ValidateLocal(name, out var home) is { } error
             ? throw new NodeException(error) : _replicas.View.Find(home)!.View.Leader != NodeId.None;

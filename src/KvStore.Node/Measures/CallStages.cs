@@ -13,7 +13,7 @@ internal struct CallStages
     /// <summary>The first lock that the call waited for, if it is known.</summary>
     public LockConflict? Conflict;
 
-    /// <summary>The stage in which the last log entry left the call, and when that stage began.</summary>
+    /// <summary>The last stage that the call's most recent log entry reached, and when that stage began.</summary>
     private (CallStage Stage, MonotonicTime Since) _last;
 
     public readonly TimeSpan Measured => LockWait + Sync + Replication + Apply;
@@ -46,7 +46,7 @@ internal struct CallStages
     }
 
     /// <summary>Divides the whole duration of the call. The result is indexed by <see cref="CallStage"/>.</summary>
-    /// <param name="rest">The stage that gets the time that was not measured.</param>
+    /// <param name="rest">The stage to which unmeasured time is attributed.</param>
     public readonly void Divide(MonotonicTime begin, MonotonicTime end, CallStage rest, Span<TimeSpan> stages)
     {
         stages.Clear();

@@ -1,14 +1,13 @@
 namespace KvStore.Node.Measures;
 
 /// <summary>
-/// How often something took how long: a counter for each of a few lengths, so that counting costs some nanoseconds and
-/// no memory. Any thread counts, any thread reads.
+/// A histogram of durations with fixed buckets. Recording takes a few nanoseconds and allocates nothing. Thread-safe.
 /// </summary>
 internal sealed class DurationCounts
 {
     /// <summary>
-    /// Seconds, from what a read in memory takes up to a call's usual deadline: each counter has what took no longer
-    /// than its bound and longer than the one before; the last one has the rest.
+    /// The inclusive upper bounds of the buckets in seconds, from an in-memory read to the usual deadline of a call.
+    /// The buckets are not cumulative, and one extra bucket counts all longer durations.
     /// </summary>
     public static readonly double[] Bounds = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1,
         0.25, 0.5, 1, 2.5, 5, 10];
@@ -21,8 +20,8 @@ internal sealed class DurationCounts
 
     public TimeSpan Sum => new(Interlocked.Read(ref _ticks));
 
-    /// <param name="duration">Below zero counts as zero.</param>
-    /// <param name="times">So many at once took that long.</param>
+    /// <param name="duration">The duration. A negative value counts as zero.</param>
+    /// <param name="times">The number of operations that took this long.</param>
     public void Add(TimeSpan duration, int times = 1)
     {
         var ticks = Math.Max(0, duration.Ticks);
@@ -32,7 +31,9 @@ internal sealed class DurationCounts
         Interlocked.Add(ref _ticks, ticks * times);
     }
 
-    /// <summary>One for each of <see cref="Bounds"/>, and one for what took longer.</summary>
+    /// <summary>
+    /// Returns one count for each of <see cref="Bounds"/>, followed by the count of longer durations.
+    /// </summary>
     public long[] Read()
     {
         var counts = new long[_counts.Length];

@@ -6,8 +6,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Measures;
 
 /// <summary>
-/// Publishes how often a replica has led, and once a second how far its followers are: what says so exactly belongs to
-/// the leader's loop.
+/// Publishes how often a replica has become the leader and, once per second, the lag of its followers. Other threads
+/// cannot read the exact progress, because the leader's loop owns it.
 /// </summary>
 internal sealed class FollowerReports(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {
@@ -17,13 +17,13 @@ internal sealed class FollowerReports(GroupReplica replica, DriverServices servi
     private Term _term;
     private MonotonicTime _next;
 
-    /// <summary>While the replica leads.</summary>
+    /// <summary>Call it only while the replica is the leader.</summary>
     public void Run(RaftNode raft, MonotonicTime now)
     {
         if (raft.Term != _term)
         {
             replica.TimesLed++;
-            // It has not heard of anybody yet.
+            // A new leader has not heard from any follower yet.
             (_term, _next, replica.Followers) = (raft.Term, now + Interval, []);
         }
         if (now < _next) return;
@@ -36,7 +36,7 @@ internal sealed class FollowerReports(GroupReplica replica, DriverServices servi
 
     private FollowerStatus StatusOf(ReplicaId member, RaftNode raft, MonotonicTime now)
     {
-        // Of what the log no longer holds, nobody lacks entries: a snapshot takes their place.
+        // Entries that the log no longer contains do not count as lag, because a snapshot replaces them.
         var held = LogIndex.Max(followers.Of(member), raft.FirstIndex.Previous);
         var isBehind = !followers.IsHeard(member, now, services.Options.ElectionTimeoutMax)
             || !_marks.IsCloseBehind(followers.Of(member), new LogIndex(1), now);

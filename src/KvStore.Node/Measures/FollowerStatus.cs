@@ -2,8 +2,9 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Measures;
 
-/// <summary>What a leader knows of another member of its group.</summary>
-/// <param name="Node">Where it lives; none when that is not known.</param>
-/// <param name="Lag">Entries of the leader's log that it has not acknowledged.</param>
-/// <param name="IsBehind">It does not answer, or lacks what the log held a second or two ago.</param>
+/// <summary>A leader's view of another member of its group.</summary>
+/// <param name="Node">The member's node, or none if it is unknown.</param>
+/// <param name="Lag">The number of entries in the leader's log that the member has not acknowledged.</param>
+/// <param name="IsBehind">Whether the member is unresponsive, or lacks entries that were in the log one to two seconds
+/// ago.</param>
 internal sealed record FollowerStatus(NodeId Node, long Lag, bool IsBehind);

@@ -6,18 +6,21 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Measures;
 
 /// <summary>A key that a call had to wait for, and the holder of its lock.</summary>
-/// <param name="Kind">The kind of the part that holds the lock, or null if the call waited for a turn.</param>
+/// <param name="Kind">The kind of the transaction part that holds the lock, or null if the call waited for a turn on a
+/// hot key.</param>
 internal sealed record LockConflict(KeyspaceId Keyspace, ReadOnlyMemory<byte> Key, PartKind? Kind, AttemptId Holder)
 {
-    /// <summary>The caller that has the turn. The callers of parts are in <see cref="LockOwners"/>.</summary>
+    /// <summary>
+    /// The caller that has the turn on the hot key. For the callers of transaction parts, see <see cref="LockOwners"/>.
+    /// </summary>
     public CallOrigin? Owner { get; init; }
 
-    /// <summary>Names the lowest key that a part keeps from a command.</summary>
+    /// <summary>Returns the conflict for the lowest key on which the part's locks block the wanted locks.</summary>
     public static LockConflict Of(OpenPart part, KeyLocks wanted) => Of(part,
         FirstCommon(wanted.Exclusive.Intervals, part.Locks.All.Intervals)
         ?? FirstCommon(wanted.All.Intervals, part.Locks.Exclusive.Intervals) ?? part.Locks.FirstKey);
 
-    /// <summary>Names the lowest key of an interval that a part may write.</summary>
+    /// <summary>Returns the conflict for the lowest key in the interval that the part has locked for writing.</summary>
     public static LockConflict Of(OpenPart part, KeyBounds read) =>
         Of(part, FirstCommon([read], part.Locks.Exclusive.Intervals) ?? part.Locks.FirstKey);
 

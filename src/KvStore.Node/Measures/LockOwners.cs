@@ -11,7 +11,9 @@ internal sealed class LockOwners
 {
     private const int Capacity = 256;
 
-    /// <summary>Transactions that take this long are kept apart, so that quick ones do not displace them.</summary>
+    /// <summary>
+    /// Transactions that take this long are stored separately, so that quick transactions do not evict them.
+    /// </summary>
     private static readonly TimeSpan Long = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();

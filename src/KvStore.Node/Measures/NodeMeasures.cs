@@ -1,13 +1,13 @@
 namespace KvStore.Node.Measures;
 
-/// <summary>What the workers of a node count for monitoring.</summary>
+/// <summary>The metrics that the workers of a node record.</summary>
 internal sealed class NodeMeasures
 {
-    /// <summary>Batches of the log, each until it was synced.</summary>
+    /// <summary>The time to write and sync each WAL batch.</summary>
     public DurationCounts LogSyncs { get; } = new();
 
     public SlowSyncs SlowSyncs { get; } = new();
 
-    /// <summary>Entries of this node's callers, from their commit until they were applied.</summary>
+    /// <summary>The time from commit to apply, for entries with callers on this node.</summary>
     public DurationCounts Applies { get; } = new();
 }

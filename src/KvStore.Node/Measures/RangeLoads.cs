@@ -15,7 +15,10 @@ namespace KvStore.Node.Measures;
 /// </summary>
 internal sealed class RangeLoads
 {
-    /// <summary>Keys are sampled from this many operations per second on, and about this many per second.</summary>
+    /// <summary>
+    /// The load, in operations per second, from which keys are sampled. It is also the approximate number of samples
+    /// per second.
+    /// </summary>
     public const double SampledRateMin = 64;
 
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
@@ -44,8 +47,8 @@ internal sealed class RangeLoads
     }
 
     /// <summary>
-    /// Counts a batch of operations. The caller adds the keys of those that the result selects. A range is counted from
-    /// the first sample after its arrival.
+    /// Counts a batch of operations, and returns which of them to sample. The caller adds the keys of those operations.
+    /// Counting for a newly arrived range starts at the next call of <see cref="Sample"/>.
     /// </summary>
     public RequestSelection Count(RangeId range, int operations)
     {
@@ -54,7 +57,7 @@ internal sealed class RangeLoads
         if (end <= next || load.Requests is not { } requests) return default;
         var step = (int)Math.Max(1, Volatile.Read(ref load.PerSecond) / SampledRateMin);
         var first = (int)Math.Max(0, next - (end - operations));
-        // The distance varies, so that the samples do not fall into step with a client that cycles through its keys.
+        // The sampling distance varies, so that it does not synchronize with a client that cycles through its keys.
         var distance = 1 + (long)(StableHash.Compute((ulong)end, 0) % (ulong)(2 * step - 1));
         var last = end - 1 - (operations - 1 - first) % step;
         Volatile.Write(ref load.NextSampled, Math.Max(end, last + distance));
@@ -114,7 +117,7 @@ internal sealed class RangeLoads
         foreach (var range in owned.All) _ranges.GetOrAdd(range.Descriptor.Id, static _ => new Load());
     }
 
-    /// <summary>A transaction counts for the first key that it names.</summary>
+    /// <summary>A transaction's load is attributed to its first key.</summary>
     private static ReadOnlySpan<byte> KeyOf(Transaction transaction) =>
         transaction.Compares.Count > 0 ? transaction.Compares[0].Key.Span
         : (transaction.Success.FirstOrDefault() ?? transaction.Failure.FirstOrDefault()) switch

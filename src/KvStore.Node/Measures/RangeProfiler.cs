@@ -8,13 +8,19 @@ internal static class RangeProfiler
 {
     private const int PrefixesMax = 8, LoadSteps = 16;
 
-    /// <summary>A cut is steady if the earlier and the later half of the requests agree within this fraction.</summary>
+    /// <summary>
+    /// A split point is steady if it divides the older and the newer half of the sampled requests in the same
+    /// proportion, within this tolerance.
+    /// </summary>
     private const double DriftMax = 0.15;
 
-    /// <summary>A cut helps a busy range if each part gets at least this fraction of the load.</summary>
+    /// <summary>A split helps a busy range if each part gets at least this fraction of the load.</summary>
     private const double UsefulLoad = 0.2;
 
-    /// <summary>The steps are finer near both ends, so that one large range can feed many groups.</summary>
+    /// <summary>
+    /// The fractions of a range's bytes at which to look for split points. They are denser near both ends, so that one
+    /// large range can give small parts to many groups.
+    /// </summary>
     private static readonly double[] ByteSteps =
     [
         .. Enumerable.Range(1, 127).Where(i => i % 4 == 0 || i is 1 or 2 or 6 or 122 or 126 or 127)
@@ -24,7 +30,9 @@ internal static class RangeProfiler
     private static readonly Comparer<byte[]> KeyOrder =
         Comparer<byte[]>.Create((a, b) => a.AsSpan().SequenceCompareTo(b));
 
-    /// <summary>Without sampled requests, the load is assumed to follow the bytes.</summary>
+    /// <summary>
+    /// Builds a profile without sampled requests, assuming that the load is proportional to the bytes.
+    /// </summary>
     public static RangeProfile OfSize(ShardingRule rule, IReadOnlyList<KeyBucket> buckets)
     {
         var (total, below) = (Math.Max(1.0, buckets.Sum(bucket => bucket.Bytes)), 0.0);
@@ -46,7 +54,7 @@ internal static class RangeProfiler
             [.. units.OrderByDescending(unit => unit.Fraction).Take(PrefixesMax)]);
     }
 
-    /// <summary>Adds cuts that divide the load, and gives every cut its fraction of the load.</summary>
+    /// <summary>Adds split points that divide the load, and computes the load fraction of every split point.</summary>
     /// <param name="size">The result of <see cref="OfSize"/>.</param>
     /// <param name="rule">The rule of the range's keyspace.</param>
     /// <param name="buckets">The range's size histogram.</param>
@@ -77,7 +85,7 @@ internal static class RangeProfiler
 
     private static RangeAdvice? Diagnose(ShardingRule rule, byte[][] all, byte[][] earlier, byte[][] later)
     {
-        // A key or unit that has most of the requests also has the median.
+        // If one key or colocation unit receives most of the requests, it contains the median.
         var median = all[all.Length / 2];
         if (all.Count(key => key.AsSpan().SequenceEqual(median)) > all.Length / 2)
             return new RangeAdvice(RangeAdviceKind.HotKey);

@@ -27,7 +27,7 @@ internal sealed class RangeProfiles
     private sealed record Sample(long Number, long Bytes, Revision Revision, int SpreadPrefixes,
         List<KeyBucket> Buckets, RangeProfile Profile);
 
-    /// <summary>Returns the profiles of the sampled ranges. A range that never moves has an empty one.</summary>
+    /// <summary>Returns the profiles of the sampled ranges. A range that never moves has an empty profile.</summary>
     public Dictionary<RangeId, RangeProfile> Of(OwnedRanges owned, ClusterMap map, RangeLoads loads)
     {
         var movable = owned.All.Where(range => !HandOffRules.IsPinned(map, range.Descriptor)).ToList();
@@ -68,7 +68,9 @@ internal sealed class RangeProfiles
 
     private Sample? SampleOf(OwnedRange range) => _samples.GetValueOrDefault(range.Descriptor.Id);
 
-    /// <summary>Returns null if the range has been split, has left, or has a corrupt page for the scrubber.</summary>
+    /// <summary>
+    /// Returns null if the range has been split or moved, or has a corrupt page, which is left to the scrubber.
+    /// </summary>
     private static List<KeyBucket>? TryRead(RangeReader store)
     {
         try

@@ -42,7 +42,7 @@ public sealed class RangeReports
         var (answers, left) = (new GroupStatistics[map.Groups.Count], map.Groups.Count);
         foreach (var (index, group) in map.Groups.Index())
         {
-            // A node of an earlier release would take the question for a check of a range.
+            // A node of an earlier release would misread the statistics request as a range check.
             if (map.ClusterVersion < ClusterVersions.MovingRanges) Answered(index, null);
             else _calls.Check(group.Id, new RangeCheck { StatisticsOfGroup = group.Id.Value }, deadline,
                 (_, result, error) => Answered(index, error is null ? result.Response : null));
@@ -67,7 +67,7 @@ public sealed class RangeReports
     internal RequestSelection CountReads(RangeDescriptor range, int reads) =>
         _view().Find(range.Group)?.Load.Count(range.Id, reads) ?? default;
 
-    /// <summary>Answers another node's question, or this node's own.</summary>
+    /// <summary>Answers a statistics request from another node or from this node.</summary>
     /// <exception cref="NodeException">This node does not lead the group.</exception>
     internal CommandResult Answer(GroupId group) => _view().Find(group) switch
     {

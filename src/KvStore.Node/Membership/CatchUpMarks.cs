@@ -4,7 +4,7 @@ namespace KvStore.Node.Membership;
 
 /// <summary>
 /// Decides by time whether a follower has nearly caught up: it must have everything that the leader's log contained a
-/// short while ago. A percentage would be a poor test, because a small share of a long log is still long.
+/// short while ago. A percentage would be a poor test, because a small fraction of a long log is still long.
 /// </summary>
 internal sealed class CatchUpMarks(TimeSpan behindMax)
 {

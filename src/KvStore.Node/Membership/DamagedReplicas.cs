@@ -47,9 +47,9 @@ internal sealed class DamagedReplicas(
     }
 
     /// <summary>
-    /// A node without a working replica of the meta group receives no map updates, so it relies on the messages of that
-    /// group's leader. The leader addresses the corrupted replica at first, and addresses its replacement only after
-    /// the corrupted one has left the group.
+    /// Handles a message from the meta group's leader on a node without a working replica of that group. Such a node
+    /// receives no map updates, so it relies on the replica id that the leader addresses. The leader addresses the
+    /// corrupt replica at first, and its replacement only after the corrupt replica has left the group.
     /// </summary>
     public void MetaLeaderCalls(GroupReplica held, ReplicaId called, NodeId leader, MonotonicTime now)
     {
@@ -76,7 +76,10 @@ internal sealed class DamagedReplicas(
         }
     }
 
-    /// <summary>The group's leader removes a running replica only while all other voters respond.</summary>
+    /// <summary>
+    /// Requests a replacement for a corrupt replica that is still running. The group's leader removes such a replica
+    /// only while all other voters respond.
+    /// </summary>
     private void Rebuild(GroupReplica running, string corruption, MonotonicTime now)
     {
         if (_logged.Add(running.Id)) NodeLog.RecordCorrupt(logger, running.Group, running.Id, corruption);

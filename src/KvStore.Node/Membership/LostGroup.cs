@@ -8,9 +8,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Gives a group that has lost all its voters and owns no range a replica that can take the group over. The group
-/// must exist again, because lease ids and commit records name it, and the other groups wait for it when they
-/// reconcile. Only commands of cluster version 3 are used, because a cluster with lost nodes cannot be upgraded.
+/// Creates a replica that can take over a group that has lost all its voters and owns no range. The group must exist
+/// again, because lease ids and commit records refer to it, and the other groups wait for it when they reconcile. Only
+/// commands of cluster version 3 are used, because a cluster with lost nodes cannot be upgraded.
 /// </summary>
 internal static class LostGroup
 {

@@ -17,7 +17,7 @@ namespace KvStore.Node.Membership;
 internal sealed class MemberDuties(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
-    /// <summary>Limits the transfers between two replicas that are both corrupt.</summary>
+    /// <summary>Limits how often leadership moves back and forth between two corrupt replicas.</summary>
     private static readonly TimeSpan ResignationInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(5);
 
@@ -53,7 +53,10 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
             Advance(raft, committed, group, now);
     }
 
-    /// <summary>Lets another replica serve the reads and the copies that fail at a corrupt record here.</summary>
+    /// <summary>
+    /// Transfers leadership, so that another replica serves the reads and copies that would fail at this replica's
+    /// corrupt record.
+    /// </summary>
     private bool TryResign(RaftNode raft, MonotonicTime now)
     {
         if (now < _nextResignation) return false;
@@ -65,7 +68,8 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
     }
 
     /// <summary>
-    /// Reports even if the members are unchanged, so that a temporary learner finds out about its removal.
+    /// Reports the committed members to the cluster map. It does so even if they are unchanged, so that a temporary
+    /// learner finds out about its removal.
     /// </summary>
     private void Report(Configuration committed, ulong index, MonotonicTime now)
     {
@@ -90,8 +94,8 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
     {
         if (current.Members().FirstOrDefault(member => NodeOf(member) == NodeId.None.Value) is { Value: > 0 } stray)
         {
-            // Its move was cancelled before the map learned of this member, and the map rejects a report that includes
-            // it.
+            // This member's move was cancelled before the map recorded the member, and the map rejects any report that
+            // includes it.
             if (!MayLive(stray, now)) Propose(raft, [(StepKind.Remove, stray)], now);
         }
         else if (group.Wanted.Count > 0)
@@ -173,8 +177,8 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         var silent = voters.Count(id => !IsLive(id, now));
         // The old configuration has a live quorum, or this replica would not lead. The new one needs one too.
         if (silent > (voters.Count - 1) / 2) return;
-        // Keep live replicas while a remaining one is unresponsive. Otherwise a group that has lost one copy would lose
-        // another.
+        // Keep live replicas while one of the remaining voters is unresponsive. Otherwise a group that has lost one
+        // copy would lose another.
         if (silent > 0) leaving.RemoveAll(id => MayLive(id, now));
         if (coming.Count + leaving.Count == 0) return;
         Propose(

@@ -23,7 +23,9 @@ public sealed class NodeMembership
     private readonly NodeFailure _failure;
     private readonly FounderGreetings _greetings;
     private readonly Action<GroupDescriptor> _createMeta;
-    /// <summary>The next contact from the meta group's leader creates this node's replica of that group.</summary>
+    /// <summary>
+    /// If set, the next message from the meta group's leader creates this node's replica of that group.
+    /// </summary>
     private volatile bool _acceptsMetaReplica;
     /// <summary>The replica of the meta group is being rebuilt, so its removal does not remove the node.</summary>
     private volatile bool _rebuildsMetaReplica;
@@ -128,7 +130,10 @@ public sealed class NodeMembership
 
     internal void MetaReplicaStarted() => _rebuildsMetaReplica = false;
 
-    /// <summary>The last applied map may predate the assignment of a new replica, so the node awaits one.</summary>
+    /// <summary>
+    /// Makes the node accept a new replica of the meta group, because its last applied map may predate the assignment
+    /// of that replica.
+    /// </summary>
     internal void MetaReplicaRemoved() => _acceptsMetaReplica = true;
 
     /// <summary>

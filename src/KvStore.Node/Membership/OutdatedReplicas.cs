@@ -25,7 +25,9 @@ internal sealed class OutdatedReplicas
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
     private volatile Finding _finding = new(ReplicaId.None, "");
-    /// <summary>The limit in the file. It is below that of the finding only after a failed write.</summary>
+    /// <summary>
+    /// The highest outdated replica id in the file. It is lower than the id in memory only after a failed write.
+    /// </summary>
     private ReplicaId _stored;
     private long _rollbacks;
 
@@ -112,8 +114,8 @@ internal sealed class OutdatedReplicas
     }
 
     /// <summary>
-    /// Also called for each replica that has just been added to its loop: a replica that was created after the copy
-    /// was taken is created again with an empty log.
+    /// Stops the replica if it is outdated. This is also called for each newly added replica, because a replica that
+    /// was created after the directory was copied is created again with an empty log.
     /// </summary>
     public void StopIfOutdated(GroupReplica replica)
     {

@@ -29,7 +29,7 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
         _next = now + Interval;
         if (replica.Machine?.Map is not { ClusterVersion: >= ClusterVersions.ChangingMap } map
             || map.Revision == _proposedAt
-            // Until then, every node appears to be alive.
+            // During the first election timeout of a new leader, every node appears to be alive.
             || followers.LeadsFor(now) < services.Options.ElectionTimeoutMax)
             return;
         if (Next(map, now) is not { } change) return;
@@ -66,8 +66,8 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
             || node.Incarnation.Span.SequenceEqual(incarnation.Span))
             return null;
         if (CheckDown(map, node.Id, now) is { } error) return error;
-        // Only an operator's command replaces a node. Otherwise a temporarily missing directory would lose its
-        // identity.
+        // Only an operator's command replaces a node. Otherwise a node whose data directory is temporarily missing
+        // would lose its identity.
         return change.AddNode is null ? null
             : new NodeError(NodeErrorCode.NotFound, $"node {node.Id} was wiped: kvctl node replace {node.Id}");
     }

@@ -18,7 +18,7 @@ internal sealed class RemovalDetector
             || group.Replicas.Concat(group.Wanted).Select(known => known.Id).Contains(replica.Id))
             return raft.IsRemoved;
         raft.LearnRemoval(new LogIndex(group.ConfigurationIndex));
-        // If its move was cancelled before it learned of being added, it has never voted and can be deleted.
+        // A replica whose move was cancelled before it learned of its membership has never voted, and can be deleted.
         return raft.IsRemoved || !raft.KnowsOfMembership;
     }
 }

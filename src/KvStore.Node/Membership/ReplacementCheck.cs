@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Asks the leader of the meta group whether a node is down and may be replaced. The question runs on the group's loop,
-/// which owns the followers' liveness, and proposes nothing.
+/// Asks the leader of the meta group whether a node is down and may be replaced. The check runs on the group's loop,
+/// which tracks the followers' liveness, and proposes nothing.
 /// </summary>
 internal sealed class ReplacementCheck(NodeId node)
 {

@@ -13,7 +13,10 @@ namespace KvStore.Node.Membership;
 /// <summary>A request that a replica continue without the voters of permanently lost nodes.</summary>
 internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap? currentMap)
 {
-    /// <summary>Covers the lease ids that the lost nodes may have issued: 10,000 per second for five days.</summary>
+    /// <summary>
+    /// The number of lease ids to skip, because the lost nodes may have issued them. It covers 10,000 leases per second
+    /// for five days.
+    /// </summary>
     private const ulong LeaseGap = 1UL << 32;
 
     private static readonly TimeSpan MapChangeTimeout = TimeSpan.FromSeconds(5);
@@ -86,8 +89,9 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
     }
 
     /// <summary>
-    /// A survivor that was behind may have an old map, with an old cluster version and old members. The result is null
-    /// if the meta group has no known leader, because an operator must be able to recover a group in that case too.
+    /// Reads the current map, because a surviving node that was behind may have an old cluster version and old members.
+    /// Returns null if the meta group has no known leader, because an operator must be able to recover a group in that
+    /// case too.
     /// </summary>
     private static async Task<ClusterMap?> ReadCurrentMapAsync(
         ReplicaRegistry replicas, ReadPath reads, RecoveryMark recovery)
@@ -120,7 +124,8 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
         var above = new StartAbove { Number = microseconds, LeaseGap = LeaseGap };
         if (OnlyMember is not null) above.LeaseNumber = LeaseNumberBound(map!);
         entry.Add(new GroupCommand { StartAbove = above });
-        // An empty replica must not replay the hand-offs of the lost ones, which would open their ranges for a moment.
+        // An empty replica must not replay the hand-offs of the lost replicas, because that would briefly open their
+        // ranges.
         if (!hasLog && map!.EndedHandOffs.Where(each => each.SourceGroup == group || each.TargetGroup == group)
             .MaxBy(each => each.Id) is { } last)
             entry.Add(HandOffSteps.Finish(last with { Phase = HandOffPhase.Aborted }));
@@ -136,7 +141,10 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
         return entry.Finish();
     }
 
-    /// <summary>The lost counter may have been raised by a restore, and by one gap in each recovery.</summary>
+    /// <summary>
+    /// Returns an upper bound for the lost lease counter, which a restore may have raised, and which each recovery may
+    /// have raised by one gap.
+    /// </summary>
     private static ulong LeaseNumberBound(ClusterMap map) =>
         map.Floors.LeaseNumber + ((ulong)map.Recoveries.Count + 1) * LeaseGap is var bound
         && LeaseId.HasRoomFor(bound + LeaseGap) ? bound : map.Floors.LeaseNumber;

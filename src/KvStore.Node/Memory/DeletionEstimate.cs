@@ -17,7 +17,9 @@ internal sealed class DeletionEstimate(OwnedRange owned, long keysMax)
     private readonly List<KeyBounds> _written = [];
     private int _intervals;
 
-    /// <summary>Reads nothing, and thus spares most deletions a pass over their keys.</summary>
+    /// <summary>
+    /// Returns an upper bound without reading any keys. It lets most deletions skip counting their keys.
+    /// </summary>
     public static long UpperBound(OwnedRange owned, long commands)
     {
         var visited = owned.Descriptor.IsEtcd ? TransactionLimits.EtcdKeysVisitedMax : TransactionLimits.KeysVisitedMax;
@@ -25,7 +27,9 @@ internal sealed class DeletionEstimate(OwnedRange owned, long keysMax)
             * DeletionMemory.BytesPerKeyMax(owned.Store) / DeletionMemory.BytesPerKey;
     }
 
-    /// <summary>The count of an interval stops soon after it exceeds <paramref name="keysMax"/>.</summary>
+    /// <summary>
+    /// Estimates by counting keys. Counting in an interval stops soon after it exceeds <paramref name="keysMax"/>.
+    /// </summary>
     public static long Of(Transaction transaction, OwnedRange owned, long keysMax) => Math.Max(
         transaction.Success.Sum(new DeletionEstimate(owned, keysMax).Add),
         transaction.Failure.Sum(new DeletionEstimate(owned, keysMax).Add));

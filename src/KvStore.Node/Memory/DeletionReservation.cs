@@ -1,4 +1,4 @@
 namespace KvStore.Node.Memory;
 
-/// <summary>The room that an admitted batch holds until it is applied or fails.</summary>
+/// <summary>The deletion budget that an admitted batch reserves until it is applied or fails.</summary>
 internal sealed record DeletionReservation(LargeDeletions Owner, long Keys);

@@ -9,11 +9,15 @@ namespace KvStore.Node.Memory;
 /// </summary>
 internal sealed class EarlyCompaction
 {
-    /// <summary>Less history would free too little to justify the failure of a reader.</summary>
+    /// <summary>
+    /// Smaller histories are not compacted early, because the memory gained would not justify failing a reader.
+    /// </summary>
     private const long HistoryBytesMin = 256 << 10;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan KeptWhenTight = TimeSpan.FromSeconds(30), KeptWhenFull = TimeSpan.FromSeconds(3);
-    /// <summary>A shortage that slow watchers have caused is over by then.</summary>
+    /// <summary>
+    /// The delay before compacting at the Tight level. A shortage caused by slow watchers ends within this time.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     /// <summary>The newest revision at each of the recent seconds, oldest first.</summary>
@@ -32,7 +36,7 @@ internal sealed class EarlyCompaction
         var old = NewestBefore(now, level == MemoryLevel.Tight ? KeptWhenTight : KeptWhenFull);
         var compacted = store.CompactRevision;
         if (old <= compacted) return null;
-        // While nothing is refused yet, each step gives up only half, because that may be enough.
+        // While no writes are refused yet, each step compacts only half of the old history, which may be enough.
         return level == MemoryLevel.Tight ? new Revision(old.Value - (old.Value - compacted.Value) / 2) : old;
     }
 

@@ -21,7 +21,9 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
 
     /// <summary>The members that report a shortage or a limit, with the time of their last report.</summary>
     private readonly Dictionary<ReplicaId, (MemoryLevel Level, int DeletableKeys, MonotonicTime At)> _short = [];
-    /// <summary>The followers that are behind, with the time since which they have been so at that position.</summary>
+    /// <summary>
+    /// The followers that are behind, each with its log position and the time since which it has been stuck there.
+    /// </summary>
     private readonly Dictionary<ReplicaId, (Term Term, LogIndex Match, MonotonicTime Since)> _behind = [];
 
     public void Observe(RaftMessage decoded, GroupMessage message, MonotonicTime now)
@@ -34,9 +36,10 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
     }
 
     /// <summary>
-    /// Whether the message's entries may store data that this replica has no memory for. That is the case if the leader
-    /// admitted them long ago, or if it ignores this replica's level, as it does for a learner and in earlier releases.
-    /// Otherwise the entries are needed, because they delete keys, compact history and renew leases.
+    /// Whether the message's entries may store data that this replica has no memory for. That is possible if the leader
+    /// admitted them long ago, or if it ignores this replica's memory level (as it does for a learner, and as earlier
+    /// releases do). Otherwise the entries must be accepted, because they delete keys, compact history and renew
+    /// leases.
     /// </summary>
     public bool HasNoRoomFor(RaftMessage message) =>
         services.Memory.Level == MemoryLevel.Full && replica.Group != GroupId.Meta
@@ -67,8 +70,8 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
 
     /// <summary>
     /// Returns how long a follower has been behind without any progress. A slow sync or a new term makes a follower
-    /// appear behind only briefly. Otherwise neither writes nor deletions reach it, so a refusal for its sake would
-    /// protect nothing and might never end.
+    /// appear behind only briefly. A follower that stays behind receives neither writes nor deletions, so refusing
+    /// writes because of it would protect nothing and might never end.
     /// </summary>
     private TimeSpan ObserveLag(ReplicaId follower, MonotonicTime now)
     {
@@ -86,8 +89,8 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
             || (level >= MemoryLevel.NearlyFull && followers.Of(follower) < raft.FirstIndex.Previous));
 
     /// <summary>
-    /// Whether the group can commit without the followers that are behind. If it cannot, the leader must keep to their
-    /// level, because a full follower accepts entries only from a leader that does.
+    /// Whether the group can commit without the followers that are behind. If it cannot, the leader must respect their
+    /// memory level, because a full follower accepts entries only from a leader that respects it.
     /// </summary>
     private bool HasUsableQuorum(MonotonicTime now) => HasUsableMajority(raft.Configuration.Voters, now)
         && (!raft.Configuration.IsJoint || HasUsableMajority(raft.Configuration.Outgoing, now));

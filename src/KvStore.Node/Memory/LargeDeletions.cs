@@ -11,12 +11,12 @@ namespace KvStore.Node.Memory;
 
 /// <summary>
 /// Admits, on a leader, only the deletions that every voter of one group has memory for. A deleted key and its
-/// tombstone stay in memory until they are compacted, and one small entry deletes keys much faster than a replica
-/// frees them. A long paged key counts as several keys. Thread-safe.
+/// tombstone stay in memory until they are compacted, and one small entry deletes keys much faster than a replica frees
+/// them. A long key in a paged index counts as several keys. Thread-safe.
 /// </summary>
 internal sealed class LargeDeletions
 {
-    /// <summary>The limit of a node that reports none.</summary>
+    /// <summary>The value that stands for a node that reports no limit.</summary>
     public const int NoLimit = 0;
 
     /// <summary>The size of the pieces in which the SDK deletes a large interval.</summary>
@@ -54,7 +54,8 @@ internal sealed class LargeDeletions
     {
         var (level, limit, commands) = (replica.GroupMemoryLevel, replica.DeletableKeys, batch.Commands);
         if (commands is { DeletesIntervals: true, Count: 1 }) _hasRefusedBatch = false;
-        // Upper bounds get only half of the room, so that they cannot crowd out the deletions that are counted.
+        // Reservations based on an upper bound get only half of the budget, so that they cannot crowd out deletions
+        // whose keys were counted.
         if (level == MemoryLevel.Normal && (!commands.DeletesIntervals || limit == NoLimit
             || TryReserve(batch, DeletionEstimate.UpperBound(owned, commands.Count), limit / 2)))
             return null;

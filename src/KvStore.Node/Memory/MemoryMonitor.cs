@@ -6,20 +6,26 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Memory;
 
 /// <summary>
-/// Samples the memory of the process and sets the node's level. Garbage must not cause refusals, so the level rises
-/// only after a collection. A collection starts at a margin above the next level's threshold, so the process must
-/// allocate that margin between two collections however close its live data is to the threshold.
+/// Samples the memory of the process and sets the node's memory level. Garbage must not cause refusals, so the level
+/// rises only after a garbage collection. A collection starts at a margin above the next level's threshold. The process
+/// must therefore allocate at least that margin between two collections, even if its live data is just below the
+/// threshold.
 /// </summary>
 internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryPressure pressure,
     Func<List<MemoryUse>> estimate, Func<long> spareBytes, ITimeSource time, NodeFailure failure, ILogger logger)
     : NodeWorker("memory", failure)
 {
     private const double Tight = 0.70, NearlyFull = 0.80, Full = 0.88, Margin = 0.04;
-    /// <summary>Spare memory counts as free up to the distance between the fill and this fraction.</summary>
+    /// <summary>
+    /// Spare index memory counts as free, but only up to the gap between the used fraction and this fraction.
+    /// </summary>
     private const double SpareUsableBelow = 0.92;
-    /// <summary>The growth that the interval between two samples allows for.</summary>
+    /// <summary>The highest allocation rate that is assumed when choosing the sampling interval.</summary>
     private const double BytesPerSecondMax = 2e9;
-    /// <summary>Collections that only look for an improvement take at most one part in this many of the time.</summary>
+    /// <summary>
+    /// Garbage collections that only check whether the level can drop are spaced at least this many times their own
+    /// duration apart.
+    /// </summary>
     private const int PauseRatio = 50;
     private const double IntervalSecondsMin = 0.01, IntervalSecondsMax = 1;
     private const double RetrySecondsMaxWhileRefusing = 4, RetrySecondsMax = 32;
@@ -55,14 +61,15 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
         return time.Now + TimeSpan.FromSeconds(Math.Clamp(seconds, IntervalSecondsMin, IntervalSecondsMax));
     }
 
-    /// <summary>Nobody waits for this worker.</summary>
+    /// <summary>No caller waits for this worker.</summary>
     protected override void Abandon(NodeError error)
     {
     }
 
     /// <summary>
-    /// An index keeps its freed memory, so a node that ignored it would refuse writes even after all keys were deleted.
-    /// Only the same range can reuse that memory, so it counts for less the closer the process is to its limit.
+    /// Returns the used fraction of the limit, less spare index memory. An index keeps its freed memory, so without
+    /// this correction a node would refuse writes even after all keys were deleted. Only the same range can reuse that
+    /// memory, so the correction shrinks as the process nears its limit.
     /// </summary>
     private double Measure()
     {
@@ -71,7 +78,7 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
             ? fill : fill - Math.Min((double)spareBytes() / gauge.LimitBytes, SpareUsableBelow - fill);
     }
 
-    /// <summary>Returns the fill without garbage.</summary>
+    /// <summary>Collects garbage and returns the used fraction of the limit afterwards.</summary>
     private double Reclaim()
     {
         var (began, before) = (time.Now, _level);

@@ -1,9 +1,9 @@
 namespace KvStore.Node.Memory;
 
 /// <summary>
-/// Derives a node's budgets from its memory limit. The budgets keep ordinary load well below the limit. They are
-/// seldom all used at once, and keys with a TTL, leases, connections and garbage have none, so
-/// <see cref="MemoryMonitor"/> bounds the whole by measuring it.
+/// Derives a node's budgets from its memory limit. The budgets keep ordinary load well below the limit, and are seldom
+/// all used at once. Keys with a TTL, leases, connections and garbage have no budget, so <see cref="MemoryMonitor"/>
+/// enforces the overall limit by measuring the process.
 /// </summary>
 internal sealed record MemoryPlan
 {
@@ -12,38 +12,47 @@ internal sealed record MemoryPlan
 
     private const long DefaultRecordBytes = 256L << 20, DefaultGroupBytes = 64L << 20;
     private const long RecordBytesMin = 16L << 20, IndexBytesMin = 16L << 20, GroupBytesMin = 8L << 20;
-    /// <summary>The program, its threads, the empty stores and the youngest generation of the heap.</summary>
+    /// <summary>
+    /// The fixed memory for the program, its threads, the empty stores and the youngest heap generation.
+    /// </summary>
     private const long ProcessBytes = 160L << 20;
-    /// <summary>A watch that catches up, with its cursor but without its events.</summary>
+    /// <summary>The memory of a watch that is catching up, including its cursor but not its events.</summary>
     private const long BytesPerWatch = 16L << 10;
 
-    /// <summary>The plan of a node whose host names no limit. It reduces no setting.</summary>
+    /// <summary>The plan for a node without a memory limit. It reduces no setting.</summary>
     public static MemoryPlan Unlimited { get; } = For(1L << 50);
 
     public required long LimitBytes { get; init; }
 
     /// <summary>
-    /// Whether the limit is a part of a process that an application also uses. The node's own estimate of its memory is
-    /// then held to the limit.
+    /// Whether the node shares its process with an application. The limit then applies to the node's estimate of its
+    /// own memory.
     /// </summary>
     public bool IsPartOfProcess { get; init; }
 
-    /// <summary>The recent records of all groups.</summary>
+    /// <summary>The budget for the recent records of all groups.</summary>
     public required long RecordBytes { get; init; }
 
-    /// <summary>The key indexes of all groups.</summary>
+    /// <summary>The budget for the key indexes of all groups.</summary>
     public long IndexBytes => Math.Max(IndexBytesMin, (LimitBytes - ProcessBytes - RecordBytes) / 2);
 
-    /// <summary>Each of a group's write queue, client sessions, uncommitted entries and unapplied entries.</summary>
+    /// <summary>
+    /// The separate budget for each of a group's write queue, client sessions, uncommitted entries and unapplied
+    /// entries.
+    /// </summary>
     public long GroupBytes => Math.Clamp(LimitBytes / 64, GroupBytesMin, DefaultGroupBytes);
 
-    /// <summary>The large etcd responses that are being built or sent. Sending one takes as much again.</summary>
+    /// <summary>
+    /// The budget for large etcd responses that are being built or sent. Sending a response doubles its memory use.
+    /// </summary>
     public long ResponseBytes => LimitBytes / 8;
 
-    /// <summary>The calls that may begin and be unfinished while the node is <see cref="MemoryLevel.Full"/>.</summary>
+    /// <summary>
+    /// The maximum number of concurrent calls that may start while the node is <see cref="MemoryLevel.Full"/>.
+    /// </summary>
     public int CallsWhenFull => (int)Math.Clamp(LimitBytes >> 27, 4, 1024);
 
-    /// <param name="limitBytes">The memory of the container, the machine or the setting.</param>
+    /// <param name="limitBytes">The memory limit, taken from the container, the machine or the configuration.</param>
     /// <param name="recordBytes">The configured record memory. It gets at most half of the limit.</param>
     public static MemoryPlan For(long limitBytes, long recordBytes = DefaultRecordBytes) => new()
     {

@@ -2,7 +2,7 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Memory;
 
-/// <summary>Publishes a node's memory level to everything that must allocate less. Thread-safe.</summary>
+/// <summary>Publishes a node's memory level to the components that must react to a shortage. Thread-safe.</summary>
 internal sealed class MemoryPressure(NodeId node)
 {
     private volatile MemoryLevel _level;

@@ -2,10 +2,15 @@ using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Node.Reads;
 
-/// <summary>Keeps clients from a range that a migration is filling, because its keys are incomplete or old.</summary>
+/// <summary>
+/// Denies clients access to a range that a migration is filling, because its keys are incomplete or old.
+/// </summary>
 internal static class ClientAccess
 {
-    /// <summary>The error is transient, so a client that is switched before the cut-over resumes after it.</summary>
+    /// <summary>
+    /// The error is transient, so a client that is redirected here before the cut-over retries until the cut-over is
+    /// done.
+    /// </summary>
     public static NodeError Migrating() =>
         new(NodeErrorCode.Unavailable, "the keyspace is closed while it is migrated from etcd; complete the migration "
             + "with kvctl etcd migrate --cut-over, or discard it with --abandon")

@@ -1,8 +1,8 @@
 namespace KvStore.Node.Reads;
 
 /// <summary>
-/// Whether this node answers linearizable reads under a leader lease. It does not when it is set not to, nor after a
-/// clock was seen to be wrong, until its restart. Thread-safe.
+/// Tracks whether this node may serve linearizable reads under a leader lease. It may not if lease reads are disabled,
+/// or if it has detected a faulty clock since its start. Thread-safe.
 /// </summary>
 internal sealed class LeaseTrust(bool leaseReads)
 {
@@ -10,6 +10,6 @@ internal sealed class LeaseTrust(bool leaseReads)
 
     public bool Holds => Volatile.Read(ref _holds) != 0;
 
-    /// <summary>True for the one who ends it.</summary>
+    /// <summary>Disables lease reads. Returns true if they were enabled until this call.</summary>
     public bool GiveUp() => Interlocked.Exchange(ref _holds, 0) != 0;
 }

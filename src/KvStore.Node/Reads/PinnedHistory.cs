@@ -7,7 +7,7 @@ namespace KvStore.Node.Reads;
 
 /// <summary>
 /// The keys, history and leases of an etcd keyspace at one position in the log. Compaction frees none of the history
-/// until this object is disposed. For one caller at a time.
+/// until this object is disposed. Not thread-safe.
 /// </summary>
 public sealed class PinnedHistory : IDisposable
 {
@@ -35,7 +35,10 @@ public sealed class PinnedHistory : IDisposable
     /// <summary>The oldest revision that clients can read, or zero if nothing has been compacted.</summary>
     public Revision Oldest { get; }
 
-    /// <summary>The granted TTLs. The TTL is zero if the lease has ended but still has keys, or is remote.</summary>
+    /// <summary>
+    /// The leases with their granted TTLs. The TTL is zero if the lease has ended but still has keys, or belongs to
+    /// another group.
+    /// </summary>
     public IReadOnlyList<(LeaseId Id, TimeSpan TimeToLive)> Leases { get; }
 
     /// <inheritdoc cref="RangeSnapshot.Records"/>

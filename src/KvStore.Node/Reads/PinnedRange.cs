@@ -5,8 +5,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Reads;
 
 /// <summary>
-/// The keys of one range as they were at one revision, for as long as its owner takes to read them: what is written
-/// meanwhile does not drop what they were. For one caller at a time.
+/// A pinned snapshot of one range at one revision. Until it is disposed, later writes do not discard the versions that
+/// it shows. Not thread-safe.
 /// </summary>
 public sealed class PinnedRange : IDisposable
 {
@@ -28,16 +28,16 @@ public sealed class PinnedRange : IDisposable
     /// <inheritdoc cref="OwnedRange.DiscardedRevision"/>
     public Revision DiscardedRevision { get; }
 
-    /// <summary>Keys that the range holds now.</summary>
+    /// <summary>The number of keys in the range when it was pinned.</summary>
     public long Keys { get; }
 
-    /// <summary>Bytes of its keys and values now.</summary>
+    /// <summary>The size of the range's keys and values when it was pinned.</summary>
     public long Bytes { get; }
 
     /// <summary>
-    /// The first keys of an interval (an empty end: to the end of the range), and whether there are more.
+    /// Returns the first keys of an interval, and whether there are more. An empty end means the end of the range.
     /// </summary>
-    /// <exception cref="NodeException">Why it cannot be gone on with here.</exception>
+    /// <exception cref="NodeException">The snapshot can no longer be read on this node.</exception>
     public async ValueTask<(List<KeyValue> Values, bool More)> ReadAsync(ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end, int limit, long bytesMax)
     {

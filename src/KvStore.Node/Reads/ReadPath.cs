@@ -14,10 +14,10 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Reads;
 
 /// <summary>
-/// What happens to a read, in order (docs/internals/promises.md), on the thread of who asks. Under a leader lease
-/// nothing but published numbers is looked at: the lease, then the commit index, then the applied index, so that all
-/// that was committed when the read arrived is applied in the state that it sees. Everything else waits for a ReadIndex
-/// round of the replica's loop. A read that cannot be answered here and now throws <see cref="NodeException"/>.
+/// Serves reads on the caller's thread (docs/internals/promises.md). Under a leader lease, a read checks only published
+/// values, in this order: the lease, the commit index and the applied index. This ensures that it sees every entry that
+/// was committed when it arrived. Other reads wait for a ReadIndex round on the replica's loop. A read that this node
+/// cannot serve now throws <see cref="NodeException"/>.
 /// </summary>
 internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, LockedReads lockedReads,
     HandOffWaits handOffWaits, NodeFailure nodeFailure, TimeSpan lockPatience, ITimeSource time)
@@ -65,8 +65,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     }
 
     /// <summary>
-    /// The one order in which applied state is read: wait until it may be served, wait for the write locks that it
-    /// has then, read it, and ask whether the lease that allowed it still holds.
+    /// The steps of every read of applied state: wait until the state may be served, wait for the write locks that
+    /// exist at that point, read the state, and check that the leader lease still holds.
     /// </summary>
     private async ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(GroupReplica replica, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query,
@@ -94,18 +94,18 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                 if (replica.Machine?.HandOffs.LastEnded > lastHandOff) continue;
                 throw new NodeException(error);
             }
-            // The keys may have left while they were read. The next round checks ownership again.
+            // The keys may have moved to another group during the read. The next attempt checks ownership again.
             if (keysOf is not null && replica.Machine?.HandOffs.LastEnded > lastHandOff) continue;
             if (until is null || time.Now < until) return answer;
-            // The process was stopped while it read, and the lease ran out: the answer may be old, and a quorum is
-            // asked.
+            // The process was paused during the read and the lease expired. The result may be stale, so retry with a
+            // quorum.
             (until, refusal) = await WaitAsync(replica, consistency, null, LogIndex.None, trace, cancellationToken);
         }
     }
 
     /// <summary>
-    /// This must precede the read. A part that is gone has published its writes, but a value that was read first may
-    /// be older than a Finish that was applied in between.
+    /// Finds the write locks that a query must wait for. This must precede the read. A transaction part that no longer
+    /// exists has published its writes, but a value that was read before this check could predate the part's Finish.
     /// </summary>
     private ReadWaiter? FindLocks<TQuery>(GroupReplica replica, TQuery query, KeysOf<TQuery> keysOf)
     {
@@ -129,8 +129,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     }
 
     /// <summary>
-    /// Whether a read may be served from the applied state at once; <paramref name="leaseUntil"/>: provided that this
-    /// has not passed when the value was read.
+    /// Whether a read may be served from the applied state immediately. If <paramref name="leaseUntil"/> is set, the
+    /// result is valid only if the read completes before that time.
     /// </summary>
     private bool MayServeNow(GroupReplica replica, ReadConsistency consistency, TimeSpan maxStaleness,
         out MonotonicTime? leaseUntil, out LogIndex waitFor)
@@ -140,7 +140,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         if (consistency == ReadConsistency.Stale) return true;
         if (consistency is ReadConsistency.Quorum or ReadConsistency.FollowerQuorum) return false;
         var until = leaseTrust.Holds ? replica.LeaseUntil : default;
-        // After the lease: whatever was committed while it held is at or below this.
+        // Read the commit index after the lease, so that it includes every entry that was committed under that lease.
         var commit = replica.Commit;
         var now = time.Now;
         if (now < until)
@@ -155,7 +155,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     }
 
     /// <summary>
-    /// Until when what is read now is covered by the lease, null: for ever; or why the replica cannot serve it.
+    /// Waits until the read may be served. Returns the expiry of the lease that covers the read (null if it needs no
+    /// lease), or the reason why the replica cannot serve it.
     /// </summary>
     private async ValueTask<(MonotonicTime? LeaseUntil, NodeError? Refusal)> WaitAsync(GroupReplica replica,
         ReadConsistency consistency, MonotonicTime? leaseUntil, LogIndex waitFor, CallTrace? trace,
@@ -193,7 +194,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
 
     /// <summary>
     /// Calls <paramref name="read"/> once the range may be served at this consistency and the keys have no write lock.
-    /// If its answer may have become outdated meanwhile, the answer is discarded and it is called again.
+    /// If the result may have become stale in the meantime, it is discarded and the function is called again.
     /// </summary>
     public ValueTask<TAnswer> ReadRangeAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query,
@@ -203,7 +204,9 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                 asked.read(path.Owned(replica, asked.route, asked.consistency), asked.query),
             static (_, asked) => (asked.route, asked.keys), cancellationToken, keys.Trace);
 
-    /// <summary>The same for a read that may touch any key, and so waits for all write locks of the range.</summary>
+    /// <summary>
+    /// The overload for a read that may touch any key, and therefore waits for all write locks of the range.
+    /// </summary>
     public ValueTask<TAnswer> ReadRangeAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query, Func<OwnedRange, TQuery, ValueTask<TAnswer>> read,
         CancellationToken cancellationToken) =>
@@ -265,11 +268,11 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         }
     }
 
-    /// <summary>Reads of what only the apply worker may look at: leases and locks.</summary>
-    /// <param name="group">Whose state it is.</param>
-    /// <param name="consistency">How fresh it has to be.</param>
+    /// <summary>Reads state that only the apply worker may access, such as leases and locks.</summary>
+    /// <param name="group">The group whose state is read.</param>
+    /// <param name="consistency">The consistency level of the read.</param>
     /// <param name="inspect">Called on the apply worker.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public ValueTask<TAnswer> InspectAsync<TAnswer>(GroupId group, ReadConsistency consistency,
         Func<GroupStateMachine, GroupReplica, TAnswer> inspect, CancellationToken cancellationToken)
     {
@@ -312,8 +315,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         replica.Load.CountRead(query.Route.Range, query.Key.Span);
         while (true)
         {
-            // The answer names the revision that it was read at: that one is asked for exactly, whatever is published
-            // beside it.
+            // The response includes its revision, so read at exactly that revision, even if newer revisions are
+            // published concurrently.
             var revision = store.Revision;
             try
             {
@@ -321,7 +324,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
             }
             catch (CompactedException) when (query.At is null)
             {
-                // History was dropped up to a later one meanwhile.
+                // A concurrent compaction has passed that revision, so retry with the current revision.
             }
         }
     }

@@ -6,13 +6,13 @@ namespace KvStore.Node.Reads;
 
 /// <summary>
 /// The ReadIndex rounds of one replica, owned by its loop. A round serves the reads that had arrived when it began,
-/// because only a round that began after a read's arrival makes it linearizable. On short links one round is in flight,
-/// and later reads wait for the next. On long links rounds overlap at a fixed spacing. A read that waits longer than an
-/// election takes is refused, because another replica may do better.
+/// because only a round that began after a read's arrival makes the read linearizable. On low-latency links, one round
+/// is in flight and later reads wait for the next. On high-latency links, rounds overlap at fixed intervals. A read
+/// that waits longer than an election takes is rejected, so that the client can try another replica.
 /// </summary>
 internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, NodeOptions options, RoundTrips roundTrips)
 {
-    /// <summary>Reads that wait in one group beyond this are refused at once.</summary>
+    /// <summary>The maximum number of waiting reads in one group. Further reads are rejected immediately.</summary>
     private const int WaitingMax = 1 << 16;
 
     private List<ReadWaiter> _arrived = [];
@@ -21,12 +21,12 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
     private readonly List<Round> _rounds = [];
 
     /// <summary>
-    /// Starts at a random number in every process, so that an answer to the process before this one is not taken for an
-    /// answer to this one.
+    /// The last request id. It starts at a random value, so that a response to a request from before a restart matches
+    /// no current request.
     /// </summary>
     private ulong _requestId = firstRequestId;
 
-    /// <summary>Reads that a follower has an index for and may not have applied up to it, in order of time.</summary>
+    /// <summary>On a follower, the reads that have a read index which may not be applied yet, oldest first.</summary>
     private readonly Queue<(MonotonicTime Since, IReadOnlyList<ReadWaiter> Waiters)> _behind = new();
 
     private readonly TimeSpan _retryAfter = options.ElectionTimeoutMin / 2;
@@ -46,7 +46,9 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
             _arrived.Add(waiter);
     }
 
-    /// <summary>Repeats the rounds whose answers must be lost, and begins the next round if it may.</summary>
+    /// <summary>
+    /// Repeats the rounds whose responses are presumed lost, and begins the next round if that is allowed.
+    /// </summary>
     /// <returns>When to call again for reads that wait only for the spacing of rounds; otherwise null.</returns>
     public MonotonicTime? Begin(RaftNode raft, MonotonicTime now)
     {
@@ -104,8 +106,8 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
         new(NodeErrorCode.Unavailable, why) { RetryAfter = TimeSpan.FromMilliseconds(50) };
 
     /// <summary>
-    /// The waiters of the round with their index set, to be handed to the applied state; empty when the answer is an
-    /// old one or a failure.
+    /// Returns the round's reads with their read index set, to be passed to the apply worker. Returns an empty list if
+    /// the response is outdated or reports a failure.
     /// </summary>
     public IReadOnlyList<ReadWaiter> Answer(ReadState state)
     {
@@ -130,7 +132,7 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
             waiter.Index = state.Index;
             waiter.RoundBegan = began;
         }
-        // A leader that is behind is still the one to ask.
+        // A leader does not reject reads because of apply lag, since clients have no better replica to ask.
         if (!replica.View.IsLeader) _behind.Enqueue((began, answered));
         return answered;
     }
@@ -143,6 +145,9 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
         _arrived.Clear();
     }
 
-    /// <summary>A repetition has a new id and <c>Began</c>, and keeps the first beginning in <c>Since</c>.</summary>
+    /// <summary>
+    /// One ReadIndex round. A retry has a new id and <c>Began</c>, and keeps the start of the first attempt in
+    /// <c>Since</c>.
+    /// </summary>
     private readonly record struct Round(ulong Id, List<ReadWaiter> Waiters, MonotonicTime Since, MonotonicTime Began);
 }

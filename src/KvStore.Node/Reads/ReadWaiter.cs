@@ -4,29 +4,33 @@ using KvStore.Raft;
 namespace KvStore.Node.Reads;
 
 /// <summary>
-/// A read that waits for a read index, for the applied index to reach it, or for both. Its caller goes on where it
-/// awaited, never on a worker of the node.
+/// A read that waits for a read index, for the applied index to reach it, or for both. The caller's continuation runs
+/// asynchronously, never on a worker of the node.
 /// </summary>
 internal sealed class ReadWaiter
 {
     /// <summary>
-    /// With a refusal, or null. Not with an exception, which would be thrown again by each caller on the way.
+    /// Completes with an error, or with null on success. It does not use an exception, which every await up the call
+    /// chain would rethrow.
     /// </summary>
     private readonly TaskCompletionSource<NodeError?> _completion =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>What must be applied before the read is served; known once a leader has told it.</summary>
+    /// <summary>
+    /// The index that must be applied before the read is served. It is set once the leader has supplied it.
+    /// </summary>
     public LogIndex Index { get; set; }
 
     /// <summary>
-    /// When the round that gave <see cref="Index"/> began, if there was one: from then on the state is fresh.
+    /// The start time of the ReadIndex round that supplied <see cref="Index"/>, or null if there was no round. Once
+    /// that index is applied, the state is up to date as of this time.
     /// </summary>
     public MonotonicTime? RoundBegan { get; set; }
 
-    /// <summary>The proof that the read accepts for its index.</summary>
+    /// <summary>Whether the read index may rely on the leader lease, or must be confirmed by a quorum.</summary>
     public ReadProof Proof { get; init; }
 
-    /// <summary>The first lock in the way of a read that waits for key locks.</summary>
+    /// <summary>The first key lock that blocked the read, if any.</summary>
     public LockConflict? Conflict { get; set; }
 
     public bool IsDone => _completion.Task.IsCompleted;
@@ -35,8 +39,8 @@ internal sealed class ReadWaiter
 
     public void Fail(NodeError error) => _completion.TrySetResult(error);
 
-    /// <summary>Null, or why the replica cannot serve the read.</summary>
-    /// <exception cref="OperationCanceledException">The caller gave up.</exception>
+    /// <summary>Returns null when the read may be served, or the reason why the replica cannot serve it.</summary>
+    /// <exception cref="OperationCanceledException">The caller cancelled the read.</exception>
     public async ValueTask<NodeError?> WaitAsync(CancellationToken cancellationToken)
     {
         using var registration =

@@ -10,16 +10,16 @@ namespace KvStore.Node.Reads;
 
 /// <summary>Serves one page of a scan, on the caller's thread.</summary>
 /// <remarks>
-/// Waiting for the write locks that it finds is enough for a get, but not for a scan. Meanwhile another transaction may
-/// commit without having finished here, and a later write to another key may be applied. The scan would show the later
-/// write without the earlier one. A linearizable scan therefore reads only at a revision at which its interval has no
-/// write lock. If new transactions keep arriving, the leader holds them back until the scan has found such a revision,
-/// and a follower takes a shared lock.
+/// A get needs to wait only for the write locks that exist when it starts, but that is not enough for a scan. During
+/// the wait, another transaction may commit without having finished in this group, and a later write to another key may
+/// be applied. The scan would show the later write without the earlier one. A linearizable scan therefore reads only at
+/// a revision at which its interval has no write lock. If new transactions keep arriving, a scan on the leader delays
+/// them until it has found such a revision, and a scan on a follower takes a shared lock.
 /// </remarks>
 internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTransactions transactions,
     TimeSpan patience, ITimeSource time)
 {
-    /// <exception cref="NodeException">Why it cannot be answered here and now.</exception>
+    /// <exception cref="NodeException">This node cannot serve the scan now.</exception>
     public async ValueTask<ScanAnswer> ScanAsync(ScanQuery query, CancellationToken cancellationToken) =>
         await TryScanAsync(query, cancellationToken) ?? await ScanBusyIntervalAsync(query, cancellationToken);
 
@@ -41,7 +41,7 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
             ? transactions.HoldBackWriters(leader, range.Keyspace, keys) : null;
         while (time.Now < deadline)
         {
-            // A plain attempt also reports that the range has been split meanwhile.
+            // If the range has been split in the meantime, an attempt without locks reports that.
             var answer = barrier is not null || replicas.View.Map!.Find(range.Id) is null
                 ? await TryScanAsync(query, cancellationToken)
                 : await TryScanLockedAsync(query, range, keys, deadline, cancellationToken);
@@ -64,7 +64,7 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
         }
         catch (NodeException e) when (e.Error.Code is NodeErrorCode.Compacted or NodeErrorCode.DeadlineExceeded)
         {
-            // The caller has chosen neither this revision nor this deadline.
+            // This method chose the revision and the deadline, so these errors must not reach the caller.
             return null;
         }
     }

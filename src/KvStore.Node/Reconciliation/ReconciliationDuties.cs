@@ -17,12 +17,13 @@ internal sealed class ReconciliationDuties(GroupReplica replica, GroupCalls call
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long a recovered group blocks requests without progress. An owner that stays silent for so long has no
-    /// quorum, and the keys of its leases remain readable as they do in any other group.
+    /// How long a recovered group blocks requests while reconciliation makes no progress. A lease's owning group that
+    /// is unresponsive for this long has no quorum. The keys of its leases then remain readable, as they do in any
+    /// other group.
     /// </summary>
     private static readonly TimeSpan OwnerPatience = TimeSpan.FromSeconds(15);
 
-    /// <summary>Calls that have not been answered; completed on the worker of the calls.</summary>
+    /// <summary>The number of unanswered calls. They complete on the <see cref="GroupCalls"/> worker.</summary>
     private int _callsInFlight;
     private ReconciliationAgenda? _seen;
     private MonotonicTime _progressAt;

@@ -13,8 +13,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Replicas;
 
 /// <summary>
-/// One group's copy on this node as every thread may see it: who drives it, and what its loop and its apply worker have
-/// published. The consensus side is <see cref="ReplicaDriver"/>, the applied state <see cref="ReplicaApplier"/>.
+/// The thread-safe view of one replica on this node: its loop, its apply worker, and the state that they have
+/// published. <see cref="ReplicaDriver"/> owns the consensus state, and <see cref="ReplicaApplier"/> owns the applied
+/// state.
 /// </summary>
 internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop, ApplyWorker applyWorker,
     ReplicaView view, GroupStateMachine? machine)
@@ -51,8 +52,8 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     public ReplicaView View { get => Volatile.Read(ref _view); set => Volatile.Write(ref _view, value); }
 
     /// <summary>
-    /// Null while a snapshot is being switched to, and in a replica whose store is damaged. Only its published members
-    /// may be read outside the apply worker.
+    /// The state machine, or null while a snapshot is being installed or if the store is corrupt. Only its published
+    /// members may be read outside the apply worker.
     /// </summary>
     public GroupStateMachine? Machine { get => Volatile.Read(ref _machine); set =>
         Volatile.Write(ref _machine, value); }
@@ -60,14 +61,16 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     public ReplicaStatistics Statistics { get => Volatile.Read(ref _statistics); set =>
         Volatile.Write(ref _statistics, value); }
 
-    /// <summary>How often it has become the group's leader.</summary>
+    /// <summary>How often the replica has become the group's leader.</summary>
     public long TimesLed { get => Volatile.Read(ref _timesLed); set => Volatile.Write(ref _timesLed, value); }
 
-    /// <summary>The group's other members when this one led last.</summary>
+    /// <summary>
+    /// The status of the group's other members, as of the last time that this replica was the leader.
+    /// </summary>
     public IReadOnlyList<FollowerStatus> Followers { get => Volatile.Read(ref _followers); set =>
         Volatile.Write(ref _followers, value); }
 
-    /// <summary>Why this replica serves no more; null while it does.</summary>
+    /// <summary>The reason why this replica has stopped, or null while it is running.</summary>
     public string? StoppedReason { get => Volatile.Read(ref _stoppedReason); set =>
         Volatile.Write(ref _stoppedReason, value); }
 
@@ -93,61 +96,63 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// <summary>The size of the batches that wait to be proposed.</summary>
     public long QueuedBytes => Volatile.Read(ref _queuedBytes);
 
-    /// <summary>How far a RaftSnapshot is that is on its way here, in words; null: none is.</summary>
+    /// <summary>A description of the progress of an incoming Raft snapshot, or null if there is none.</summary>
     public string? Receiving { get => Volatile.Read(ref _receiving); set => Volatile.Write(ref _receiving, value); }
 
     /// <summary>Set on a leader while a hand-off slows the writers of one of its ranges.</summary>
     public WriteThrottle? Throttle { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Who is to be woken when something was applied, because it is watched; null: nobody.</summary>
+    /// <summary>The worker to wake after entries were applied, or null if the replica has no watches.</summary>
     public IWakeup? Watching { get => Volatile.Read(ref _watching); set => Volatile.Write(ref _watching, value); }
 
     /// <summary>
-    /// Until when the leader lease holds; zero when there is none. Written before any message that gives leadership
-    /// away.
+    /// The expiry of the leader lease, or zero if there is no lease. It is updated before any message that transfers
+    /// leadership is sent.
     /// </summary>
     public MonotonicTime LeaseUntil { get => new(Volatile.Read(ref _leaseUntil)); set =>
         Volatile.Write(ref _leaseUntil, value.Nanoseconds); }
 
     /// <summary>
-    /// Published before anything that tells another node or a caller of it: a client that has seen a write's outcome
-    /// finds it at or below this.
+    /// The commit index. It is published before any other node or caller learns of it, so it includes every write whose
+    /// outcome a client has seen.
     /// </summary>
     public LogIndex Commit { get => new(Volatile.Read(ref _commit)); set => Volatile.Write(ref _commit, value.Value); }
 
     public LogIndex Last { get => new(Volatile.Read(ref _last)); set => Volatile.Write(ref _last, value.Value); }
 
-    /// <summary>Of the entry at <see cref="Last"/>.</summary>
+    /// <summary>The term of the entry at <see cref="Last"/>.</summary>
     public Term LastTerm { get => new(Volatile.Read(ref _lastTerm)); set =>
         Volatile.Write(ref _lastTerm, value.Value); }
 
     public LogIndex First { get => new(Volatile.Read(ref _first)); set => Volatile.Write(ref _first, value.Value); }
 
-    /// <summary>The state that readers see has applied at least this.</summary>
+    /// <summary>A lower bound for the applied index of the state that readers see.</summary>
     public LogIndex Applied { get => new(Volatile.Read(ref _applied)); set =>
         Volatile.Write(ref _applied, value.Value); }
 
-    /// <summary>Entries up to here were written to this node's WAL: a checkpoint never covers more.</summary>
+    /// <summary>The last index that is durable in this node's WAL. A checkpoint never includes later entries.</summary>
     public LogIndex Durable { get => new(Volatile.Read(ref _durable)); set =>
         Volatile.Write(ref _durable, value.Value); }
 
     /// <summary>
-    /// The applied state holds everything that was committed anywhere at this time of this node's clock. Grows only.
+    /// The applied state includes everything that the group had committed at this time, measured with this node's
+    /// clock. The value only increases.
     /// </summary>
     public MonotonicTime FreshSince => new(Volatile.Read(ref _freshSince));
 
-    /// <summary>
-    /// Since this node's start the applied state has held, at one time, everything that was committed.
-    /// </summary>
+    /// <summary>Whether the replica has been up to date with its group at least once since the node started.</summary>
     public bool HasCaughtUp => FreshSince.Nanoseconds != long.MinValue;
 
     /// <summary>Whether the replica had no term and no log when it started.</summary>
     public bool StartedEmpty { get; init; }
 
-    /// <summary>Until then it takes no snapshot: a start reads a state without a term as lost votes.</summary>
+    /// <summary>
+    /// Whether the replica has persisted a term. Until then it accepts no snapshot, because a restart interprets state
+    /// without a term as lost votes.
+    /// </summary>
     public bool HasStoredTerm { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Group time minus this node's own time, microseconds, as the loop last saw it.</summary>
+    /// <summary>The group time minus this node's time, in microseconds, as last published by the loop.</summary>
     public long GroupTimeOffset { get => Volatile.Read(ref _groupTimeOffset); set =>
         Volatile.Write(ref _groupTimeOffset, value); }
 
@@ -166,8 +171,9 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     }
 
     /// <summary>
-    /// Counts a batch against the queue's limit; false, and nothing counted, when it would exceed it. A batch that
-    /// only an etcd keyspace accepts may be larger than the limit itself, so it needs only a queue that is not full.
+    /// Reserves queue space for a batch. Returns false and reserves nothing if the batch would exceed the limit. An
+    /// etcd keyspace accepts batches that may be larger than the limit itself, so such a batch is admitted whenever the
+    /// queue is not full.
     /// </summary>
     public bool TryQueue(WriteBatch batch, long bytesMax)
     {
@@ -216,12 +222,12 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
         };
 }
 
-/// <summary>Counts that status shows, published by the apply worker.</summary>
-/// <param name="Applied">The index at which all of these were taken, so that hashes of two replicas can be
+/// <summary>The statistics that the apply worker publishes for the status.</summary>
+/// <param name="Applied">The index at which all values were taken, so that the hashes of two replicas can be
 /// compared.</param>
-/// <param name="StateHash">Of the state at that index.</param>
-/// <param name="Sessions">Client sessions that it holds.</param>
-/// <param name="Alarm">Its hash has differed from another replica's.</param>
+/// <param name="StateHash">The hash of the state at that index.</param>
+/// <param name="Sessions">The number of client sessions.</param>
+/// <param name="Alarm">Set if the state hash has differed from another replica's.</param>
 internal sealed record ReplicaStatistics(LogIndex Applied, ulong StateHash, int Sessions, string? Alarm)
 {
     public static readonly ReplicaStatistics None = new(LogIndex.None, 0, 0, null);

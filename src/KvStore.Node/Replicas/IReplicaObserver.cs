@@ -3,25 +3,26 @@ using KvStore.Raft;
 namespace KvStore.Node.Replicas;
 
 /// <summary>
-/// Sees what the replicas of a node log and apply, so that simulation can check it with rules of its own. Called on the
-/// worker that does it, in the order in which it is done; it must be quick and must not throw. A server has none.
+/// Observes the entries that a node's replicas log and apply, so that the simulator can check its invariants. Each
+/// method is called on the worker that does the work, in order, and must be quick and must not throw. A production
+/// server has no observer.
 /// </summary>
 internal interface IReplicaObserver
 {
-    /// <summary>A replica begins to run with this durable state.</summary>
+    /// <summary>Called when a replica starts with this durable state.</summary>
     void Started(GroupReplica replica, RaftStart start);
 
     /// <summary>
-    /// Entries on their way to the WAL: the first one takes the place of all that was logged at and after its index.
+    /// Called when entries are submitted to the WAL. They replace all logged entries from the first entry's index on.
     /// </summary>
     void Logged(GroupReplica replica, IReadOnlyList<Entry> entries);
 
-    /// <summary>The log begins anew behind an installed RaftSnapshot.</summary>
+    /// <summary>Called when the log is reset to begin after an installed Raft snapshot.</summary>
     void Reset(GroupReplica replica, LogIndex index, Term term);
 
-    /// <summary>An entry was applied; the hash over effects after it.</summary>
+    /// <summary>Called after an entry was applied, with the resulting state hash.</summary>
     void Applied(GroupReplica replica, Entry entry, ulong hash);
 
-    /// <summary>The state machine was switched to an installed RaftSnapshot.</summary>
+    /// <summary>Called when the state machine has switched to an installed Raft snapshot.</summary>
     void Switched(GroupReplica replica, LogIndex applied, ulong hash);
 }

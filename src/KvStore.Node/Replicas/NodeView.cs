@@ -5,8 +5,7 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Replicas;
 
 /// <summary>
-/// The replicas of a node and the newest cluster map that it knows: immutable, so that requests look things up without
-/// a lock.
+/// The replicas of a node and the newest cluster map that it knows. The view is immutable, so lookups take no lock.
 /// </summary>
 internal sealed class NodeView
 {
@@ -19,22 +18,23 @@ internal sealed class NodeView
 
     public ClusterMap? Map { get; }
 
-    /// <summary>In order of their groups.</summary>
+    /// <summary>The replicas, ordered by group id.</summary>
     public IEnumerable<GroupReplica> Replicas =>
         field ??= [.. _replicas.Values.Select(pair => pair.Replica).OrderBy(replica => replica.Group)];
 
     public GroupReplica? Find(GroupId group) => _replicas.TryGetValue(group, out var found) ? found.Replica : null;
 
-    /// <summary>Null also for a replica whose store is damaged.</summary>
+    /// <summary>Returns null if the node has no replica of the group, or if the replica's store is corrupt.</summary>
     public ReplicaApplier? FindApplier(GroupId group) =>
         _replicas.TryGetValue(group, out var found) ? found.Applier : null;
 
     /// <summary>
-    /// Where a request for a group's leader goes, a caller's and a node's own alike. Where no replica runs that would
-    /// hear of a leader, to the group's other nodes in turn, for one of them may know; where one does, nobody is asked
-    /// by guess: what gets no answer may have been proposed. None: nowhere at the moment.
+    /// Returns the node that should receive a request for the group's leader, or none if there is currently no such
+    /// node. This applies to both client requests and the node's own calls. Without a running local replica, successive
+    /// attempts cycle through the group's other nodes, because one of them may know the leader. With a running replica,
+    /// this method never guesses, because an unanswered request may have been proposed.
     /// </summary>
-    /// <param name="hint">Who leads as the last refusal said; none: it did not say.</param>
+    /// <param name="hint">The leader named in the last rejection, or none.</param>
     public NodeId NodeToAsk(GroupId group, NodeId self, NodeId hint, int attempt)
     {
         if (hint != NodeId.None) return hint;

@@ -4,7 +4,7 @@ using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Node.Replicas;
 
-/// <summary>What a request hears whose range and epoch are not what this group owns.</summary>
+/// <summary>Builds the errors for requests whose range or epoch does not match a range that the group owns.</summary>
 internal static class Ownership
 {
     public static NodeError Refusal(GroupReplica replica, OwnedRange? owned, RangeRoute route, ClusterMap? map)
@@ -39,7 +39,7 @@ internal static class Ownership
         : MovingRoutes.FindPromised(map, route) is not null ? MovingRoutes.StillMoving(route)
         : new NodeError(NodeErrorCode.EpochNotMatch, $"range {route.Range} is not in this node's cluster map");
 
-    /// <summary>Whether the route is from before a move, so that the range's new leader could only refuse it.</summary>
+    /// <summary>Whether the route predates a move, in which case the range's new leader would reject it.</summary>
     public static bool HasMoved(RangeDescriptor range, RangeRoute route) => range.Epoch > Math.Max(route.Epoch, 1);
 
     public static NodeError Replaced(ClusterMap map, RangeRoute route, RangeDescriptor successor) =>

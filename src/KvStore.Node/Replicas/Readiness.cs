@@ -3,7 +3,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Replicas;
 
-/// <summary>Whether a node serves, in words.</summary>
+/// <summary>Determines whether a node is ready to serve requests, and describes the reason if it is not.</summary>
 internal static class Readiness
 {
     /// <summary>A replica proves its freshness once per <see cref="NodeOptions.RecoveryPointInterval"/>.</summary>
@@ -18,10 +18,11 @@ internal static class Readiness
         && replica.Machine is { Reconciliation.BlocksRequests: false } && now - replica.FreshSince <= LagMax;
 
     /// <summary>
-    /// Null when the node has the map, all its replicas run, know a leader, have caught up since the start, and hold
-    /// the ranges that the map gives to their groups: whoever restarts one node after the other and waits for each
-    /// keeps two of three that can go on at once. Read replicas do not count, because the loss of their group's region
-    /// must not take a node with other keyspaces out of its load balancer.
+    /// Returns the reason why the node is not ready, or null if it is. A ready node has the map, and all its replicas
+    /// are running, know a leader, have caught up since the start, and have the ranges that the map assigns to their
+    /// groups. A rolling restart that waits for each node to be ready therefore always leaves two of three replicas up
+    /// to date. Read replicas do not count, because the loss of their group's region must not take a node with other
+    /// keyspaces out of its load balancer.
     /// </summary>
     public static string? Reason(NodeId self, NodeView view)
     {

@@ -5,17 +5,19 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Replicas;
 
 /// <summary>
-/// On which node each replica lives: from the cluster map, before there is one from the founders, and from what
-/// replicas say themselves. Thread-safe.
+/// Maps each replica to its node. The sources are the cluster map, the list of initial members (until there is a map),
+/// and the replicas' own messages. Thread-safe.
 /// </summary>
 internal sealed class ReplicaAddresses
 {
     /// <summary>
-    /// A few replicas a group, replaced whole: every message asks, and hardly any tells something new.
+    /// A small copy-on-write array per group, because every message needs a lookup and changes are rare.
     /// </summary>
     private readonly ConcurrentDictionary<GroupId, (ReplicaId Replica, NodeId Node)[]> _groups = new();
 
-    /// <summary>None when unknown: what is meant for that replica is dropped.</summary>
+    /// <summary>
+    /// Returns the replica's node, or none if it is unknown. Messages for an unknown replica are dropped.
+    /// </summary>
     public NodeId NodeOf(GroupId group, ReplicaId replica)
     {
         if (!_groups.TryGetValue(group, out var known)) return NodeId.None;

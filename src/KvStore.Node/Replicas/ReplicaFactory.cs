@@ -43,7 +43,8 @@ internal sealed class ReplicaFactory(
         }
         catch (RecordDamagedException damage) when (damage.IsRepairedByReopening)
         {
-            // The search for keys with a lease or a TTL is the first to read the index pages.
+            // The search for keys with a lease or a TTL is the first operation that reads the index pages, so it may
+            // find them corrupt.
             store.Dispose();
             store = GroupStore.Open(
                 services.FileSystem, directory.Group(group), services.RecordStoresOf(group), logger);
@@ -175,7 +176,8 @@ internal sealed class ReplicaFactory(
         Group = group, Self = id, Seed = random.Next(), HeartbeatInterval = options.HeartbeatInterval,
         CommitWaitsForTick = true, ElectionTimeoutMin = options.ElectionTimeoutMin,
         ElectionTimeoutMax = options.ElectionTimeoutMax, ClockDriftMax = options.ClockDriftMax,
-        // The proposal queue waits at GroupBytes. Its last entry may hold a large batch and a large group command.
+        // The proposal queue pauses at GroupBytes. The entry that crosses this limit may contain a large batch and a
+        // large group command.
         UncommittedBytesMax = options.Memory.GroupBytes + 2L * CommandLimits.Highest.LargestBatch,
         UnappliedBytesMax = options.Memory.GroupBytes,
         ApplyingBytesMax = options.Memory.GroupBytes / 2, InFlightBytesMax = options.Memory.GroupBytes / 4,

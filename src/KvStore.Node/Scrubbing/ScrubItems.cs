@@ -34,7 +34,9 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
 
     private readonly Dictionary<string, TextFileScrub> _textFiles = [];
 
-    /// <summary>In order of their names. An item keeps its target for as long as its data exists.</summary>
+    /// <summary>
+    /// Returns all items, ordered by name. An item keeps the same target for as long as its data exists.
+    /// </summary>
     public List<ScrubItem> All()
     {
         List<ScrubItem> items =

@@ -1,9 +1,11 @@
 namespace KvStore.Node.Scrubbing;
 
-/// <summary>What the scrubber has published for other threads.</summary>
+/// <summary>The status that the scrubber publishes for other threads.</summary>
 internal sealed record ScrubStatus(ScrubProgress Progress)
 {
-    /// <summary>Of the current pass, or of the last one. They count from the start of the process at most.</summary>
+    /// <summary>
+    /// The total for the current pass, or for the last pass. Work from before the process started is not included.
+    /// </summary>
     public long PassBytes { get; init; }
 
     /// <inheritdoc cref="PassBytes"/>

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Scrubbing;
 
 /// <summary>
-/// Verifies all stored data of a node in passes, one small step per turn, and repeats the repair of each corrupt file
-/// until it verifies or is gone (docs/operating/corruption.md).
+/// Verifies all stored data of a node in passes, one small step per iteration. It repeats the repair of each corrupt
+/// file until the file passes verification or no longer exists (docs/operating/corruption.md).
 /// </summary>
 internal sealed class Scrubber : NodeWorker
 {
@@ -17,7 +17,10 @@ internal sealed class Scrubber : NodeWorker
     private const int AttemptsMax = 3;
     private const string UnreadableRemedy = "Check the disk, the permissions and the limit on open files.";
 
-    /// <summary>A scrub is not urgent, so it gets only this part of the minimum rate that copies need.</summary>
+    /// <summary>
+    /// Scrubbed bytes count this many times against the background budget. A scrub is not urgent, so it gets only a
+    /// fraction of the minimum rate that copies need.
+    /// </summary>
     private const long BudgetFactor = 5;
 
     private static readonly TimeSpan StartDelay = TimeSpan.FromSeconds(5), SaveInterval = TimeSpan.FromSeconds(5);
@@ -31,12 +34,17 @@ internal sealed class Scrubber : NodeWorker
     private readonly ILogger _logger;
     private readonly List<(ScrubItem Item, long Position, string Path)> _unrepaired = [];
     private volatile ScrubStatus _status;
-    /// <summary>Requests are numbered from 1. One is open while it is above <see cref="_served"/>.</summary>
+    /// <summary>
+    /// The number of the newest request, starting at 1. A request is pending while its number is above
+    /// <see cref="_served"/>.
+    /// </summary>
     private long _requested;
     private long _served;
     /// <summary>The request that the current pass started for.</summary>
     private long _serving;
-    /// <summary>Where the current item ended when the pass reached it, so that writes cannot prolong a pass.</summary>
+    /// <summary>
+    /// The end of the current item when the pass reached it. The pass stops there, so that writes cannot prolong it.
+    /// </summary>
     private (IScrubTarget? Target, long End) _limit;
     private int _failedAttempts;
     private MonotonicTime _nextStep;
@@ -68,7 +76,7 @@ internal sealed class Scrubber : NodeWorker
 
     private ScrubProgress Progress { get => _status.Progress; set => _status = _status with { Progress = value }; }
 
-    /// <summary>From any thread: starts a complete pass, or joins a requested one that is still running.</summary>
+    /// <summary>Starts a complete pass, or joins a requested pass that is still running. Thread-safe.</summary>
     /// <returns>The number to pass to <see cref="IsServed"/>.</returns>
     public long Request()
     {
@@ -96,12 +104,15 @@ internal sealed class Scrubber : NodeWorker
         return _nextStep = now + Step(Progress.Item, now);
     }
 
-    /// <summary>Callers poll, and find the node stopped.</summary>
+    /// <summary>There are no callers to fail, because they poll and will see that the node has stopped.</summary>
     protected override void Abandon(NodeError error)
     {
     }
 
-    /// <summary>A start in the future means that the clock was set back.</summary>
+    /// <summary>
+    /// Whether a scheduled pass is due. A start time in the future means that the clock was set back, and also makes a
+    /// pass due.
+    /// </summary>
     private bool IsDue => Options.Interval > TimeSpan.Zero
         && UnixTime - Progress.Started is var age && (age < 0 || age >= Options.Interval.TotalSeconds);
 

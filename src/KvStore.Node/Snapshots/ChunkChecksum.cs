@@ -6,8 +6,9 @@ using KvStore.Node.Peer;
 namespace KvStore.Node.Snapshots;
 
 /// <summary>
-/// CRC32C of a snapshot chunk: over stream id, number, term, done (u64 each, little endian), the serialized state if
-/// there is one, then for each record stay, revision, sub (u64 each), the length of its bytes (u64) and the bytes.
+/// Computes the CRC32C of a snapshot chunk. The input is the stream id, number, term and done flag (u64 each, little
+/// endian), followed by the serialized state if there is one. Each record then adds its range incarnation, revision,
+/// sub-revision and length (u64 each), and its bytes.
 /// </summary>
 internal static class ChunkChecksum
 {

@@ -7,18 +7,18 @@ namespace KvStore.Node.Snapshots;
 /// Limits the rate at which a node sends snapshots and moving ranges, together. They obey both the configured limit and
 /// the node's background budget. Thread-safe.
 /// </summary>
-/// <param name="bytesPerSecondMax">0: no limit.</param>
+/// <param name="bytesPerSecondMax">The configured limit, or 0 for no limit.</param>
 /// <param name="admission">The background budget.</param>
 internal sealed class CopyPace(long bytesPerSecondMax, BackgroundAdmission admission)
 {
-    /// <summary>So much of a pause is made up for: a busy worker comes late.</summary>
+    /// <summary>The longest delay that later chunks may make up for, because a busy worker sends late.</summary>
     private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
     private MonotonicTime _withinLimit;
     private long _next;
 
-    /// <summary>When the next chunk may leave.</summary>
+    /// <summary>The earliest time at which the next chunk may be sent.</summary>
     public MonotonicTime Next => new(Volatile.Read(ref _next));
 
     /// <summary>Whether a limit is configured.</summary>

@@ -7,7 +7,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Snapshots;
 
-/// <summary>A RaftSnapshot being received, chunk after chunk in order, into a store of its own.</summary>
+/// <summary>A Raft snapshot that is being received. Its chunks are written in order into a new store.</summary>
 internal sealed class IncomingSnapshot : IDisposable
 {
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
@@ -25,7 +25,7 @@ internal sealed class IncomingSnapshot : IDisposable
         CreateRanges();
     }
 
-    /// <summary>Of the newest part.</summary>
+    /// <summary>The group state from the newest part of the stream.</summary>
     public GroupState State { get; private set; }
     public NodeId Node { get; }
     public SnapshotChunk LastChunk { get; private set; }
@@ -34,7 +34,7 @@ internal sealed class IncomingSnapshot : IDisposable
     /// <summary>The number of the next chunk.</summary>
     public ulong Expected { get; private set; }
 
-    /// <summary>Complete, and on its way to become the replica's state.</summary>
+    /// <summary>Whether the snapshot is complete and is being installed as the replica's state.</summary>
     public bool IsInstalling { get; set; }
 
     public ulong StreamId => LastChunk.StreamId;
@@ -42,10 +42,10 @@ internal sealed class IncomingSnapshot : IDisposable
     public Term Term => new(LastChunk.Term);
     public LogIndex Index => new(State.AppliedIndex);
 
-    /// <summary>Of records that were announced.</summary>
+    /// <summary>The announced record bytes that have not arrived yet.</summary>
     public long BytesLeft => Math.Max(0, _bytesExpected - _bytes);
 
-    /// <summary>True when this was the last chunk.</summary>
+    /// <summary>Stores the next chunk. Returns true if it was the last chunk.</summary>
     public bool Add(SnapshotChunk chunk, MonotonicTime now)
     {
         Invariant.That(chunk.Number == Expected);
@@ -71,13 +71,13 @@ internal sealed class IncomingSnapshot : IDisposable
         return chunk.Done;
     }
 
-    /// <summary>How far it is, in words.</summary>
+    /// <summary>A description of the progress, for operators.</summary>
     public string Progress => _bytesExpected == 0 || _bytes >= _bytesExpected
         ? string.Create(CultureInfo.InvariantCulture, $"{_bytes >> 20} MiB from node {Node}")
         : string.Create(CultureInfo.InvariantCulture,
             $"{100 * _bytes / _bytesExpected} % of {(_bytesExpected >> 20) + 1} MiB from node {Node}");
 
-    /// <summary>It is time to write <see cref="Progress"/> into the log.</summary>
+    /// <summary>Returns true when it is time to log <see cref="Progress"/> again.</summary>
     public bool IsLogDue(MonotonicTime now)
     {
         if (now - _loggedAt < LogInterval) return false;
@@ -85,7 +85,9 @@ internal sealed class IncomingSnapshot : IDisposable
         return true;
     }
 
-    /// <summary>Makes the received store the group's current one, durably. The old one is closed.</summary>
+    /// <summary>
+    /// Durably makes the received store the group's current store. The old store must already be closed.
+    /// </summary>
     public GroupStore Commit()
     {
         var stays = State.Ranges.Select(range => new Stay(range.Stay)).ToHashSet();
@@ -100,7 +102,10 @@ internal sealed class IncomingSnapshot : IDisposable
         return _install.Commit(State.ToByteArray());
     }
 
-    /// <summary>The store treats the order as an invariant, and a peer's bytes must not break one.</summary>
+    /// <summary>
+    /// Validates the order of records. The store asserts that order, and data from a peer must not trigger an
+    /// assertion.
+    /// </summary>
     private void CheckOrder(SnapshotRecord record)
     {
         var (stay, position) = (new Stay(record.Stay), (record.Revision, record.Sub));

@@ -10,18 +10,22 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Snapshots;
 
 /// <summary>
-/// One RaftSnapshot on its way to a follower: the records of pinned range snapshots and the state of one applied index,
-/// in chunks. A <see cref="FlightWindow"/> limits the chunks in flight. The follower names the next chunk that it
-/// wants, and lost chunks are sent again. If a part has taken long, the writes since then follow in another part, so
-/// that the log need not hold them.
+/// A Raft snapshot that is being sent to a follower in chunks. It consists of the records of pinned range snapshots and
+/// the state at one applied index. A <see cref="FlightWindow"/> limits the chunks in flight. The follower acknowledges
+/// with the number of the next chunk that it expects, and lost chunks are sent again. If sending a part took a long
+/// time, the writes made meanwhile follow in another part, so that the log need not retain them.
 /// </summary>
 internal sealed class OutgoingSnapshot : IDisposable
 {
     private const int ChunkBytes = 256 << 10;
     private const int ChunksUnderWayMin = 4;
-    /// <summary>The log bridges what was written in a shorter time.</summary>
+    /// <summary>
+    /// If a part took less than this time, no further part follows, and the follower catches up from the log.
+    /// </summary>
     private static readonly TimeSpan PartMin = TimeSpan.FromMilliseconds(250);
-    /// <summary>Writes that are faster than the stream cannot be caught up with.</summary>
+    /// <summary>
+    /// The maximum number of parts. Without it, a stream that is slower than the writes would never end.
+    /// </summary>
     private const int PartsMax = 20;
 
     private readonly GroupReplica _replica;
@@ -55,30 +59,33 @@ internal sealed class OutgoingSnapshot : IDisposable
     public MonotonicTime LastProgress { get; private set; }
     public MonotonicTime LastSent { get; private set; }
 
-    /// <summary>The follower can take further parts, as it says with each answer.</summary>
+    /// <summary>Whether the follower accepts further parts. It reports this in every acknowledgement.</summary>
     public bool FollowerTakesMore { get; set; }
 
-    /// <summary>A part was read, and the next one is to be pinned: see <see cref="Continue"/>.</summary>
+    /// <summary>
+    /// Whether the current part has been read and the next part must be pinned (see <see cref="Continue"/>).
+    /// </summary>
     public bool WantsMore { get; private set; }
 
     /// <summary>
-    /// What the present part was read from, in order of the stays. Any thread, while this <see cref="WantsMore"/>.
+    /// The range snapshots of the current part, ordered by range incarnation. Any thread may read them while
+    /// <see cref="WantsMore"/> is true.
     /// </summary>
     public IReadOnlyList<RangeSnapshot> Ranges => _ranges;
 
-    /// <summary>Another chunk could be under way.</summary>
+    /// <summary>Whether another chunk is available and the window has room for it.</summary>
     public bool HasMoreToSend => _window.HasRoom && (_presumedLost.Count > 0 || (!_done && !WantsMore));
 
-    /// <summary>The size of the oldest chunk under way. One large record can make it several mebibytes.</summary>
+    /// <summary>The size of the oldest chunk in flight. One large record can make it several mebibytes.</summary>
     public long AwaitedBytes => _underWay.TryPeek(out var oldest) ? oldest.Flight.Bytes : 0;
 
-    /// <summary>The follower has everything and has switched to it.</summary>
+    /// <summary>Whether the follower has received all chunks and installed the snapshot.</summary>
     public bool IsAcknowledged => _done && _underWay.Count + _presumedLost.Count == 0;
 
-    /// <summary>The follower has taken all chunks before <paramref name="wanted"/>.</summary>
+    /// <summary>Records that the follower has received all chunks before <paramref name="wanted"/>.</summary>
     /// <param name="wanted">The number of the follower's next chunk.</param>
     /// <param name="distance">See <see cref="RoundTrips.LongDistance"/>.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="now">The current time.</param>
     public void Acknowledge(ulong wanted, TimeSpan distance, MonotonicTime now)
     {
         while (_underWay.TryPeek(out var sent) && sent.Chunk.Number < wanted)
@@ -124,10 +131,11 @@ internal sealed class OutgoingSnapshot : IDisposable
 
     private static int BytesOf(SnapshotChunk chunk) => chunk.Records.Sum(record => record.Record.Length);
 
-    /// <param name="state">As of now.</param>
-    /// <param name="ranges">The same moment's ranges, and the records of each that the follower has not been
-    /// sent.</param>
-    /// <param name="now">The time.</param>
+    /// <summary>Starts the next part of the stream.</summary>
+    /// <param name="state">The current group state.</param>
+    /// <param name="ranges">The ranges at the same applied index, each with the records that have not been sent
+    /// yet.</param>
+    /// <param name="now">The current time.</param>
     public void Continue(GroupState state,
         IReadOnlyList<(RangeSnapshot Range, IEnumerable<(RecordId Id, byte[] Record)> Records)> ranges,
         MonotonicTime now)

@@ -16,21 +16,31 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Snapshots;
 
 /// <summary>
-/// Takes RaftSnapshots into a new store beside the current one and switches to it. The order makes every crash safe:
-/// (1) records are written to a directory that nothing names; (2) the apply worker stops applying; (3) the old store is
-/// closed, the new one checkpointed together with its state, read back, and CURRENT switched: from here on a restart
-/// begins with the snapshot, and since its state says <c>installed</c>, a log that ends behind it is discarded; (4) the
-/// apply worker goes on with the new state; (5) the core is told, and with its next batch the WAL's log of the group is
-/// reset. All of it happens on the background worker unless it says otherwise.
+/// Receives a Raft snapshot into a new store beside the current store, and then switches to it. Everything runs on the
+/// background worker unless stated otherwise.
 /// </summary>
+/// <remarks>
+/// The order of the steps makes a crash safe at any point:
+/// <list type="number">
+/// <item>The records are written to a directory that nothing refers to yet.</item>
+/// <item>The apply worker stops applying entries.</item>
+/// <item>The old store is closed. The new store is checkpointed with its state and read back, and CURRENT is switched
+/// to it. From now on, a restart begins with the snapshot. The state is marked <c>installed</c>, so the restart
+/// discards a log that ends before the snapshot.</item>
+/// <item>The apply worker resumes with the new state.</item>
+/// <item>The Raft core is informed, and its next batch resets the group's log in the WAL.</item>
+/// </list>
+/// </remarks>
 internal sealed class SnapshotReceiver
 {
-    /// <summary>Longer than a sender waits for an answer.</summary>
+    /// <summary>
+    /// An idle stream is dropped after this time, which is longer than a sender waits for an acknowledgement.
+    /// </summary>
     private static readonly TimeSpan AbandonAfter = TimeSpan.FromMinutes(6);
-    /// <summary>A stream from another node has to wait until the present one has been silent for so long.</summary>
+    /// <summary>A stream from another node must wait until the current stream has been idle for this long.</summary>
     private static readonly TimeSpan SilentAfter = TimeSpan.FromSeconds(3);
 
-    /// <summary>Even the smallest records take this many times the memory that their index does.</summary>
+    /// <summary>The minimum ratio of record bytes to index memory, which holds even for the smallest records.</summary>
     private const int RecordBytesPerIndexByte = 2;
 
     private readonly BackgroundWorker _background;
@@ -41,12 +51,14 @@ internal sealed class SnapshotReceiver
     private readonly DiskRoom _room;
     private readonly ILogger _logger;
     private readonly SortedDictionary<GroupId, (IncomingSnapshot Stream, GroupReplica Replica)> _streams = [];
-    /// <summary>The streams that wait for their turn. They get no answer, so their senders repeat them.</summary>
+    /// <summary>
+    /// The streams that wait for other streams to finish. They are not acknowledged, so their senders repeat them.
+    /// </summary>
     private readonly Dictionary<GroupId, ulong> _waiting = [];
 
     private enum Verdict { Taken, Refused, Held }
 
-    /// <summary>Called when a group's old store has no user left.</summary>
+    /// <summary>Called when a group's old store is no longer in use.</summary>
     public Action<GroupId>? Replaced { get; init; }
 
     public required MemoryPressure Memory { get; init; }
@@ -61,12 +73,13 @@ internal sealed class SnapshotReceiver
 
     public void Take(SnapshotChunk chunk, ReplicaApplier applier, NodeId from)
     {
-        // It may have been removed since the chunk arrived, and its directory be another replica's.
+        // The replica may have been removed since the chunk arrived, and its directory may now belong to another
+        // replica.
         if (applier.Replica.StoppedReason is not null) return;
         var group = applier.Replica.Group;
         if (ChunkChecksum.Of(chunk) != chunk.Crc)
         {
-            // The sender sends again what is not acknowledged.
+            // The sender repeats every chunk that is not acknowledged.
             NodeLog.SnapshotRefused(_logger, group,
                 $"chunk {chunk.Number} of stream {chunk.StreamId} fails its checksum");
             return;
@@ -75,8 +88,8 @@ internal sealed class SnapshotReceiver
         if (stream is { IsInstalling: true }) return;
         if (stream?.StreamId != chunk.StreamId)
         {
-            // Not answered, a stream of a new leader is offered again and again, until this one has come to its end or
-            // stands still.
+            // Without an acknowledgement, a new leader keeps offering its stream until the current stream has finished
+            // or stalled.
             if (stream is not null
                 && (stream.Node == from
                     ? stream.Term.Value > chunk.Term : _time.Now - stream.LastChunkAt < SilentAfter))
@@ -85,8 +98,8 @@ internal sealed class SnapshotReceiver
             stream = Begin(chunk, applier, from);
             if (stream is null)
             {
-                // A leader that never heard of the installation, because the answer was lost or its follower started
-                // anew, has to learn of it here: without writes it has no newer state to send.
+                // The leader may not know that the snapshot was installed, because the acknowledgement was lost or this
+                // node restarted. It must be told here, because without writes it has no newer state to send.
                 Acknowledge(chunk, from, chunk.Number, IsHeld(chunk, applier) ? Verdict.Held : Verdict.Refused);
                 return;
             }
@@ -132,8 +145,8 @@ internal sealed class SnapshotReceiver
     }
 
     /// <summary>
-    /// Each new store has its own index beside the old one. If they might not fit together, the streams take turns,
-    /// because each would otherwise be dropped before its end.
+    /// Each new store has its own index in addition to the old store's. If the indexes might not fit into memory
+    /// together, the streams run one at a time, because each would otherwise be dropped before it completes.
     /// </summary>
     private bool MustWaitForOthers(GroupId group, SnapshotChunk chunk)
     {
@@ -146,7 +159,7 @@ internal sealed class SnapshotReceiver
             && _waiting.TryAdd(group, chunk.StreamId);
     }
 
-    /// <summary>The new store lies beside the old one until it is whole.</summary>
+    /// <summary>Checks memory and disk space. The new store exists beside the old store until it is complete.</summary>
     private bool HasRoom(GroupId group, long bytes)
     {
         if (Memory.Level >= MemoryLevel.NearlyFull && group != GroupId.Meta)
@@ -160,7 +173,10 @@ internal sealed class SnapshotReceiver
         return false;
     }
 
-    /// <summary>False for a chunk that does not say which entry the snapshot is of.</summary>
+    /// <summary>
+    /// Whether the replica has already applied the snapshot's index. Returns false for a chunk that does not include
+    /// the index.
+    /// </summary>
     private static bool IsHeld(SnapshotChunk chunk, ReplicaApplier applier) =>
         chunk.State is { } state && new LogIndex(state.AppliedIndex) <= applier.Replica.Applied;
 
@@ -173,7 +189,7 @@ internal sealed class SnapshotReceiver
         {
             if (detached.Replica.StoppedReason is not null || detached.Machine.Applied >= stream.Index)
             {
-                // Stopped meanwhile, or entries came after all and went further than the snapshot.
+                // In the meantime, the replica has stopped, or has caught up with the snapshot from the log.
                 _background.Post(() => End(stream, detached, Verdict.Refused));
                 return;
             }
@@ -205,7 +221,7 @@ internal sealed class SnapshotReceiver
     }
 
     /// <summary>
-    /// Background worker: what is on its way to a replica that was removed is of no use, and its directory goes.
+    /// Drops the incoming snapshot of a removed replica and deletes its directory. Call it on the background worker.
     /// </summary>
     public void Forget(GroupId group)
     {
@@ -221,7 +237,7 @@ internal sealed class SnapshotReceiver
 
     private void Drop(IncomingSnapshot stream, GroupReplica replica)
     {
-        // A removal drops it while it waits for its turn to be installed.
+        // The removal of the replica may already have dropped the stream while it was queued for installation.
         if (_streams.GetValueOrDefault(replica.Group).Stream != stream) return;
         _streams.Remove(replica.Group);
         replica.Receiving = null;

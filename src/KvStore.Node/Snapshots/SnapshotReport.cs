@@ -2,9 +2,9 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Snapshots;
 
-/// <summary>How the streaming of a RaftSnapshot to a follower ended.</summary>
+/// <summary>The outcome of sending a Raft snapshot to a follower.</summary>
 internal sealed record SnapshotReport(ReplicaId To, SnapshotOutcome Outcome, LogIndex Index);
 
-/// <summary>A received RaftSnapshot whose state the replica has switched to.</summary>
+/// <summary>A received Raft snapshot that the replica has installed.</summary>
 internal sealed record InstalledSnapshot(SnapshotMetadata Metadata, ReplicaId From, Term SenderTerm,
     ulong GroupTimeMicroseconds);

@@ -14,9 +14,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Snapshots;
 
 /// <summary>
-/// Streams RaftSnapshots to followers whose entries are no longer in the log: for as long as the follower takes them,
-/// few at a time. A stream goes on when its sender no longer leads, since what it carries is committed. All but
-/// <see cref="Start"/> happens on the background worker.
+/// Streams Raft snapshots to followers that need entries which are no longer in the log. Only a few streams run at a
+/// time, each for as long as its follower accepts chunks. A stream continues after its sender has lost leadership,
+/// because its content is committed. Except for <see cref="Start"/>, everything runs on the background worker.
 /// </summary>
 internal sealed class SnapshotSender
 {
@@ -24,13 +24,21 @@ internal sealed class SnapshotSender
     public static readonly TimeSpan StalledAfter = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan SendAgainAfter = TimeSpan.FromMilliseconds(500);
-    /// <summary>History is pinned for a follower that may come back, but not for ever.</summary>
+    /// <summary>
+    /// A stream fails after this time without progress, so that history is not pinned indefinitely for an absent
+    /// follower.
+    /// </summary>
     private static readonly TimeSpan FailAfter = TimeSpan.FromMinutes(5);
-    /// <summary>A stream that has moved within this time takes part in <see cref="MovingMax"/>.</summary>
+    /// <summary>A stream that has made progress within this time counts towards <see cref="MovingMax"/>.</summary>
     private static readonly TimeSpan MovingWithin = TimeSpan.FromSeconds(3);
-    /// <summary>Another attempt fails in the same way, until the corrupt record is replaced and compacted.</summary>
+    /// <summary>
+    /// The delay after a stream hits a corrupt record. A retry fails in the same way until the record is replaced and
+    /// compacted.
+    /// </summary>
     private static readonly TimeSpan PauseAfterCorruption = TimeSpan.FromSeconds(30);
-    /// <summary>More streams would only each take longer, and the log grows meanwhile.</summary>
+    /// <summary>
+    /// The maximum number of active streams. With more, each stream would take longer while its group's log grows.
+    /// </summary>
     private const int MovingMax = 2;
     /// <summary>A stream sorts the ids of all its records first, and keeps them until it ends.</summary>
     private const int BytesPerKey = 16;
@@ -65,13 +73,13 @@ internal sealed class SnapshotSender
     public required MemoryPressure Memory { get; init; }
 
     /// <summary>
-    /// From a loop: pins the state on the apply worker when it is its turn, then streams it. Ends with a
-    /// <see cref="SnapshotReport"/> to the loop.
+    /// Queues a snapshot for a follower. When a stream slot is free, the state is pinned on the apply worker and then
+    /// sent. The outcome is posted to the loop as a <see cref="SnapshotReport"/>. Called from a replica loop.
     /// </summary>
     public void Start(ReplicaApplier applier, ReplicaId to, NodeId node, Term term) => _background.Post(() =>
     {
         var request = new Request(applier, to, node, term);
-        // The stream of an earlier term of this leader serves as well, and its end is reported.
+        // A stream that this leader started in an earlier term is still valid, and its outcome will be reported.
         if (_streams.ContainsKey(request.Key) || _beginning.ContainsKey(request.Key)
             || _waiting.Any(other => other.Key == request.Key))
             return;
@@ -106,7 +114,7 @@ internal sealed class SnapshotSender
     private bool IsPaused(GroupReplica replica, MonotonicTime now) =>
         replica.Corruption is not null && _pausedUntil.TryGetValue(replica.Group, out var until) && now < until;
 
-    /// <summary>Apply worker.</summary>
+    /// <summary>Runs on the apply worker.</summary>
     private void Pin(ReplicaApplier pinned, Request request)
     {
         if (pinned.Replica.StoppedReason is not null)
@@ -134,7 +142,7 @@ internal sealed class SnapshotSender
         SendMore(key, stream);
     }
 
-    /// <summary>Background worker: a follower's word on a stream.</summary>
+    /// <summary>Handles a follower's acknowledgement. Call it on the background worker.</summary>
     public void Take(SnapshotAcknowledgement acknowledgement)
     {
         var key = (new GroupId(acknowledgement.GroupId), new ReplicaId(acknowledgement.From));
@@ -219,7 +227,7 @@ internal sealed class SnapshotSender
     {
         foreach (var (key, (stream, applier)) in _streams.ToArray())
         {
-            // Copies of a large chunk that is merely slow would fill the link and delay the heartbeats.
+            // Resending a large chunk that is merely slow would fill the link and delay the heartbeats.
             var patience = _roundTrips.Stretch(SendAgainAfter) * (1 + (stream.AwaitedBytes >> 20));
             if (applier.Replica.StoppedReason is not null) End(key, SnapshotOutcome.Failed, "this replica has stopped");
             else if (now - stream.LastProgress >= FailAfter)
@@ -233,7 +241,10 @@ internal sealed class SnapshotSender
         return _streams.Count + _waiting.Count == 0 ? null : now + SendAgainAfter;
     }
 
-    /// <summary>Under a limit the stream that has waited longest is next. True: one still waits.</summary>
+    /// <summary>
+    /// Sends chunks, starting with the stream that has waited longest. Returns true if the rate limit keeps any stream
+    /// waiting.
+    /// </summary>
     private bool SendInTurns()
     {
         foreach (var (key, (stream, _)) in _streams.OrderBy(each => each.Value.Stream.LastSent.Nanoseconds).ToArray())

@@ -4,8 +4,8 @@ using System.Text;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// A small text file: a first line that names kind and format version, lines of words, and a last line <c>crc</c> with
-/// the CRC32C of everything before it.
+/// The format of small text files. The first line gives the file type and format version, the following lines contain
+/// space-separated words, and the last line is <c>crc</c> with the CRC32C of everything before it.
 /// </summary>
 internal static class ChecksummedText
 {
@@ -15,8 +15,8 @@ internal static class ChecksummedText
         return Encoding.UTF8.GetBytes($"{text}crc {Checksum(text):x8}\n");
     }
 
-    /// <summary>The lines between the first and the last.</summary>
-    /// <exception cref="InvalidDataException">Another kind or version, or damage.</exception>
+    /// <summary>Returns the words of each line between the header and the checksum.</summary>
+    /// <exception cref="InvalidDataException">The file has another type or version, or is corrupt.</exception>
     public static IReadOnlyList<string[]> Decode(string firstLine, ReadOnlySpan<byte> content)
     {
         var text = Encoding.UTF8.GetString(content);

@@ -9,8 +9,8 @@ namespace KvStore.Node.Startup;
 
 /// <summary>
 /// Turns the copy of a data directory into a member of a separate cluster. Every node of the copy derives the same new
-/// cluster id from the new token and founders, and the nodes of the original cluster refuse that id. The replicated
-/// state is unchanged, so the cluster map keeps the original id; nodes and clients use the id in IDENTITY.
+/// cluster id from the new token and initial members, and the nodes of the original cluster refuse that id. The
+/// replicated state is unchanged, so the cluster map keeps the original id. Nodes and clients use the id in IDENTITY.
 /// </summary>
 internal static class ClusterSeparation
 {

@@ -6,7 +6,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// A node's data directory, locked and known to be this node's: LOCK, IDENTITY, PEERS, wal/, groups/&lt;id&gt;/.
+/// A node's data directory, locked and verified to belong to this node. It contains LOCK, IDENTITY, PEERS, wal/ and
+/// groups/&lt;id&gt;/.
 /// </summary>
 internal sealed class DataDirectory : IDisposable
 {
@@ -22,13 +23,13 @@ internal sealed class DataDirectory : IDisposable
     public string Wal => $"{Path}/wal";
     public Tombstones Removed { get; }
 
-    /// <summary>Its replica of the meta group is the one that a founder gets at the first start.</summary>
+    /// <summary>Whether the node is an initial member that still has its original replica of the meta group.</summary>
     public bool IsAsFounded =>
         Identity.Admission == AdmissionState.InitialMember && !Removed.HasAny(GroupId.Meta);
 
-    /// <exception cref="NodeStartException">In use, or of another node. Whether it is of another cluster
-    /// <see cref="FirstStart"/> finds out.</exception>
-    /// <exception cref="IOException">It cannot be made, read or written.</exception>
+    /// <exception cref="NodeStartException">The directory is in use or belongs to another node.
+    /// <see cref="FirstStart"/> checks whether it belongs to another cluster.</exception>
+    /// <exception cref="IOException">The directory cannot be created, read or written.</exception>
     public static DataDirectory Open(NodeOptions options, IFileSystem fileSystem, SeededRandom random)
     {
         var path = options.DataDirectory;
@@ -45,9 +46,9 @@ internal sealed class DataDirectory : IDisposable
         }
     }
 
-    /// <summary>Locks the directory, and makes it if there is none.</summary>
-    /// <exception cref="NodeStartException">It is in use.</exception>
-    /// <exception cref="IOException">It cannot be made.</exception>
+    /// <summary>Locks the directory, and creates it first if it does not exist.</summary>
+    /// <exception cref="NodeStartException">The directory is in use.</exception>
+    /// <exception cref="IOException">The directory cannot be created.</exception>
     public static IDisposable Hold(string path, IFileSystem fileSystem)
     {
         if (fileSystem.FileExists(path))
@@ -58,7 +59,7 @@ internal sealed class DataDirectory : IDisposable
             ?? throw new NodeStartException(
                 $"the data directory {path} is in use by another process: stop that process, or configure another "
                 + "directory");
-        // IDENTITY and PEERS as they are read next must stay, though the process that renamed them into place may have
+        // IDENTITY and PEERS must be durable before they are read. The process that renamed them into place may have
         // failed to sync the directory.
         fileSystem.SyncDirectory(path);
         return held;
@@ -92,7 +93,7 @@ internal sealed class DataDirectory : IDisposable
         return identity;
     }
 
-    /// <exception cref="NodeStartException">There is data in it, though nothing says whose.</exception>
+    /// <exception cref="NodeStartException">The directory contains data but no IDENTITY file.</exception>
     public static void RefuseLeftovers(string path, IFileSystem fileSystem)
     {
         if (fileSystem.List(path).FirstOrDefault(name => name is "wal" or "groups" && !IsNewVolume($"{path}/{name}"))
@@ -136,8 +137,9 @@ internal sealed class DataDirectory : IDisposable
     }
 
     /// <summary>
-    /// Says whose files will be there, before anything else of them is: a state that cannot be read does not. A copy
-    /// lies outside the group's directory, all of which may be damaged.
+    /// Records which replica the group's directory belongs to, before any other file is written there, so that the id
+    /// is known even if the state is unreadable. A copy is stored outside the group's directory, because that whole
+    /// directory may be corrupt.
     /// </summary>
     public void Name(GroupId group, ReplicaId replica)
     {
@@ -146,10 +148,13 @@ internal sealed class DataDirectory : IDisposable
         WriteName(Group(group), ReplicaName, replica);
     }
 
-    /// <summary>None of a founder's replica while members cannot change, and when both files are damaged.</summary>
+    /// <summary>
+    /// Returns the recorded replica id. Returns none if both files are corrupt, or for an initial member's replica
+    /// while the cluster version does not allow membership changes.
+    /// </summary>
     public ReplicaId NameOf(GroupId group) =>
         ReadName(Group(group), ReplicaName) is { Value: > 0 } name ? name
-        // The copy outlives its replica, and not every release writes one for the next.
+        // The copy may name a removed replica, because not every release updates it for the successor.
         : ReadName(Path, $"{ReplicaName}-{group}") is var copy && !Removed.Has(copy) ? copy : ReplicaId.None;
 
     private void WriteName(string directory, string file, ReplicaId replica)
@@ -175,7 +180,10 @@ internal sealed class DataDirectory : IDisposable
 
     private const string ReplicaName = "REPLICA", ReplicaLine = "kvstore-replica 1";
 
-    /// <summary>A removed replica's files go: at one stroke, so that no start finds half of them.</summary>
+    /// <summary>
+    /// Deletes a removed replica's files. The directory is renamed first, so that a restart never finds only some of
+    /// them.
+    /// </summary>
     public void Delete(GroupId group)
     {
         var doomed = $"{Path}/{DoomedName}";

@@ -3,8 +3,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// Small files that are replaced as a whole: a temporary file, synced, renamed over the old one, and the directory
-/// synced.
+/// Reads and atomically replaces small files. A write creates a temporary file, syncs it, renames it over the old file,
+/// and syncs the directory.
 /// </summary>
 internal static class DurableFile
 {

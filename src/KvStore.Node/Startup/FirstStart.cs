@@ -8,8 +8,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// What the first start of a cluster fixed, beside what the configuration says now. What is stored decides, and a
-/// difference is told with both values. Only addresses follow the configuration: a node may move.
+/// Compares the current configuration with the settings that the cluster's first start fixed. The stored values take
+/// precedence, and each difference is logged with both values. Only addresses follow the configuration, because a node
+/// may move.
 /// </summary>
 internal static class FirstStart
 {
@@ -32,9 +33,9 @@ internal static class FirstStart
         return options;
     }
 
-    /// <summary>The options with what is fixed put right.</summary>
-    /// <exception cref="NodeStartException">The directory is of another cluster, or the configuration wants to grow or
-    /// shrink this one.</exception>
+    /// <summary>Returns the options with the stored values of the fixed settings.</summary>
+    /// <exception cref="NodeStartException">The directory belongs to another cluster, or the configuration adds or
+    /// removes initial members.</exception>
     public static NodeOptions Reconcile(NodeOptions options, NodeIdentity identity,
         IReadOnlyList<RecoveredReplica> recovered, ILogger logger)
     {
@@ -47,7 +48,8 @@ internal static class FirstStart
                 + "changed since the directory was created. Restore the original settings, or use an empty directory");
         }
 
-        // Nodes may have come and gone since: the map says which there are, and the founders are history.
+        // Nodes may have joined or left since the first start, so the map lists the members and the initial list no
+        // longer applies.
         if (identity.Admission != AdmissionState.InitialMember || map.ClusterVersion >= ClusterVersions.ChangingMap)
             return options with { DataGroups = map.Groups.Count(group => group.Id != GroupId.Meta) };
         var first =
@@ -74,7 +76,7 @@ internal static class FirstStart
 
     private static void CheckFounders(NodeOptions options, IReadOnlyList<Founder> first)
     {
-        // Nodes that are added here would found a cluster of their own beside this one.
+        // Nodes that were added to this list would bootstrap a separate cluster.
         var (then, now) = (string.Join(", ", first.Select(founder => founder.Id).Order()),
             string.Join(", ", options.Founders.Select(founder => founder.Id).Order()));
         if (then != now)
@@ -91,7 +93,8 @@ internal static class FirstStart
         ClusterId.Compute(token, founders).Span.SequenceEqual(identity.ClusterId.Span);
 
     /// <summary>
-    /// The meta group's checkpoint has it, or the log behind that; null when the first start has not come so far.
+    /// Returns the map from the meta group's checkpoint or from the log after it, or null if the first start has not
+    /// created a map yet.
     /// </summary>
     public static ClusterMap? FindMap(IReadOnlyList<RecoveredReplica> recovered)
     {

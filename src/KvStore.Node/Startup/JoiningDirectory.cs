@@ -20,7 +20,7 @@ public sealed class JoiningDirectory : IDisposable
     public ReadOnlyMemory<byte> Incarnation { get; }
 
     /// <summary>Opens the directory, or returns null if it already has a node id.</summary>
-    /// <exception cref="NodeStartException">The directory is in use, damaged, or cannot be written.</exception>
+    /// <exception cref="NodeStartException">The directory is in use, is corrupt, or cannot be written.</exception>
     public static JoiningDirectory? Open(string path, IFileSystem fileSystem, ulong seed)
     {
         ArgumentNullException.ThrowIfNull(fileSystem);

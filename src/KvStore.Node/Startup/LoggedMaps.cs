@@ -11,7 +11,9 @@ namespace KvStore.Node.Startup;
 /// </summary>
 internal static class LoggedMaps
 {
-    /// <summary>The stored map, followed by each map that the rest of the meta group's log leads to.</summary>
+    /// <summary>
+    /// Returns the stored map, followed by the result of each map change in the rest of the meta group's log.
+    /// </summary>
     /// <returns>An empty list if the node has no map.</returns>
     public static IReadOnlyList<ClusterMap> Read(IReadOnlyList<RecoveredReplica> recovered)
     {

@@ -6,8 +6,9 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// Whose a data directory is: the file IDENTITY. The incarnation is drawn when the directory is made, so that a node
-/// whose directory was wiped is not taken for the one that has voted before (docs/internals/formats/node-directory.md).
+/// The content of the file IDENTITY, which names the cluster and node that own a data directory. The incarnation is
+/// generated randomly when the directory is created, so that a wiped node is not mistaken for the node that has voted
+/// before (docs/internals/formats/node-directory.md).
 /// </summary>
 public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, ReadOnlyMemory<byte> Incarnation)
 {
@@ -28,14 +29,16 @@ public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, R
     internal const string FileName = "IDENTITY";
     private const string FirstLine = "kvstore-identity 1";
 
-    /// <summary>Whether a replica of this node with that id belongs to this directory, not to a lost one.</summary>
+    /// <summary>
+    /// Whether this node's replica with the given id belongs to this directory, and not to an earlier, lost directory.
+    /// </summary>
     internal bool MayOwn(ReplicaId replica) => Admission != AdmissionState.AwaitingReplacement && replica > LostReplica;
 
-    /// <summary>The id that the node's WAL seeds its checksums with.</summary>
+    /// <summary>The id that seeds the checksums of the node's WAL.</summary>
     internal ulong WalId => BinaryPrimitives.ReadUInt64LittleEndian(Incarnation.Span);
 
-    /// <summary>Null when the directory has none yet.</summary>
-    /// <exception cref="NodeStartException">The file is damaged.</exception>
+    /// <summary>Reads the identity, or returns null if the directory has none yet.</summary>
+    /// <exception cref="NodeStartException">The file is corrupt.</exception>
     internal static NodeIdentity? Read(IFileSystem fileSystem, string directory)
     {
         var path = $"{directory}/{FileName}";

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// The incarnations of the other nodes, kept in the file PEERS since first contact. A node that comes back with another
-/// one has lost its data, and with it its votes: it is refused until it is replaced. Thread-safe.
+/// The incarnations of the other nodes, recorded in the file PEERS at first contact. A node that returns with a
+/// different incarnation has lost its data, including its votes, and is refused until it is replaced. Thread-safe.
 /// </summary>
 public sealed class PeerIdentities
 {
@@ -22,11 +22,14 @@ public sealed class PeerIdentities
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeId, Peer> _known = [];
 
-    /// <summary>The newest cluster map, which says what took the place of a node that was lost; null: there is
-    /// none.</summary>
+    /// <summary>
+    /// Returns the newest cluster map, which records the replacements of lost nodes, or null if there is no map.
+    /// </summary>
     internal Func<ClusterMap?> Map { get; set; } = static () => null;
 
-    /// <summary>Called when a peer says that this node's own replicas up to that one are given up.</summary>
+    /// <summary>
+    /// Called when a peer reports that the cluster has abandoned this node's replicas up to the given id.
+    /// </summary>
     internal Action<ReplicaId> GivenUp { get; set; } = static _ => { };
 
     internal PeerIdentities(IFileSystem fileSystem, string directory, NodeIdentity self, ILogger logger)
@@ -50,8 +53,9 @@ public sealed class PeerIdentities
     }
 
     /// <summary>
-    /// Asked by the transport with what a peer's Hello says, before any frame of it is taken. Null: welcome; the
-    /// incarnation is durable when this returns. Else why the connection must be refused, in one line with the remedy.
+    /// Validates a peer's Hello. The transport calls it before it accepts any frame from that peer. Returns null if the
+    /// peer is accepted, in which case its incarnation has been durably recorded. Otherwise returns a one-line reason
+    /// for refusing the connection, including the remedy.
     /// </summary>
     /// <param name="said">
     /// The peer's <see cref="NodeIdentity.LostReplica"/>, which may be newer than this node's map.

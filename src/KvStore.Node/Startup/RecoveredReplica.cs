@@ -6,21 +6,21 @@ using KvStore.Storage.Wal;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// What a group's directory and the WAL say of one replica. <see cref="Damage"/>: the store cannot be used, and only
-/// this replica is stopped; then the rest is null.
+/// The state of one replica, as recovered from its group's directory and the WAL. If <see cref="Damage"/> is set, the
+/// store is unusable, the store and state are null, and only this replica is stopped.
 /// </summary>
 internal sealed record RecoveredReplica(GroupId Group, GroupStore? Store, GroupState? State, WalGroupRecovery Log,
     string? Damage)
 {
     /// <summary>
-    /// The log ends behind a state that came from a RaftSnapshot, or contradicts it: the crash came before the WAL's
-    /// log was reset.
+    /// Whether the log must be discarded, because it ends before the state of an installed Raft snapshot or contradicts
+    /// that state. This happens after a crash between installing the snapshot and resetting the log in the WAL.
     /// </summary>
     public bool LogIsDiscarded { get; init; }
 
-    /// <summary>Of a damaged one, as far as it is known.</summary>
+    /// <summary>The id of a corrupt replica, if it is known.</summary>
     public ReplicaId Id { get; init; }
 
-    /// <summary>It has a tombstone: what is left of it is to go.</summary>
+    /// <summary>Whether the replica has a tombstone, so that its remaining files and log must be deleted.</summary>
     public bool IsRemoved { get; init; }
 }

@@ -7,18 +7,17 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Startup;
 
-/// <summary>
-/// Brings together what the WAL and the groups' directories hold when a node starts, and refuses what cannot be.
-/// </summary>
+/// <summary>Combines the WAL with the groups' directories when a node starts, and rejects inconsistent state.</summary>
 internal static class Recovery
 {
     private const string Replace = "start this node with an empty data directory, then run kvctl node replace";
 
-    /// <param name="directory">The node's.</param>
-    /// <param name="wal">As it was opened.</param>
-    /// <param name="services">The world.</param>
-    /// <param name="options">Their groups and founders hold as long as there is no cluster map.</param>
-    /// <param name="logger">The node's.</param>
+    /// <param name="directory">The node's data directory.</param>
+    /// <param name="wal">The newly opened WAL.</param>
+    /// <param name="services">The node's environment.</param>
+    /// <param name="options">Supplies the number of groups and the initial members while there is no cluster
+    /// map.</param>
+    /// <param name="logger">The node's logger.</param>
     public static IReadOnlyList<RecoveredReplica> Recover(
         DataDirectory directory, Wal wal, NodeServices services, NodeOptions options, ILogger logger)
     {
@@ -29,7 +28,7 @@ internal static class Recovery
                     ? log : WalGroupRecovery.Empty(group, wal.LogOf(group))).ToList();
         var loaded = 0;
         ReportProgress(loaded);
-        // First the meta group, whose map says among how many the others divide the memory for records.
+        // Recover the meta group first, because its map determines how many replicas share the record memory.
         var recovered = RecoverAll(found.Where(log => log.Group == GroupId.Meta));
         var map = FirstStart.FindMap(recovered);
         services.RecordStores.ShareAmong(map is null ? options.DataGroups : NodeBudgets.SharesOf(options.Id, map));
@@ -47,7 +46,7 @@ internal static class Recovery
                     : replica with { Id = FoundingReplica(Described(replica.Group), directory.Identity.Node) }),
         ];
 
-        // Without a map, FirstStart refuses other founders than those of the first start.
+        // Without a map, FirstStart verifies that the initial members are the same as at the first start.
         GroupDescriptor? Described(GroupId group) =>
             group == GroupId.Meta && directory.IsAsFounded ? FirstMap.MetaGroup(options.Founders) : map?.Find(group);
 
@@ -69,11 +68,16 @@ internal static class Recovery
             services.ReportStartupStage?.Invoke($"loading records, {done} of {found.Count} replicas done");
     }
 
-    /// <summary>A damaged replica that does not say who it is was there from the first start on.</summary>
+    /// <summary>
+    /// Returns the id of the node's original replica of the group. A corrupt replica without a recorded id has existed
+    /// since the first start.
+    /// </summary>
     public static ReplicaId FoundingReplica(GroupDescriptor? group, NodeId node) =>
         group?.Replicas.FirstOrDefault(replica => replica.Node == node && !replica.Joins)?.Id ?? ReplicaId.None;
 
-    /// <summary>The node ended between the tombstone and the end of the files.</summary>
+    /// <summary>
+    /// Completes a removal that was interrupted after writing the tombstone and before deleting the files.
+    /// </summary>
     private static void FinishRemoval(DataDirectory directory, Wal wal, RecoveredReplica removed)
     {
         if (removed.Log.IsUsed)
@@ -108,8 +112,8 @@ internal static class Recovery
         store.Dispose();
         if (log.IsUsed)
             return Damaged(directory, log, $"{path} contains no checkpoint, although the replica has a log");
-        // The crash came before the first checkpoint of a new replica, which has never voted or stored anything: it is
-        // made anew.
+        // The node crashed before the first checkpoint of a new replica. The replica has never voted or stored
+        // anything, so it is created again.
         services.FileSystem.DeleteDirectory(path);
         return null;
     }
@@ -130,7 +134,7 @@ internal static class Recovery
                 + "votes are lost");
         if (applied < log.CompactedIndex)
         {
-            // The replica had stopped, and what it kept of the log would have filled the disk.
+            // The replica had stopped, and the WAL discarded its entries because they would have filled the disk.
             return Damaged(
                 $"{path} has applied entry {applied}, but the entries from there up to {log.CompactedIndex} are no "
                 + "longer in the WAL");
@@ -164,8 +168,9 @@ internal static class Recovery
     }
 
     /// <summary>
-    /// Where the core's log begins: at the WAL's own beginning, so that followers that are a little behind need no
-    /// snapshot; at the applied index when configuration changes lie between. Only what is not applied is read.
+    /// Builds the initial state of the Raft core. Its log begins at the WAL's first entry, so that slightly lagging
+    /// followers need no snapshot. If there are configuration changes between that entry and the applied index, the log
+    /// begins at the applied index instead. Only unapplied entries are read.
     /// </summary>
     public static RaftStart Start(RecoveredReplica replica, Configuration configuration)
     {

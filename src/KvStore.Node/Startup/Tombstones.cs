@@ -5,8 +5,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// The replicas that were removed from this node, in the file REMOVED. A node whose cluster map is behind would make
-/// them again, with their votes forgotten. Thread-safe.
+/// The replicas that were removed from this node, stored in the file REMOVED. Without this record, a node with an
+/// outdated cluster map would create them again without their votes. Thread-safe.
 /// </summary>
 internal sealed class Tombstones
 {
@@ -18,7 +18,7 @@ internal sealed class Tombstones
     private readonly Lock _lock = new();
     private readonly SortedDictionary<ReplicaId, GroupId> _removed = [];
 
-    /// <exception cref="NodeStartException">The file is damaged.</exception>
+    /// <exception cref="NodeStartException">The file is corrupt.</exception>
     public Tombstones(IFileSystem fileSystem, string directory)
     {
         (_fileSystem, _directory) = (fileSystem, directory);
@@ -43,13 +43,15 @@ internal sealed class Tombstones
         lock (_lock) return _removed.ContainsKey(replica);
     }
 
-    /// <summary>Whether any replica of the group was here and went.</summary>
+    /// <summary>Whether any replica of the group has been removed from this node.</summary>
     public bool HasAny(GroupId group)
     {
         lock (_lock) return _removed.ContainsValue(group);
     }
 
-    /// <summary>Durable when it returns: only then may anything of the replica be forgotten.</summary>
+    /// <summary>
+    /// Durably records the removal. The replica's data may be deleted only after this method returns.
+    /// </summary>
     public void Add(GroupId group, ReplicaId replica)
     {
         lock (_lock)

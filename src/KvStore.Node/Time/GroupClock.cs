@@ -4,11 +4,11 @@ using KvStore.StateMachine.Entries;
 namespace KvStore.Node.Time;
 
 /// <summary>
-/// Group time for the next entry (docs/internals/decisions/time.md): the newest entry's time + this node's own
-/// monotonic time since it appended or received that entry. No wall clock and no other node's clock comes in, and time
-/// in which no node runs does not count. What a leader says of its group time with each message counts like an entry,
-/// so that a follower's own clock counts only since the newest heartbeat, however long the group is idle; and a
-/// candidate that was restarted hears the time with its votes.
+/// Computes the group time for the next entry (docs/internals/decisions/time.md). It is the newest entry's time plus
+/// the monotonic time that has elapsed on this node since it appended or received that entry. It uses no wall clock and
+/// no other node's clock, and does not advance while no node is running. The group time in each of the leader's
+/// messages counts like an entry's time, so a follower relies on its own clock only since the last heartbeat, even in
+/// an idle group. A restarted candidate learns the time from vote responses.
 /// </summary>
 internal sealed class GroupClock(ulong microseconds, MonotonicTime now)
 {
@@ -18,10 +18,12 @@ internal sealed class GroupClock(ulong microseconds, MonotonicTime now)
     public ulong At(MonotonicTime now) =>
         _microseconds + (ulong)Math.Max(0, now.Nanoseconds - _since.Nanoseconds) / 1000;
 
-    /// <summary>How long it has counted by itself: on a leader, since its newest entry.</summary>
+    /// <summary>The time since the clock was last set. On a leader, this is the time since its newest entry.</summary>
     public TimeSpan Alone(MonotonicTime now) => now - _since;
 
-    /// <summary>Entries that this replica has just appended or received, in order.</summary>
+    /// <summary>
+    /// Advances the clock to the newest time in the entries that this replica has just appended or received.
+    /// </summary>
     public void Observe(IReadOnlyList<Entry> entries, MonotonicTime now)
     {
         for (var i = entries.Count - 1; i >= 0; i--)
@@ -32,7 +34,10 @@ internal sealed class GroupClock(ulong microseconds, MonotonicTime now)
         }
     }
 
-    /// <summary>An entry that is sent again is older than what its leader said with it.</summary>
+    /// <summary>
+    /// Advances the clock, but never sets it back. A retransmitted entry has an older time than the message that
+    /// carries it.
+    /// </summary>
     public void AtLeast(ulong time, MonotonicTime now)
     {
         if (time > At(now)) Set(time, now);
@@ -44,7 +49,7 @@ internal sealed class GroupClock(ulong microseconds, MonotonicTime now)
         _since = now;
     }
 
-    /// <summary>The group time that an entry carries: the first field of its payload.</summary>
+    /// <summary>Reads an entry's group time, which is the first field of its payload.</summary>
     public static bool TryRead(Entry entry, out ulong time)
     {
         var reader = new WireReader(entry.Payload.Span);

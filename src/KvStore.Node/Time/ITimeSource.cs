@@ -2,7 +2,7 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Time;
 
-/// <summary>Where all of a node's time comes from: CLOCK_BOOTTIME in a process, virtual time in simulation.</summary>
+/// <summary>A node's monotonic clock. It is CLOCK_BOOTTIME in production, and virtual time in the simulator.</summary>
 public interface ITimeSource
 {
     MonotonicTime Now { get; }

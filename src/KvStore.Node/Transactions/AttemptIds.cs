@@ -4,13 +4,13 @@ using KvStore.StateMachine.CrossRange;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Issues the ids of attempts. A term has one leader, so a counter makes the ids unique. The counter also follows the
-/// wall clock in microseconds, because a recovery can repeat a term of the lost nodes, and because the ids of
-/// reservations and snapshots have no term. Only the worker of the calls uses it.
+/// Issues the ids of transaction attempts. A term has one leader, so a counter makes the ids unique. The counter also
+/// follows the wall clock in microseconds, because a recovery can repeat a term of the lost nodes, and because the ids
+/// of reservations and snapshots have no term. Only the <c>GroupCalls</c> worker uses it.
 /// </summary>
 internal sealed class AttemptIds(NodeId node, Func<DateTimeOffset> wallClock)
 {
-    /// <summary>No group decides on reservations and snapshots.</summary>
+    /// <summary>The placeholder coordinator of reservations and snapshots, which need no commit decision.</summary>
     public static readonly GroupId NoCoordinator = new(uint.MaxValue);
 
     private ulong _counter;

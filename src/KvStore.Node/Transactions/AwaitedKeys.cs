@@ -10,6 +10,6 @@ public readonly record struct AwaitedKeys(IEnumerable<KeySpan> Keys, TimeSpan Pa
     /// <summary>For reads of history, which open transactions cannot change.</summary>
     public static AwaitedKeys None => new([], TimeSpan.Zero);
 
-    /// <summary>Receives all waits of the read, or is null.</summary>
+    /// <summary>Records the time that the read spends waiting, or is null.</summary>
     internal CallTrace? Trace { get; init; }
 }

@@ -8,7 +8,7 @@ namespace KvStore.Node.Transactions;
 
 /// <summary>
 /// Sends Finish to the participants of committed transactions until all have confirmed, and then removes the commit
-/// record. A new leader continues from the records in the applied state. Only the worker of the calls uses it.
+/// record. A new leader continues from the records in the applied state. Only the <c>GroupCalls</c> worker uses it.
 /// </summary>
 internal sealed class CommitDelivery(Participants participants, TornTransactions torn)
 {
@@ -21,7 +21,9 @@ internal sealed class CommitDelivery(Participants participants, TornTransactions
     /// <summary>The commit records that every participant has confirmed.</summary>
     private readonly HashSet<AttemptId> _confirmed = [];
 
-    /// <summary>Starts at once, because the locks of the participants are held until they finish.</summary>
+    /// <summary>
+    /// Sends the Finish commands immediately, because the participants hold their locks until they receive them.
+    /// </summary>
     public void Deliver(GroupReplica replica, AttemptId id,
         IReadOnlyList<(GroupId Group, GroupCommand Command)> finishes)
     {
@@ -70,7 +72,9 @@ internal sealed class CommitDelivery(Participants participants, TornTransactions
             (_, _) => _inFlight.ExceptWith(forget));
     }
 
-    /// <summary>Drops the confirmations of groups whose records another leader removes.</summary>
+    /// <summary>
+    /// Drops the confirmations of groups that this node no longer leads. The new leader removes their records.
+    /// </summary>
     public void DropConfirmations(Func<GroupId, bool> leads) => _confirmed.RemoveWhere(id => !leads(id.Coordinator));
 
     public bool HasConfirmations => _confirmed.Count > 0;

@@ -14,13 +14,13 @@ namespace KvStore.Node.Transactions;
 /// <summary>
 /// Runs two-phase commit for the transactions whose first key is in a group that this node leads. An attempt exists
 /// only in memory. If this node dies, the participants ask the group's next leader (<see cref="PartResolver"/>). Only
-/// the worker of the calls uses it.
+/// the <see cref="GroupCalls"/> worker uses it.
 /// </summary>
 /// <remarks>
 /// <list type="number">
 /// <item>Each group learns the leases of its part, before any key is locked.</item>
 /// <item>Each group prepares its part, one after the other in order of group id, which excludes deadlock.</item>
-/// <item>Parts whose dry run took a branch that a later part has overruled run again.</item>
+/// <item>A part runs again if its dry run took a different branch than the comparisons of later parts require.</item>
 /// <item>The Decide is proposed to this node's own replica exactly once, and its result answers the caller.</item>
 /// <item><see cref="CommitDelivery"/> finishes the other parts.</item>
 /// </list>
@@ -140,14 +140,17 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         Start(request);
     }
 
-    /// <summary>A range of the plan is closed or has moved, so the transaction must be cut again.</summary>
+    /// <summary>Plans the transaction again, because one of its ranges is closed or has moved.</summary>
     private void PlanAgain(CrossRangeRequest request, NodeError otherwise)
     {
         request.Replica.Unqueue(request.Batch);
         if (!moving.TryRepeat(request.Batch)) request.Batch.Failed(otherwise);
     }
 
-    /// <summary>A repeated Decide could not tell an abort from a commit that has been forgotten.</summary>
+    /// <summary>
+    /// Proposes the Decide exactly once. A repeated Decide could not distinguish an abort from a commit whose record
+    /// has been removed.
+    /// </summary>
     private void Decide(Attempt attempt)
     {
         var request = attempt.Request;
@@ -163,7 +166,8 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         request.Batch.Stages.Add(attempt.Decision!.Times);
         if (error is not null)
         {
-            // After an unknown outcome, only the log can release the parts.
+            // If the outcome is unknown, the Decide may still commit, so the parts must wait for the outcome in the
+            // log.
             if (error.OutcomeUnknown) End(attempt);
             else Abort(attempt);
             Fail(request, error);
@@ -205,7 +209,9 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
 
         public IReadOnlyList<PlannedPart> Parts => request.Plan.Parts;
 
-        /// <summary>How many of the first parts have been sent a Prepare, and so may hold locks.</summary>
+        /// <summary>
+        /// The number of parts, counted from the first, that have been sent a Prepare and so may hold locks.
+        /// </summary>
         public int PartsAsked { get; set; }
 
         /// <summary>Null until the Decide is proposed.</summary>

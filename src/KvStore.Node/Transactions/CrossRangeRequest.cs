@@ -8,7 +8,7 @@ using KvStore.StateMachine.Transactions;
 
 namespace KvStore.Node.Transactions;
 
-/// <summary>A caller's transaction across ranges, cut into parts.</summary>
+/// <summary>A caller's transaction across ranges, divided into one part per group.</summary>
 /// <param name="Batch">The batch whose only command is the transaction.</param>
 /// <param name="Replica">This node's replica of the group that owns the first key.</param>
 internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica, Transaction Transaction,

@@ -11,8 +11,8 @@ using KvStore.StateMachine.CrossRange;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// The requests that wait for key locks at the leader of one group. Apply alone grants locks, so the queue affects
-/// fairness and speed but never safety. Only the worker of the calls uses it.
+/// The requests that wait for key locks at the leader of one group. Only the state machine grants locks, so the queue
+/// affects fairness and speed but never safety. Only the <see cref="GroupCalls"/> worker uses it.
 /// </summary>
 /// <remarks>
 /// <list type="number">
@@ -22,7 +22,8 @@ namespace KvStore.Node.Transactions;
 /// place until it has been applied, so later Prepares cannot starve it.
 /// </item>
 /// <item>
-/// A parked write holds no lock after it is applied, so it waits only for open parts and goes first at a release.
+/// A parked write holds no lock after it is applied, so it waits only for open parts, and goes first when a part
+/// releases its locks.
 /// </item>
 /// <item>
 /// A <see cref="ScanBarrier"/> goes before all waiters. It cannot starve them, because a scan needs a barrier only
@@ -45,7 +46,7 @@ internal sealed class KeyLockQueue
     private readonly long _bytesMax;
     private readonly PartWaiters<LockWaiter> _parts;
 
-    /// <summary>The requests that have met a conflict, in order of arrival.</summary>
+    /// <summary>The requests that have encountered a lock conflict, in order of arrival.</summary>
     private readonly LinkedList<LockWaiter> _waiters = [];
 
     /// <summary>Every unanswered Prepare, so that a repeated call does not queue behind itself.</summary>
@@ -127,7 +128,7 @@ internal sealed class KeyLockQueue
     /// <summary>Fails the blocked waiters. The others are answered by the outcome of their proposals.</summary>
     public void Abandon(NodeError error)
     {
-        // The last one goes first, so that no waiter is proposed because its predecessor has left.
+        // Fail the waiters in reverse order, so that none is proposed because its predecessor has left.
         foreach (var waiter in _waiters.Reverse().ToList())
             if (waiter.IsBlocked) Fail(waiter, error with { OutcomeUnknown = false });
     }
@@ -186,7 +187,10 @@ internal sealed class KeyLockQueue
         return null;
     }
 
-    /// <summary>Such a Prepare must not queue, because the waiters may be waiting for its own locks.</summary>
+    /// <summary>
+    /// Whether the Prepare already holds locks. If so, it must not queue, because the waiters may be waiting for those
+    /// locks.
+    /// </summary>
     private bool HoldsLocks(WaitingPrepare prepare) => Open is { } open
         && (open.Find(prepare.Id) is not null
             || (TakenOver(prepare) is { IsEmpty: false } token && open.All.Any(part => part.Reservation == token)));
@@ -277,7 +281,9 @@ internal sealed class KeyLockQueue
         else Answer(write);
     }
 
-    /// <summary>The write now waits for the keys of another command, so its followers may be free.</summary>
+    /// <summary>
+    /// The write now waits for the keys of its next command, so the waiters behind it may be able to proceed.
+    /// </summary>
     private void Reconsider(ParkedWrite write)
     {
         Advance(write);

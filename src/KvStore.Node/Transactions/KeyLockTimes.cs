@@ -1,8 +1,8 @@
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// The times that govern key locks. Safety depends on none of them. On long links, the patience and the lifetimes are
-/// lower bounds (<see cref="Transport.RoundTrips.Stretch"/>).
+/// The timeouts and lifetimes of key locks. Safety depends on none of them. On high-latency links, they are lower
+/// bounds (<see cref="Transport.RoundTrips.Stretch"/>).
 /// </summary>
 internal static class KeyLockTimes
 {
@@ -18,6 +18,8 @@ internal static class KeyLockTimes
 
     public static readonly TimeSpan TurnLifetime = TimeSpan.FromSeconds(1);
 
-    /// <summary>The limit for one question or Finish. The leader's next sweep repeats a call that has failed.</summary>
+    /// <summary>
+    /// The timeout of one outcome query or Finish. The leader's next sweep repeats a call that has failed.
+    /// </summary>
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 }

@@ -9,28 +9,32 @@ internal abstract class LockWaiter(MonotonicTime arrived)
 {
     public MonotonicTime Arrived => arrived;
 
-    /// <summary>Its position in the order of arrival.</summary>
+    /// <summary>The waiter's sequence number, in order of arrival.</summary>
     public long Number { get; set; }
 
-    /// <summary>Its node in the list of waiters, or null if it has not met a conflict or has left the queue.</summary>
+    /// <summary>
+    /// The node in the list of waiters, or null if this request has had no conflict or has left the queue.
+    /// </summary>
     public LinkedListNode<LockWaiter>? Place { get; set; }
 
-    /// <summary>The open part that it waits for, if any.</summary>
+    /// <summary>The open transaction part that this request waits for, if any.</summary>
     public OpenPart? BlockingPart { get; set; }
 
-    /// <summary>The earlier waiter that it waits for, if any.</summary>
+    /// <summary>The earlier waiter that this request waits for, if any.</summary>
     public LockWaiter? BlockingWaiter { get; set; }
 
-    /// <summary>The later waiters whose <see cref="BlockingWaiter"/> it is.</summary>
+    /// <summary>The later waiters that have this request as their <see cref="BlockingWaiter"/>.</summary>
     public List<LockWaiter>? Followers { get; set; }
 
-    /// <summary>The first lock that it has waited for, directly or behind another waiter.</summary>
+    /// <summary>The first lock that this request has waited for, directly or behind another waiter.</summary>
     public LockConflict? Conflict { get; set; }
 
-    /// <summary>False while it is proposed, when only the result can remove it from the queue.</summary>
+    /// <summary>
+    /// False while the request is being proposed. Only the proposal's result can then remove it from the queue.
+    /// </summary>
     public bool IsBlocked => BlockingPart is not null || BlockingWaiter is not null;
 
-    /// <summary>The time that it has spent blocked, up to the last time that it was unblocked.</summary>
+    /// <summary>The total time spent blocked, not including the current wait.</summary>
     public TimeSpan Waited { get; set; }
 
     public MonotonicTime BlockedSince { get; set; }
@@ -39,6 +43,8 @@ internal abstract class LockWaiter(MonotonicTime arrived)
 
     public abstract int Bytes { get; }
 
-    /// <summary>Answers the caller with an error. The request is not proposed at this time.</summary>
+    /// <summary>
+    /// Answers the caller with an error. It is called only while no proposal of the request is in flight.
+    /// </summary>
     public abstract void Fail(NodeError error);
 }

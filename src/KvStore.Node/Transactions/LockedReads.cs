@@ -10,9 +10,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Makes reads wait for the write locks that they find. The transaction behind such a lock may have been acknowledged
-/// although its writes have not reached this group. A read waits only for the parts that were open when it looked, so
-/// later transactions cannot starve it.
+/// Makes reads wait for the write locks on their keys. The transaction that holds such a lock may have been
+/// acknowledged although its writes have not reached this group. A read waits only for the parts that were open when it
+/// checked, so later transactions cannot starve it.
 /// </summary>
 internal sealed class LockedReads
 {
@@ -30,7 +30,9 @@ internal sealed class LockedReads
 
     public bool IsEmpty => _reads.Count == 0;
 
-    /// <summary>Returns what the read must await, or null if none of its keys is locked. Thread-safe.</summary>
+    /// <summary>
+    /// Returns the waiter that the read must await, or null if none of its keys is locked. Thread-safe.
+    /// </summary>
     public ReadWaiter? Find(OpenParts open, RangeDescriptor range, AwaitedKeys awaited)
     {
         List<(OpenPart Part, KeySpan Keys)>? locks = null;
@@ -64,7 +66,7 @@ internal sealed class LockedReads
         return keys.IsEmpty ? null : open.FindWriters(range.Keyspace, keys.Start.Span, keys.End.Span);
     }
 
-    /// <summary>Fails the reads whose patience has run out.</summary>
+    /// <summary>Fails the reads whose timeout has expired.</summary>
     public void Expire(MonotonicTime now)
     {
         foreach (var read in _reads.Where(read => read.Deadline <= now).ToList())
@@ -131,7 +133,7 @@ internal sealed class LockedReads
 
         public ReadWaiter Waiter { get; } = new();
 
-        /// <summary>How many of the first <see cref="Locks"/> are known to be released.</summary>
+        /// <summary>The number of <see cref="Locks"/>, counted from the first, that are known to be released.</summary>
         public int Released { get; set; }
 
         public LinkedListNode<LockedRead>? Place { get; set; }

@@ -14,8 +14,8 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Key locks that belong to no transaction and expire by themselves. They are taken in the same order of groups as
-/// those of transactions. Any node can take them, whether or not it is a leader. Thread-safe.
+/// Takes key locks that belong to no transaction and expire automatically. They are taken in the same group order as
+/// the locks of transactions. Any node can take them, whether or not it is a leader. Thread-safe.
 /// </summary>
 public sealed class NodeKeyLocks
 {
@@ -81,8 +81,8 @@ public sealed class NodeKeyLocks
         MonotonicTime deadline) => ReadRevisionsAsync([keyspace], keys, KeyLockTimes.SnapshotLifetime, deadline);
 
     /// <summary>
-    /// Takes shared locks on the keys in each keyspace, notes the revision of each range, and releases the locks. For
-    /// these keys, the revisions together show one state. They are returned by keyspace and in key order.
+    /// Takes shared locks on the keys in each keyspace, records the revision of each range, and releases the locks.
+    /// Together, the revisions form a consistent snapshot of these keys. They are ordered by keyspace and then by key.
     /// </summary>
     /// <returns>Null if a lock expired before the last one was taken. The caller should try again.</returns>
     /// <exception cref="NodeException">The keys are invalid, or could not be locked before the deadline.</exception>
@@ -163,7 +163,8 @@ public sealed class NodeKeyLocks
         }
         catch (TransactionRefusedException e)
         {
-            // The plan checks the intervals as the operations of a transaction.
+            // The plan validates the intervals as if they were a transaction's operations, so rename the field in its
+            // error.
             throw Error(NodeErrorCode.InvalidArgument,
                 e.Message.Replace("success[", "intervals[", StringComparison.Ordinal));
         }
@@ -191,7 +192,7 @@ public sealed class NodeKeyLocks
         });
     }
 
-    /// <summary>Reports whether every part still held the locks of its ticket.</summary>
+    /// <summary>Releases the locks, and reports whether every part had held them continuously.</summary>
     private void Release(List<Step> steps, Action<bool> completed)
     {
         var (left, wereHeld) = (steps.Count, true);

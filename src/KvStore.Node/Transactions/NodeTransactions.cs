@@ -16,13 +16,15 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// The part of transactions across ranges that is not replicated. This class routes each input to the
-/// <see cref="Coordinator"/>, a <see cref="KeyLockQueue"/> or a <see cref="PartResolver"/>. They all run on the worker
-/// of the calls, whose frames and log entries many transactions share.
+/// The non-replicated side of transactions across ranges. This class routes each input to the
+/// <see cref="Coordinator"/>, a <see cref="KeyLockQueue"/> or a <see cref="PartResolver"/>. They all run on the
+/// <see cref="GroupCalls"/> worker, so that many transactions share frames and log entries.
 /// </summary>
 internal sealed class NodeTransactions : ICallInterceptor
 {
-    /// <summary>The precision of the time limits of waiters. No step of a commit waits for it.</summary>
+    /// <summary>
+    /// The interval at which the timeouts of waiters are checked. No step of a commit waits for this timer.
+    /// </summary>
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly NodeOptions _options;
@@ -99,7 +101,7 @@ internal sealed class NodeTransactions : ICallInterceptor
         return true;
     }
 
-    /// <summary>Takes over the answer to a batch in which a command has met a key lock. Thread-safe.</summary>
+    /// <summary>Takes over responding to a batch in which a command was blocked by a key lock. Thread-safe.</summary>
     public void Park(GroupReplica replica, WriteBatch batch, CommandResult[] results) => _calls.Post(() =>
     {
         var patience =
@@ -118,7 +120,9 @@ internal sealed class NodeTransactions : ICallInterceptor
         return barrier;
     }
 
-    /// <summary>Continues the work that a group's applied state shows to be unfinished. Thread-safe.</summary>
+    /// <summary>
+    /// Resumes the unfinished transaction work that is recorded in a group's applied state. Thread-safe.
+    /// </summary>
     public void Sweep(GroupReplica replica) => _calls.Post(() =>
     {
         if (!replica.View.IsLeader || replica.Machine is not { } machine) return;
@@ -172,8 +176,9 @@ internal sealed class NodeTransactions : ICallInterceptor
     }
 
     /// <summary>
-    /// Proposes a Finish or a question. A recovered group withholds a negative answer until the other group knows of
-    /// the recovery, so that the other group can report a torn transaction (<see cref="TornTransactions"/>).
+    /// Proposes a Finish or an outcome query. A recovered group withholds a negative answer until the other group knows
+    /// of the recovery, so that the other group can report a partly applied transaction
+    /// (<see cref="TornTransactions"/>).
     /// </summary>
     private static void ProposeWithheld(GroupReplica replica, GroupProposal proposal, GroupId other) =>
         replica.Loop.Post(LoopInput.Propose(replica, proposal with

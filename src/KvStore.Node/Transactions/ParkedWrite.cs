@@ -11,8 +11,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// A batch in which a command has met a key lock. That command and the later ones were not applied, and are proposed
-/// again. The caller gets all results together, and a command that is given up keeps the status KeyLocked.
+/// A batch in which a command was blocked by a key lock. That command and the later commands were not applied, and are
+/// proposed again. The caller gets all results together, and a command that times out keeps the status KeyLocked.
 /// </summary>
 internal sealed class ParkedWrite : LockWaiter
 {
@@ -43,7 +43,7 @@ internal sealed class ParkedWrite : LockWaiter
 
     public TimeSpan Patience { get; }
 
-    /// <summary>From this time on, commands whose keys are still locked are given up.</summary>
+    /// <summary>The time after which commands whose keys are still locked fail.</summary>
     public MonotonicTime GivesUpAt { get; }
 
     public MonotonicTime Deadline => _batch.Deadline;
@@ -78,7 +78,7 @@ internal sealed class ParkedWrite : LockWaiter
         if (_pending.RemoveAll(position => !IsLocked(position)) > 0) _locks = null;
     }
 
-    /// <summary>Gives up the first pending command, and the others that would meet a lock.</summary>
+    /// <summary>Fails the first pending command, and every other pending command that a lock would block.</summary>
     public void GiveUpLocked(OpenParts? open)
     {
         var first = _pending[0];
@@ -124,7 +124,9 @@ internal sealed class ParkedWrite : LockWaiter
         return CommandView.Read(field.ReadBytes());
     }
 
-    /// <summary>Returns the fields that are not commands, and where each command's field lies.</summary>
+    /// <summary>
+    /// Splits an encoded batch into its fields other than commands, and the byte range of each command.
+    /// </summary>
     private static (byte[] Head, Range[] Commands) Cut(ReadOnlySpan<byte> batch)
     {
         var (head, commands) = (new List<byte>(), new List<Range>());

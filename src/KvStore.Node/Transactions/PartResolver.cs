@@ -10,9 +10,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Closes the parts that nobody has finished, in the groups that this node leads. An old part of a transaction asks its
-/// coordinator for the outcome. An overdue reservation or snapshot expires with the next log entry, so one is proposed.
-/// Only the worker of the calls uses it.
+/// Resolves unfinished transaction parts in the groups that this node leads. For an old part of a transaction, it asks
+/// the coordinator for the outcome. An overdue reservation or snapshot expires with the next log entry, so it proposes
+/// an entry. Only the <c>GroupCalls</c> worker uses it.
 /// </summary>
 internal sealed class PartResolver(GroupReplica replica, Participants participants, ITimeSource time,
     TornTransactions torn, ILogger logger)
@@ -23,7 +23,7 @@ internal sealed class PartResolver(GroupReplica replica, Participants participan
     private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(10);
     private static readonly MonotonicTime Never = new(long.MaxValue);
 
-    /// <summary>The earliest time of the next question about each part that has been asked about.</summary>
+    /// <summary>The earliest time of the next outcome query, for each part that has already been queried.</summary>
     private readonly Dictionary<AttemptId, MonotonicTime> _notBefore = [];
     private MonotonicTime _nextWarning;
     private bool _isExpiring;
@@ -73,7 +73,7 @@ internal sealed class PartResolver(GroupReplica replica, Participants participan
         {
             _notBefore.Remove(part.Id);
             var isCommitted = outcome.IsCommitted;
-            // After an error, the abort may have been applied all the same.
+            // The abort may have been applied even if the call returned an error.
             if (!isCommitted && (error is not null || finished.HasChanged)) torn.PartAborted(replica, part);
         });
 

@@ -4,8 +4,9 @@ using KvStore.StateMachine.CrossRange;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Tracks which waiters wait for which open part. A part gets one callback however many waiters come and go, so a part
-/// that stays open for hours collects no memory. Only the worker of the calls uses it.
+/// Tracks which waiters wait for which open transaction part. Each part gets one callback regardless of the number of
+/// waiters, so memory does not grow while a part stays open for hours. Only the <see cref="GroupCalls"/> worker uses
+/// it.
 /// </summary>
 /// <param name="calls">Runs <paramref name="closed"/>.</param>
 /// <param name="closed">Receives a part that has closed and its waiters, in order of arrival.</param>

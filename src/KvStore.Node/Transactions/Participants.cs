@@ -11,14 +11,19 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Transactions;
 
-/// <summary>Sends the idempotent commands of transactions. Callbacks run on the worker of the calls.</summary>
+/// <summary>
+/// Sends the idempotent commands of transactions. Callbacks run on the <see cref="GroupCalls"/> worker.
+/// </summary>
 internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeSource time)
 {
     public void Call(GroupId group, GroupCommand command, MonotonicTime deadline,
         Action<CommandResult, NodeError?> completed) =>
         calls.Call(group, command, deadline, CallRetry.UntilAnswered, (_, result, error) => completed(result, error));
 
-    /// <summary>Sends a command that a later sweep, question or expiry makes up for if it is lost.</summary>
+    /// <summary>
+    /// Sends a command on a best-effort basis. If it is lost, a later sweep, outcome query or expiry has the same
+    /// effect.
+    /// </summary>
     public void Call(GroupId group, GroupCommand command, Action<CommandResult, NodeError?>? completed = null) =>
         Call(group, command, time.Now + KeyLockTimes.CallTimeout, completed ?? (static (_, _) => { }));
 
@@ -27,7 +32,7 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
         NodeError? error)
     {
         var elapsed = time.Now - sent;
-        // A Prepare that times out gets no answer, but a local replica of the group shows what is in its way.
+        // A Prepare that times out gets no answer, but a local replica of the group shows which lock blocks it.
         if (error is { Code: NodeErrorCode.DeadlineExceeded } && FindConflict(group, prepare) is { } conflict)
             return new CallStages { LockWait = elapsed, Conflict = conflict };
         var stages = error is null && result.Status == CommandStatus.Ok

@@ -6,7 +6,9 @@ namespace KvStore.Node.Transactions;
 internal sealed class RepeatedBatch(Action<RepeatedBatch, CommandResult[]> applied, Action<NodeError> failed,
     Action withdrawn) : WriteBatch
 {
-    /// <summary>Replaces the answer if the batch is a transaction whose keys are no longer in one group.</summary>
+    /// <summary>
+    /// Called instead of reporting an outcome if the batch is a transaction whose keys are no longer in one group.
+    /// </summary>
     public void Withdraw() => withdrawn();
 
     public override void Applied(ReadOnlySpan<CommandResult> results) => applied(this, results.ToArray());

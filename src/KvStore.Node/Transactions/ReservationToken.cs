@@ -6,14 +6,16 @@ using KvStore.StateMachine.CrossRange;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// The token of a reservation: its id, followed by the groups that hold it. The groups let a commit release the
-/// reservation where the commit has no keys.
+/// The token of a reservation: its id, followed by the groups that hold it. The list of groups lets a commit release
+/// the reservation even in groups where the commit has no keys.
 /// </summary>
 internal static class ReservationToken
 {
     private const int IdBytes = 2 * sizeof(ulong);
 
-    /// <summary>Keeps the token within its limit of 256 bytes. In further groups the reservation expires.</summary>
+    /// <summary>
+    /// Keeps the token within its limit of 256 bytes. In groups that are not listed, the reservation is left to expire.
+    /// </summary>
     private const int GroupsMax = 60;
 
     public static ByteString Of(AttemptId id, IEnumerable<GroupId> groups)

@@ -12,18 +12,18 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Names the transactions that a recovery from quorum loss may have torn. They are settled by the ordinary protocol,
-/// but two of its answers no longer prove that a transaction is whole if the part or commit record is older than the
-/// recovery: "abort" may stand for a lost Decide or a lost Finish, and "no such part" for a lost Prepare.
+/// Reports the transactions that a recovery from quorum loss may have left partly applied (torn). The ordinary protocol
+/// resolves them, but if the part or commit record predates the recovery, two of its answers no longer prove atomicity.
+/// "Abort" may result from a lost Decide or a lost Finish, and "no such part" from a lost Prepare.
 /// </summary>
 /// <remarks>
-/// Every group records a recovery at the log index <see cref="ReconciliationAgenda.Round"/>.
-/// A recovered group gives neither answer to a group that has not confirmed that record
-/// (<see cref="NodeTransactions"/>), so the receiver can always tell. Only the worker of the calls reports.
+/// Every group records a recovery at the log index <see cref="ReconciliationAgenda.Round"/>. A recovered group gives
+/// neither answer to a group that has not confirmed that record (<see cref="NodeTransactions"/>), so the receiver
+/// always knows of the recovery. Only the <c>GroupCalls</c> worker reports transactions.
 /// </remarks>
 internal sealed class TornTransactions(Func<DateTimeOffset> wallClock, ILogger logger)
 {
-    /// <summary>Bounds the list in a node's status. The log has them all.</summary>
+    /// <summary>The maximum number of transactions listed in a node's status. All of them are logged.</summary>
     private const int ListedMax = 1000;
 
     private ImmutableList<(GroupId Group, string Description)> _listed = [];

@@ -34,8 +34,9 @@ internal sealed class WaitingPrepare(GroupProposal proposal, MonotonicTime arriv
             ? PrepareWaits.Append(result, Waited, Conflict) : result, null);
 
     /// <summary>
-    /// An overload is answered as a result, because <see cref="Calls.GroupCalls"/> would repeat the call after an error
-    /// while the transaction holds its locks in other groups. The result's number is the error's reason.
+    /// Fails the Prepare. An overload is reported as a result and not as an error, because
+    /// <see cref="Calls.GroupCalls"/> would retry after an error while the transaction holds its locks in other groups.
+    /// The result's number field carries the error's reason.
     /// </summary>
     public override void Fail(NodeError error)
     {

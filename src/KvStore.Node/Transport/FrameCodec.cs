@@ -6,8 +6,8 @@ using KvStore.StateMachine;
 namespace KvStore.Node.Transport;
 
 /// <summary>
-/// Raft messages as they travel between nodes. Payload bytes are not copied in either direction: an entry keeps the
-/// buffer of the frame that it came in.
+/// Converts Raft messages to and from the peer protocol. Payload bytes are not copied in either direction, so a
+/// received entry keeps a reference to the buffer of its frame.
 /// </summary>
 internal static class FrameCodec
 {
@@ -36,8 +36,7 @@ internal static class FrameCodec
         return encoded;
     }
 
-    /// <exception cref="FormatException">The message is not one that this version can take; it names what is
-    /// wrong.</exception>
+    /// <exception cref="FormatException">The message is invalid, or this release does not support it.</exception>
     public static RaftMessage Decode(GroupMessage message)
     {
         if (message.Kind is < (uint)MessageKind.AppendEntries or > (uint)MessageKind.Removed)

@@ -4,24 +4,29 @@ using KvStore.Raft;
 namespace KvStore.Node.Transport;
 
 /// <summary>
-/// Carries frames between nodes. Best effort: frames may be lost, delayed, repeated; a full queue drops. Frames of one
-/// connection arrive in order.
+/// Carries frames between nodes on a best-effort basis. Frames may be lost, delayed or duplicated, and are dropped when
+/// a queue is full. The frames of one connection arrive in order.
 /// </summary>
 public interface ITransport
 {
-    /// <summary>Sends without waiting. The frame belongs to the transport from here on.</summary>
+    /// <summary>Sends a frame without waiting. The transport takes ownership of the frame.</summary>
     void Send(NodeId to, PeerFrame frame);
     /// <summary>
-    /// Sets who receives; called once before the first frame. Calls may come from any thread and must return quickly.
+    /// Sets the receiver, once, before the first frame. The receiver may be called on any thread and must return
+    /// quickly.
     /// </summary>
     void Receive(IFrameReceiver receiver);
-    /// <summary>The nodes and where they may be ("host:port"), the likeliest first; replaces the list before.</summary>
+    /// <summary>
+    /// Replaces the list of peers. Each node has its candidate addresses ("host:port"), with the most likely first.
+    /// </summary>
     void SetPeers(IReadOnlyDictionary<NodeId, IReadOnlyList<string>> peers);
 }
 
 public interface IFrameReceiver
 {
     void Received(NodeId from, PeerFrame frame);
-    /// <summary>A connection broke or a queue overflowed: frames to that node may have been lost.</summary>
+    /// <summary>
+    /// Called when frames to the node may have been lost, because a connection broke or a queue overflowed.
+    /// </summary>
     void Unreachable(NodeId node);
 }

@@ -4,22 +4,22 @@ using KvStore.Raft;
 namespace KvStore.Node.Transport;
 
 /// <summary>
-/// What a worker has to say to other nodes: one frame a node and turn, whatever the number of groups, so that the
-/// heartbeats of all groups travel as one message.
+/// Collects a worker's messages to other nodes into one frame per node and iteration, regardless of the number of
+/// groups. The heartbeats of all groups thus travel as one message.
 /// </summary>
 internal sealed class OutgoingFrames(ITransport transport)
 {
     /// <summary>
-    /// A frame with this many bytes of entries, calls and replies takes nothing more, because a frame has a size limit.
-    /// In one turn, every group may send 16 MiB to a follower that has come back, and each step of a transaction across
-    /// groups may carry 4 MiB.
+    /// A frame is full once it has this many bytes of entries, calls and replies, which keeps it below the frame size
+    /// limit. In one iteration, every group may send 16 MiB to a follower that is catching up, and each step of a
+    /// transaction across groups may carry 4 MiB.
     /// </summary>
     internal const long EntryBytesMax = 1 << 20;
 
-    /// <summary>In order for each node.</summary>
+    /// <summary>The pending frames. The frames for each node are in sending order.</summary>
     private readonly List<Outgoing> _frames = [];
 
-    /// <summary>The frame of this turn for a node.</summary>
+    /// <summary>Returns the current iteration's frame for a node.</summary>
     public PeerFrame To(NodeId node) => Of(node).Frame;
 
     public void Add(NodeId node, GroupMessage message) => Of(node).Add(message);

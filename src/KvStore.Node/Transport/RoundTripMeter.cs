@@ -7,19 +7,23 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Transport;
 
 /// <summary>
-/// Pings every node of the cluster map once per second, and publishes the round trips. Raft's heartbeats would not do,
-/// because two followers exchange none. Only the answer to the newest ping counts, so a paused peer cannot produce a
-/// sample of more than about a second. Thread-safe.
+/// Pings every node of the cluster map once per second, and publishes the round-trip times. Raft's heartbeats are not
+/// sufficient, because followers exchange none with each other. Only the answer to the newest ping counts, so a paused
+/// peer cannot produce a sample of more than about a second. Thread-safe.
 /// </summary>
 internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, Func<ClusterMap?> map,
     ITransport transport, ITimeSource time, ILogger logger)
 {
     private const int SamplesMax = 16;
 
-    /// <summary>The first samples of a process include its start, so nothing is published before this many.</summary>
+    /// <summary>
+    /// The number of samples needed before a value is published. The first samples include startup delays.
+    /// </summary>
     private const int SamplesMin = 3;
 
-    /// <summary>A peer that misses this many pings is forgotten, so that it stretches no timeout.</summary>
+    /// <summary>
+    /// A peer that misses this many pings is forgotten, so that its old samples do not lengthen any timeout.
+    /// </summary>
     private const int MissesMax = 10;
 
     private const int RoundTripsPerElectionTimeout = 5;
@@ -79,7 +83,10 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
         published.Publish(peers);
     }
 
-    /// <summary>The timeout cannot adapt, because leader leases rely on every voter's configured value.</summary>
+    /// <summary>
+    /// Warns if the election timeout is too short for the link. The timeout cannot adapt automatically, because leader
+    /// leases rely on every voter's configured value.
+    /// </summary>
     private void CheckElectionTimeout(PeerRoundTrip peer)
     {
         var needed = peer.Least * RoundTripsPerElectionTimeout;

@@ -10,13 +10,16 @@ namespace KvStore.Node.Transport;
 /// </summary>
 internal sealed class RoundTrips
 {
-    /// <summary>On a long link, the time between two log entries or two read rounds that overlap.</summary>
+    /// <summary>On a high-latency link, the interval between overlapping log entries or read rounds.</summary>
     public static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(2);
 
     /// <summary>A timeout lasts at least this many round trips.</summary>
     private const int PerTimeout = 4;
 
-    /// <summary>Stays below the number of appends that Raft keeps in flight to one follower.</summary>
+    /// <summary>
+    /// The upper limit of <see cref="Overlap"/>. It is below the number of appends that Raft keeps in flight to one
+    /// follower.
+    /// </summary>
     private const int OverlapMax = 200;
 
     private volatile Measured _measured = new([], TimeSpan.Zero, TimeSpan.Zero);
@@ -32,10 +35,13 @@ internal sealed class RoundTrips
 
     public bool HasLongLinks => Distance >= Spacing;
 
-    /// <summary>The distance that bulk transfers have to bridge, or zero on short links.</summary>
+    /// <summary>The round-trip time that bulk transfers must allow for, or zero on low-latency links.</summary>
     public TimeSpan LongDistance => HasLongLinks ? Distance : TimeSpan.Zero;
 
-    /// <summary>How many spaced requests may be in flight: those of two round trips, or none on short links.</summary>
+    /// <summary>
+    /// How many requests sent at intervals of <see cref="Spacing"/> may be in flight: enough for two round trips, or
+    /// none on low-latency links.
+    /// </summary>
     public int Overlap => HasLongLinks ? (int)Math.Min(2 * Distance.Ticks / Spacing.Ticks, OverlapMax) : 0;
 
     /// <summary>Returns the timeout, or four round trips for each sequential step if that is longer.</summary>

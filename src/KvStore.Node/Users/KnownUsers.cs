@@ -8,20 +8,28 @@ using KvStore.StateMachine.Users;
 namespace KvStore.Node.Users;
 
 /// <summary>
-/// The users as this node's replica of the meta group has them, and how old that knowledge is. A node that is never
-/// asked sends nothing for it. Thread-safe.
+/// Provides the user table from this node's replica of the meta group, and tracks how stale it may be. The node
+/// confirms its freshness with the group only while the table is in use. Thread-safe.
 /// </summary>
 internal sealed class KnownUsers(ReplicaRegistry replicas, ReadPath reads, ITimeSource time)
 {
-    /// <summary>A second short of the 5 s in which withdrawn rights end: running calls are checked in turns.</summary>
+    /// <summary>
+    /// The maximum age of the user table. Revoked permissions must stop working within 5 s, and one second of that is
+    /// left for the periodic check of running calls.
+    /// </summary>
     public static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(4);
-    /// <summary>So often a node in use asks the group, which leaves it the time of an election.</summary>
+    /// <summary>
+    /// How often a node confirms that the table is current while it is in use. The interval leaves enough time for an
+    /// election before <see cref="AgeMax"/> is reached.
+    /// </summary>
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromMilliseconds(500);
 
     private volatile UserTable _last = UserTable.Empty;
     private long _nextRenewal = long.MinValue;
 
-    /// <summary>As old as it may be; after a start that of the last checkpoint.</summary>
+    /// <summary>
+    /// The newest known user table, which may be arbitrarily stale. After a start, it comes from the last checkpoint.
+    /// </summary>
     public UserTable Last
     {
         get
@@ -33,23 +41,26 @@ internal sealed class KnownUsers(ReplicaRegistry replicas, ReadPath reads, ITime
         }
     }
 
-    /// <summary>False when this node has heard, since its start, that there are none.</summary>
+    /// <summary>
+    /// Whether users may exist. It is false only if the node has caught up since its start and found no users.
+    /// </summary>
     public bool MayExist => replicas.View.Find(GroupId.Meta) is not { HasCaughtUp: true } || !Last.IsEmpty;
 
     /// <summary>
-    /// With every change that was committed <see cref="AgeMax"/> ago or earlier; null: this node cannot tell.
+    /// Returns a table that includes every change committed at least <see cref="AgeMax"/> ago, or null if this node
+    /// cannot guarantee that.
     /// </summary>
     public UserTable? Recent()
     {
         if (replicas.View.Find(GroupId.Meta) is not { HasCaughtUp: true, StoppedReason: null } replica) return null;
-        // In this order: what is read after the time is at least as new as it says.
+        // Read the freshness time first, so that the table is at least as new as that time.
         var (since, users, now) = (replica.FreshSince, replica.Machine?.Users, time.Now);
         if (now - since >= RenewalInterval) Renew(replica, now);
         return now - since <= AgeMax ? users : null;
     }
 
-    /// <summary>With every change that was committed before the call.</summary>
-    /// <exception cref="NodeException">The group does not answer.</exception>
+    /// <summary>Returns a table that includes every change committed before the call.</summary>
+    /// <exception cref="NodeException">The meta group does not respond.</exception>
     public ValueTask<UserTable> ReadAsync(CancellationToken cancellationToken) =>
         reads.InspectAsync(GroupId.Meta, ReadConsistency.FollowerQuorum, static (machine, _) => machine.Users,
             cancellationToken);

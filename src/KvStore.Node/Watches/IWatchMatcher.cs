@@ -1,18 +1,22 @@
 namespace KvStore.Node.Watches;
 
-/// <summary>For whom a <see cref="WatchReader"/> reads.</summary>
+/// <summary>
+/// Selects the watchers for the writes that a <see cref="WatchReader"/> reads, and receives their events.
+/// </summary>
 internal interface IWatchMatcher
 {
     /// <summary>
-    /// Adds, in an order that follows from nothing but the watchers' numbers and keys, who wants to hear of a write.
+    /// Adds the watchers that match a write. Their order is deterministic, and depends only on their numbers and keys.
     /// </summary>
     void Match(ReadOnlySpan<byte> key, bool isTombstone, List<Watcher> found);
 
-    /// <summary>Gives a watcher the events of whole revisions. The cursor still stands before them.</summary>
+    /// <summary>
+    /// Delivers the events of complete revisions to a watcher. The cursor has not moved past them yet.
+    /// </summary>
     void Deliver(Watcher watcher, WatchBatch batch);
 
     /// <summary>
-    /// Whether to read on after a delivery; else the reader stops at the revision that was delivered last.
+    /// Whether to continue reading after a delivery. If not, the reader stops at the last delivered revision.
     /// </summary>
     bool GoesOn { get; }
 }

@@ -1,11 +1,11 @@
 namespace KvStore.Node.Watches;
 
-/// <summary>Who takes what a watch tells.</summary>
+/// <summary>The consumer of a watch, which is notified when batches are available.</summary>
 public interface IWatchSink
 {
     /// <summary>
-    /// There is something to take, until <see cref="Watch.TryTake"/> has returned false. From a worker of the node:
-    /// must return at once and not throw.
+    /// Called when the watch has a batch. It is not called again until <see cref="Watch.TryTake"/> has returned false.
+    /// It runs on a worker of the node, so it must return immediately and must not throw.
     /// </summary>
     void HasNews(Watch watch);
 }

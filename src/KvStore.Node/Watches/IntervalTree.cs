@@ -4,8 +4,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Watches;
 
 /// <summary>
-/// Intervals of keys, each with something, to be found by a key that they hold: a treap in order of (start, number)
-/// whose nodes know the farthest end below them. Its shape follows from the numbers alone.
+/// Stores items by key interval, and finds the items whose intervals contain a key. It is a treap ordered by (start,
+/// number), in which each node stores the greatest end in its subtree. Priorities are hashes of the numbers, so the
+/// shape is deterministic.
 /// </summary>
 internal sealed class IntervalTree<T> where T : class
 {
@@ -13,10 +14,10 @@ internal sealed class IntervalTree<T> where T : class
 
     public bool IsEmpty => _root is null;
 
-    /// <param name="start">Inclusive.</param>
-    /// <param name="end">Exclusive; empty: without end.</param>
-    /// <param name="number">Unique.</param>
-    /// <param name="item">What is found.</param>
+    /// <param name="start">The inclusive start of the interval.</param>
+    /// <param name="end">The exclusive end of the interval, or empty for no upper bound.</param>
+    /// <param name="number">A unique number for the interval.</param>
+    /// <param name="item">The item to store.</param>
     public void Add(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, ulong number, T item)
     {
         var added = new Node(start, end, number, StableHash.Compute(number, 0), item);
@@ -26,7 +27,7 @@ internal sealed class IntervalTree<T> where T : class
 
     public void Remove(ReadOnlyMemory<byte> start, ulong number) => _root = Remove(_root, start.Span, number);
 
-    /// <summary>Adds the items of all intervals that hold a key, in order of (start, number).</summary>
+    /// <summary>Adds the items of all intervals that contain the key, ordered by (start, number).</summary>
     public void Find(ReadOnlySpan<byte> key, List<T> found) => Find(_root, key, found);
 
     private static void Find(Node? node, ReadOnlySpan<byte> key, List<T> found)
@@ -104,7 +105,7 @@ internal sealed class IntervalTree<T> where T : class
         public readonly T Item = item;
         public Node? Left;
         public Node? Right;
-        /// <summary>The farthest end of this node and all below it; empty: without end.</summary>
+        /// <summary>The greatest end in this node's subtree, or empty if an interval has no upper bound.</summary>
         public ReadOnlyMemory<byte> Farthest = end;
 
         public void Measure()

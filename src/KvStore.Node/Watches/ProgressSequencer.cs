@@ -18,14 +18,14 @@ public sealed class ProgressSequencer
     private readonly HashSet<SequencedWatch> _watches = [];
     /// <summary>The watches that have not reached the target.</summary>
     private readonly HashSet<SequencedWatch> _behind = [];
-    /// <summary>The highest revision that the client has been told on this stream.</summary>
+    /// <summary>The highest revision that has been sent to the client on this stream.</summary>
     private Revision _announced;
     private Revision? _target;
 
     /// <summary>While a notification is pending, no watch may be added and no progress may be requested.</summary>
     public bool IsPending => _target is not null;
 
-    /// <param name="announced">The revision that the confirmation of the watch tells the client.</param>
+    /// <param name="announced">The revision that was sent to the client in the watch's confirmation.</param>
     public void Add(SequencedWatch watch, Revision announced)
     {
         Invariant.That(!IsPending, "no watch is added while a progress notification is pending");

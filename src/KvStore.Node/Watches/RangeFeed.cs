@@ -5,12 +5,12 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Watches;
 
 /// <summary>
-/// The watchers of one range. The feed follows what the replica has published; live watchers stand where it stands, the
-/// others read by themselves until they have reached it. Touched by the watch worker alone.
+/// The watchers of one range. The feed reads the writes that the replica publishes. Live watchers share the feed's
+/// position, and the others read with their own cursors until they reach it. Only the watch worker uses it.
 /// </summary>
 internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
 {
-    /// <summary>How long a watcher that fell behind keeps history from being dropped.</summary>
+    /// <summary>The maximum time for which a lagging watcher prevents history from being discarded.</summary>
     public static readonly TimeSpan HoldMax = TimeSpan.FromSeconds(60);
 
     private readonly WatchIndex _live = new();
@@ -21,14 +21,14 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
 
     public RangeDescriptor Range { get; } = range;
     public IReadOnlyCollection<Watcher> Watchers => _watchers.Values;
-    /// <summary>What is read; null while there is nothing.</summary>
+    /// <summary>The store that the feed reads, or null while it is detached.</summary>
     public RangeReader? Store => _reader is null ? null : _store;
     public bool IsAttached => _reader is not null;
 
-    /// <summary>Everything at or before it was given to live watchers.</summary>
+    /// <summary>The revision up to which all events have been delivered to live watchers.</summary>
     public Revision Position => _reader!.Cursor.Position;
 
-    /// <summary>Since when the replica knows no leader.</summary>
+    /// <summary>The time since which the replica has known no leader, or null if it knows one.</summary>
     public MonotonicTime? LeaderlessSince { get; set; }
 
     bool IWatchMatcher.GoesOn => true;
@@ -47,13 +47,13 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
 
     public bool IsAttachedTo(RangeReader store) => _reader is not null && _store == store;
 
-    /// <summary>Follows another store: at first, and after a snapshot was installed.</summary>
+    /// <summary>Starts reading a store. Called initially, and again after a snapshot was installed.</summary>
     public void Attach(RangeReader store)
     {
-        // A watcher that came since holds on to history by itself, and goes on holding.
+        // Watchers that were added while the feed was detached keep their own cursors, which pin their history.
         if (_store is not null) Detach();
         _store = store;
-        // What live watchers miss until here they read by themselves.
+        // Watchers read the writes before this position with their own cursors.
         _reader = new WatchReader(OpenAtNewest(store));
     }
 
@@ -67,14 +67,14 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
             }
             catch (CompactedException)
             {
-                // More was written and compacted meanwhile.
+                // A concurrent compaction has passed that revision, so retry with the current revision.
                 continue;
             }
         }
     }
 
     /// <summary>
-    /// There is no store to read for now. Every watcher goes on from where it stands when there is one.
+    /// Stops reading the store. Each watcher resumes from its position when a store is attached again.
     /// </summary>
     public void Detach()
     {
@@ -88,8 +88,8 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
         _store = null;
     }
 
-    /// <summary>Gives live watchers what was published, in some pages at most.</summary>
-    /// <returns>Whether that was all.</returns>
+    /// <summary>Delivers newly published writes to the live watchers, reading a limited number of pages.</summary>
+    /// <returns>Whether all published writes have been delivered.</returns>
     public bool Advance(int pagesMax, MonotonicTime now)
     {
         _now = now;
@@ -98,8 +98,8 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
         return _reader!.Step(this, published, pagesMax);
     }
 
-    /// <summary>Lets a watcher that is behind read some pages.</summary>
-    /// <exception cref="CompactedException">What it misses is gone.</exception>
+    /// <summary>Reads a limited number of pages for a lagging watcher.</summary>
+    /// <exception cref="CompactedException">The revisions that the watcher needs have been compacted.</exception>
     public void CatchUp(Watcher watcher, int pagesMax, MonotonicTime now)
     {
         if (!watcher.Watch.HasRoomOrStarves())
@@ -128,7 +128,7 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
 
     void IWatchMatcher.Deliver(Watcher watcher, WatchBatch batch)
     {
-        // It was left behind in the middle of this page, and reads by itself what was gathered for it since.
+        // The watcher stopped being live earlier in this page, and will read these events with its own cursor.
         if (watcher.State != WatcherState.Live) return;
         if (!watcher.Watch.HasRoomOrStarves())
         {
@@ -140,7 +140,7 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
         watcher.Watch.Add(batch);
     }
 
-    /// <summary>From live to behind, at the revision that was delivered last.</summary>
+    /// <summary>Changes a live watcher into a lagging watcher, positioned at the last delivered revision.</summary>
     private void Leave(Watcher watcher, WriteCursor? cursor)
     {
         _live.Remove(watcher);

@@ -4,9 +4,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Watches;
 
 /// <summary>
-/// One watch as its consumer holds it: a bounded queue between the node's watch worker and whoever takes. When it is
-/// full the worker leaves the watch behind and reads records again once there is room, so that a slow consumer costs
-/// nobody else. Thread-safe; one consumer.
+/// The consumer's side of one watch, which is a bounded queue that the node's watch worker fills. When the queue is
+/// full, the worker skips the watch, and reads its events from the store again once there is room. A slow consumer
+/// therefore does not affect other watches. Thread-safe, for a single consumer.
 /// </summary>
 public sealed class Watch
 {
@@ -19,14 +19,17 @@ public sealed class Watch
     private int _bytes;
     /// <summary>The consumer has taken every event at or before this revision.</summary>
     private Revision _taken;
-    /// <summary>The calls of <see cref="TryDiscardStalled"/> that found a piece since the consumer took one.</summary>
+    /// <summary>
+    /// The number of calls of <see cref="TryDiscardStalled"/> that found a non-empty queue since the consumer last took
+    /// a batch.
+    /// </summary>
     private int _looksUntaken;
-    /// <summary>The sink was told and has not yet found the queue empty.</summary>
+    /// <summary>Whether the sink has been notified and has not yet found the queue empty.</summary>
     private bool _told;
-    /// <summary>The worker found no room and waits to hear of some.</summary>
+    /// <summary>Whether the worker has found the queue full and is waiting for room.</summary>
     private bool _starved;
     /// <summary>
-    /// The last piece is in the queue or was taken, or the consumer has gone: nothing is added any more.
+    /// Set when the final batch has been queued or the consumer has cancelled. No more batches are added after that.
     /// </summary>
     private bool _closed;
 
@@ -35,7 +38,7 @@ public sealed class Watch
 
     public WatchQuery Query { get; }
     public RangeDescriptor Range { get; }
-    /// <summary>The first revision whose events the watch tells.</summary>
+    /// <summary>The first revision whose events the watch delivers.</summary>
     public Revision First { get; }
 
     /// <summary>The range's newest revision when the watch began.</summary>
@@ -43,12 +46,12 @@ public sealed class Watch
 
     internal WatchBudget Budget => _budget;
 
-    /// <summary>The worker's side of it.</summary>
+    /// <summary>The watch worker's state for this watch.</summary>
     internal Watcher? Watcher { get; set; }
 
     /// <summary>
-    /// Called, outside of any lock, when there is room again after <see cref="HasRoomOrStarves"/> said no, and when the
-    /// consumer has gone.
+    /// Called outside any lock when the queue has room again after <see cref="HasRoomOrStarves"/> returned false, and
+    /// when the consumer cancels.
     /// </summary>
     internal Action? Woken { get; set; }
 
@@ -71,7 +74,9 @@ public sealed class Watch
         }
     }
 
-    /// <summary>Takes the next piece; false when there is none now: the sink hears of the next.</summary>
+    /// <summary>
+    /// Takes the next batch. Returns false if the queue is empty, and the sink is then notified of the next batch.
+    /// </summary>
     public bool TryTake(out WatchBatch batch)
     {
         bool hasRoom;
@@ -95,7 +100,9 @@ public sealed class Watch
     /// <summary>Asks for a bookmark as soon as the watch has reached a revision that this node has applied.</summary>
     public void RequestBookmark(Revision revision) => BookmarkRequested?.Invoke(revision);
 
-    /// <summary>The consumer wants no more. Nothing is told after this but what is being taken at the moment.</summary>
+    /// <summary>
+    /// Cancels the watch and discards its queue. Only a batch that is being taken concurrently may still be delivered.
+    /// </summary>
     public void Cancel()
     {
         lock (_lock)
@@ -109,7 +116,7 @@ public sealed class Watch
         Woken?.Invoke();
     }
 
-    /// <summary>Whether events may be added. If not, <see cref="Woken"/> will tell.</summary>
+    /// <summary>Whether events may be added. If not, <see cref="Woken"/> is called when there is room again.</summary>
     internal bool HasRoomOrStarves()
     {
         lock (_lock)
@@ -121,8 +128,8 @@ public sealed class Watch
     }
 
     /// <summary>
-    /// Returns true once after an exhausted budget has kept events from the empty queue. The consumer has nothing to
-    /// take then, so <see cref="Woken"/> is not called.
+    /// Returns true, once, if the queue is empty and was refused events because the node's budget was exhausted. The
+    /// consumer has nothing to take in that state, so it would never trigger <see cref="Woken"/>.
     /// </summary>
     internal bool TryResumeEmpty()
     {
@@ -146,14 +153,14 @@ public sealed class Watch
             _queue.Clear();
             _budget.Release(_bytes);
             (_bytes, _closed) = (0, true);
-            // The sink knows that the queue has a piece.
+            // The sink has already been notified, because the queue was not empty.
             _queue.Enqueue(new WatchBatch(WatchBatchKind.Ended, [], _taken,
                 _budget.Interruption("the client has not read the events of this watch for seconds")));
             return true;
         }
     }
 
-    /// <summary>Worker: adds a piece; dropped when the consumer has gone.</summary>
+    /// <summary>Adds a batch, or drops it if the watch is closed. Only the watch worker calls it.</summary>
     internal void Add(WatchBatch batch)
     {
         bool tell;

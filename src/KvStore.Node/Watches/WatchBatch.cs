@@ -2,26 +2,26 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Watches;
 
-/// <summary>One piece of what a watch tells, in order.</summary>
-/// <param name="Kind">What it is.</param>
-/// <param name="Events">In order of (revision, place within the revision); all of the watch's events of each of their
-/// revisions.</param>
-/// <param name="Revision">Every event of the watch at or before it has been told with this piece. Never lower than in
-/// the piece before.</param>
-/// <param name="Error">Why the watch has ended.</param>
+/// <summary>One item in the ordered output of a watch.</summary>
+/// <param name="Kind">The kind of the batch.</param>
+/// <param name="Events">The events, ordered by revision and then by position within the revision. The events of one
+/// revision are never split across batches.</param>
+/// <param name="Revision">With this batch, all events of the watch up to this revision have been delivered. It is never
+/// lower than in the previous batch.</param>
+/// <param name="Error">The reason why the watch has ended, in the final batch.</param>
 public sealed record WatchBatch(WatchBatchKind Kind, IReadOnlyList<WatchEvent> Events, Revision Revision,
     NodeError? Error = null)
 {
     internal int Bytes { get; init; }
 }
 
-/// <summary>What a piece of a watch is.</summary>
+/// <summary>The kinds of <see cref="WatchBatch"/>.</summary>
 public enum WatchBatchKind
 {
-    /// <summary>Events, at least one.</summary>
+    /// <summary>The batch contains at least one event.</summary>
     Events,
-    /// <summary>No event, but word that there was none up to the revision.</summary>
+    /// <summary>A progress notification, which confirms that there are no further events up to the revision.</summary>
     Bookmark,
-    /// <summary>The last piece: nothing will come any more.</summary>
+    /// <summary>The final batch of the watch.</summary>
     Ended,
 }

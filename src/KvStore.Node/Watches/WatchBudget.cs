@@ -2,16 +2,18 @@ using KvStore.Node.Memory;
 
 namespace KvStore.Node.Watches;
 
-/// <summary>What the queues of all watches of a node may hold together. Thread-safe.</summary>
+/// <summary>The memory budget that the queues of all watches of a node share. Thread-safe.</summary>
 internal sealed class WatchBudget(int bytesPerWatch, long bytesMax, MemoryPressure memory)
 {
-    /// <summary>A revision with more events is not gathered while the node has no memory left.</summary>
+    /// <summary>
+    /// While the node has no memory left, a watch fails if the events of one revision exceed this size.
+    /// </summary>
     private const int RevisionBytesMaxWhenFull = 4 << 20;
 
     private long _bytes;
 
     /// <summary>
-    /// A queue with so many bytes takes no more events. What is added at once may go beyond it: a revision is never
+    /// A queue of this size accepts no more events. A single batch may exceed the limit, because a revision is never
     /// split.
     /// </summary>
     public int BytesPerWatch { get; } = bytesPerWatch;
@@ -20,15 +22,15 @@ internal sealed class WatchBudget(int bytesPerWatch, long bytesMax, MemoryPressu
     public bool HasRoom => Volatile.Read(ref _bytes) < bytesMax;
 
     /// <summary>
-    /// Whether even empty queues take no events. That needs a shortage of memory as well, because an event counts for
-    /// every queue that shares it.
+    /// Whether even empty queues accept no events. This also requires a memory shortage, because the budget
+    /// overestimates memory by counting a shared event once per queue.
     /// </summary>
     public bool IsExhausted => memory.Level >= MemoryLevel.Tight && !HasRoom;
 
     /// <summary>An estimate of the queued events. It is capped, because shared events count many times.</summary>
     public long Bytes => Math.Min(Volatile.Read(ref _bytes), bytesMax);
 
-    /// <summary>The code makes clients resume the watch.</summary>
+    /// <summary>Returns an error with the code Unavailable, which makes clients resume the watch.</summary>
     public NodeError Interruption(string cause) =>
         memory.Error($"{cause}; resume the watch") with { Code = NodeErrorCode.Unavailable };
 

@@ -10,9 +10,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Watches;
 
 /// <summary>
-/// The node's watch worker. It reads what apply workers have published from the engine, tells watches of it, and lets
-/// those that fell behind catch up, some pages at a time between its looks at what is new. The apply thread only wakes
-/// it.
+/// The node's watch worker. It reads published writes from the storage engine and delivers them to watches. In between,
+/// it reads a few pages at a time for lagging watches, so that they catch up. Apply workers only wake this worker.
 /// </summary>
 internal sealed class WatchHub : NodeWorker
 {
@@ -30,7 +29,7 @@ internal sealed class WatchHub : NodeWorker
     private readonly Func<NodeView> _view;
     private readonly Inbox<Work> _inbox;
     private readonly SortedDictionary<RangeId, RangeFeed> _feeds = [];
-    /// <summary>Watchers that may read on, each at most once.</summary>
+    /// <summary>The lagging watchers that are ready to read more. Each appears at most once.</summary>
     private readonly Queue<(RangeFeed Feed, Watcher Watcher)> _behind = new();
     private readonly List<(RangeFeed Feed, Watcher Watcher)> _wanting = [];
     /// <summary>Watches that have ended with events in their queues, which still count against the budget.</summary>
@@ -63,8 +62,8 @@ internal sealed class WatchHub : NodeWorker
     /// <summary>An estimate of the memory of the watches and their queued events.</summary>
     public long Bytes => Count * BytesPerWatch + _budget.Bytes;
 
-    /// <summary>Any thread: begins a watch in a state that was read at a barrier.</summary>
-    /// <exception cref="NodeException">The revision is gone or not reached yet, or there are too many
+    /// <summary>Opens a watch on a range that the caller has obtained through a consistent read. Thread-safe.</summary>
+    /// <exception cref="NodeException">The start revision is compacted or in the future, or there are too many
     /// watches.</exception>
     public Watch Open(WatchQuery query, IWatchSink sink, GroupReplica replica, OwnedRange owned)
     {
@@ -88,7 +87,8 @@ internal sealed class WatchHub : NodeWorker
                 : null;
             if (from < owned.ReadFloor && owned.ReadFloor > owned.Store.CompactRevision)
                 throw new NodeException(Compacted(from.Value, new Revision(owned.ReadFloor.Value - 1)));
-            // A watch of the future follows the range from now on, and skips the events before its first revision.
+            // A watch with a future start revision follows the range from now on, and skips the events before that
+            // revision.
             var cursor = query.AllowsFuture && from > owned.Store.Revision.Next
                 ? OpenCursorBefore(owned.Store, from.Value) : OpenCursor(owned.Store, from);
             var watch = new Watch(query, owned.Descriptor, query.From ?? cursor.Position.Next, sink, _budget)
@@ -105,20 +105,25 @@ internal sealed class WatchHub : NodeWorker
         catch (Exception failure)
         {
             Interlocked.Decrement(ref _count);
-            // Since the barrier its store may have been replaced or removed.
+            // The store may have been replaced or removed since the caller's read.
             if (Reads.ReadPath.Translate(replica, failure) is { } error) throw new NodeException(error);
             throw;
         }
     }
 
-    /// <summary>Any thread: a bookmark at this revision or a later one, as soon as the watch is there.</summary>
+    /// <summary>Requests a bookmark as soon as the watch has reached this revision. Thread-safe.</summary>
     public void WantProgress(Watch watch, Revision revision) =>
         _inbox.Post(new Work(WorkKind.Progress, watch.Watcher, Revision: revision));
 
-    /// <summary>Any thread: the node goes down in order, and consumers are to go elsewhere.</summary>
+    /// <summary>
+    /// Ends all watches during a graceful shutdown, so that their consumers move to another node. Thread-safe.
+    /// </summary>
     public void EndAll(NodeError error) => _inbox.Post(new Work(WorkKind.EndAll, null, Error: error));
 
-    /// <summary>The range may pass the first revision while the cursor is opened.</summary>
+    /// <summary>
+    /// Opens a cursor before a future revision, even if the range reaches that revision while the cursor is being
+    /// opened.
+    /// </summary>
     private static WriteCursor OpenCursorBefore(RangeReader store, Revision first)
     {
         var cursor = OpenCursor(store, null);
@@ -142,7 +147,7 @@ internal sealed class WatchHub : NodeWorker
             }
             catch (CompactedException) when (from is null)
             {
-                // More was written and compacted meanwhile: now is later.
+                // A concurrent compaction has passed that revision, so retry with the current revision.
                 continue;
             }
             catch (CompactedException gone)
@@ -219,13 +224,13 @@ internal sealed class WatchHub : NodeWorker
         if (!_feeds.TryGetValue(range.Id, out var feed))
         {
             replica.Watching = this;
-            // Before the revision is read: whatever is published from now on wakes this worker.
+            // The barrier precedes reading the revision, so that every write published from now on wakes this worker.
             Interlocked.MemoryBarrier();
             _feeds.Add(range.Id, feed = new RangeFeed(range));
         }
         else if (feed.Range.Epoch != range.Epoch)
         {
-            // The next look finds out which of the two is the range's present epoch.
+            // The next call of Follow checks whether the new feed's epoch is the range's current epoch.
             EndAll(feed,
                 new NodeError(NodeErrorCode.EpochNotMatch,
                     $"range {range.Id} has epoch {range.Epoch}, not {feed.Range.Epoch}")
@@ -249,8 +254,8 @@ internal sealed class WatchHub : NodeWorker
     }
 
     /// <summary>
-    /// The state to read, if there is one; ends the feed's watches when the range is another one now, or the replica
-    /// has stopped.
+    /// Returns the store that the feed should read, or null if there is none. Ends the feed's watches if the range's
+    /// epoch has changed, or if the replica has stopped or has had no leader for too long.
     /// </summary>
     private RangeReader? Follow(RangeFeed feed, MonotonicTime now)
     {
@@ -291,8 +296,8 @@ internal sealed class WatchHub : NodeWorker
     }
 
     /// <summary>
-    /// Lets a watcher read on, or the feed itself (null). False: there is more to do, or the store went away and the
-    /// next turn looks for another one.
+    /// Reads more writes for a lagging watcher, or for the feed if <paramref name="watcher"/> is null. Returns false if
+    /// more work remains, or if the store was closed and the next iteration must look for its replacement.
     /// </summary>
     private bool Read(RangeFeed feed, RangeReader store, Watcher? watcher, MonotonicTime now)
     {
@@ -360,7 +365,8 @@ internal sealed class WatchHub : NodeWorker
         catch (Exception ended) when (ended is SnapshotEndedException or ObjectDisposedException
             && watcher.Reader is { Cursor.HasEnded: true })
         {
-            // It held on to history for too long; it goes on from where it stands if that is still there.
+            // The cursor pinned history for too long. The watcher resumes from its position, unless that has been
+            // compacted.
             watcher.DropReader();
         }
         return true;
@@ -374,8 +380,8 @@ internal sealed class WatchHub : NodeWorker
         };
 
     /// <summary>
-    /// While the budget is exhausted, it is taken from the consumers that have stopped reading. Afterwards, the watches
-    /// that have waited for it continue.
+    /// While the budget is exhausted, ends the watches whose consumers have stopped reading. Once the budget has room
+    /// again, resumes the watches that were waiting for it.
     /// </summary>
     private void ShareBudget()
     {

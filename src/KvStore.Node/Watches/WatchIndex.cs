@@ -2,7 +2,9 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Watches;
 
-/// <summary>The live watchers of a range: those of one key by their key, the others by their interval.</summary>
+/// <summary>
+/// An index of a range's live watchers. Single-key watchers are indexed by key, and the others by interval.
+/// </summary>
 internal sealed class WatchIndex
 {
     private readonly Dictionary<ReadOnlyMemory<byte>, List<Watcher>> _keys;
@@ -38,7 +40,8 @@ internal sealed class WatchIndex
     }
 
     /// <summary>
-    /// Those of the key in the order in which they were added, then those of intervals in the order of their starts.
+    /// Adds the watchers that match a write. Single-key watchers come first, in insertion order, followed by interval
+    /// watchers in order of their start keys.
     /// </summary>
     public void Match(ReadOnlySpan<byte> key, bool isTombstone, List<Watcher> found)
     {

@@ -7,9 +7,9 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Node.Watches;
 
 /// <summary>
-/// How watches begin, on request threads. Any replica serves them: what it has applied is committed. A read index is
-/// taken first, so that "from now" means after the call, and a revision that some node has answered is never said to be
-/// in the future.
+/// Opens watches on the request's thread. Any replica can serve a watch, because all applied entries are committed. A
+/// read index is obtained first, so that "from now" means after the call, and so that a revision that another node has
+/// already returned is never rejected as a future revision.
 /// </summary>
 internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath reads, Func<bool> isStopping)
 {
@@ -18,7 +18,7 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
 
     public int CountMax => hub.CountMax;
 
-    /// <exception cref="NodeException">Why the watch cannot begin here.</exception>
+    /// <exception cref="NodeException">The request is invalid, or this node cannot serve the watch.</exception>
     public async ValueTask<Watch> OpenAsync(WatchQuery query, IWatchSink sink, CancellationToken cancellationToken)
     {
         if (query.From is { Value: 0 }) throw Bad("from_revision: revisions begin at 1");
@@ -37,8 +37,8 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
         return hub.Open(query, sink, replica, owned);
     }
 
-    /// <summary>Asks for a bookmark that covers all that was acknowledged before the call.</summary>
-    /// <exception cref="NodeException">The replica cannot find out how far that is.</exception>
+    /// <summary>Requests a bookmark that covers every write that was acknowledged before the call.</summary>
+    /// <exception cref="NodeException">The replica cannot determine the current revision.</exception>
     public async ValueTask RequestProgressAsync(Watch watch, CancellationToken cancellationToken)
     {
         var owned = await OwnedAsync(watch.Query.Route, KeysOf(watch.Query), cancellationToken);

@@ -3,14 +3,15 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Watches;
 
-/// <summary>What is watched: keys in [Start, End) of one range. An empty End: to the end of the range.</summary>
-/// <param name="Route">The range; its epoch is checked in the very state that the watch begins in.</param>
+/// <summary>
+/// A request to watch the keys in [Start, End) of one range. An empty End means the end of the range.
+/// </summary>
+/// <param name="Route">The range. Its epoch is checked against the same state in which the watch begins.</param>
 /// <param name="Start">The first key.</param>
-/// <param name="End">Behind the last key; a single key's is the key and a zero byte.</param>
-/// <param name="From">The first revision that is wanted; null: from now, that is what is written after the
-/// call.</param>
-/// <param name="Kinds">Which writes.</param>
-/// <param name="Previous">Whether events tell what the key was before.</param>
+/// <param name="End">The exclusive end. To watch a single key, it is that key followed by a zero byte.</param>
+/// <param name="From">The first revision to deliver, or null to deliver only writes made after the call.</param>
+/// <param name="Kinds">The kinds of writes to deliver.</param>
+/// <param name="Previous">Whether events include the key's previous state.</param>
 public sealed record WatchQuery(RangeRoute Route, ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, Revision? From,
     WatchKinds Kinds = WatchKinds.All, WatchPrevious Previous = WatchPrevious.Omitted)
 {
@@ -29,9 +30,9 @@ public sealed record WatchQuery(RangeRoute Route, ReadOnlyMemory<byte> Start, Re
     internal bool Wants(bool isTombstone) => (Kinds & (isTombstone ? WatchKinds.Deletes : WatchKinds.Puts)) != 0;
 }
 
-/// <summary>Which writes a watch tells of.</summary>
+/// <summary>The kinds of writes that a watch delivers.</summary>
 [Flags]
 public enum WatchKinds { None = 0, Puts = 1, Deletes = 2, All = Puts | Deletes }
 
-/// <summary>Whether a watch's events tell what the key was before.</summary>
+/// <summary>Whether a watch's events include the key's previous state.</summary>
 public enum WatchPrevious { Omitted, Included }

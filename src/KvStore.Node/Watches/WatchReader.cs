@@ -3,19 +3,19 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Watches;
 
 /// <summary>
-/// Reads the writes of a range in order and gathers, for each watcher that wants them, the events of whole revisions:
-/// nothing is delivered of a revision before all of it was read. Keys are matched before records are read.
+/// Reads the writes of a range in order, and collects the events for each matching watcher. A revision is delivered
+/// only after all its writes have been read. Keys are matched first, so that only matching records are read.
 /// </summary>
 internal sealed class WatchReader(WriteCursor cursor) : IDisposable
 {
-    /// <summary>At the next border between revisions what was gathered is delivered.</summary>
+    /// <summary>Once this many bytes are collected, they are delivered at the next revision boundary.</summary>
     private const int GatheredBytesMax = 128 << 10;
     private const int GatheredEventsMax = 512;
 
     private readonly List<Watcher> _touched = [];
     private readonly List<Watcher> _found = [];
     private readonly int[] _selected = new int[WriteCursor.PageWritesMax];
-    /// <summary>Where the watchers of each selected write end in <see cref="_found"/>.</summary>
+    /// <summary>For each selected write, the end index of its watchers in <see cref="_found"/>.</summary>
     private readonly int[] _foundEnds = new int[WriteCursor.PageWritesMax];
     private readonly KeyValue[] _values = new KeyValue[WriteCursor.PageWritesMax];
     private int _selectedCount;
@@ -24,20 +24,21 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
     private long _gatheredBytes;
     private int _gatheredEvents;
     /// <summary>
-    /// The revision of the write that was looked at last: not known to be whole before one of another revision comes.
+    /// The revision of the last examined write. It is known to be complete only when a write of another revision
+    /// follows.
     /// </summary>
     private Revision _open;
 
     public WriteCursor Cursor { get; } = cursor;
 
     /// <summary>
-    /// Reads about so many pages, more if a revision's writes take more. Afterwards the cursor stands at a border
-    /// between revisions, all before it was delivered and nothing behind it was gathered, so that watchers may come and
-    /// go.
+    /// Reads about <paramref name="pagesMax"/> pages, or more if that is needed to complete a revision. Afterwards the
+    /// cursor is at a revision boundary, all earlier events have been delivered, and no later events have been
+    /// collected. Watchers may therefore be added and removed between calls.
     /// </summary>
-    /// <returns>Whether all up to <paramref name="through"/>, a published revision, was delivered.</returns>
-    /// <exception cref="SnapshotEndedException">The store is another one now, or the hold on history has
-    /// ended.</exception>
+    /// <returns>Whether all events up to <paramref name="through"/>, a published revision, were delivered.</returns>
+    /// <exception cref="SnapshotEndedException">The store has been replaced, or the pin on its history has
+    /// expired.</exception>
     /// <exception cref="NodeException">The node has no memory for the events of a revision.</exception>
     public bool Step(IWatchMatcher matcher, Revision through, int pagesMax)
     {
@@ -82,7 +83,10 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
 
     private enum StepEnd { WhenUnwanted, AtNextBorder }
 
-    /// <summary>False: the step ends; what was read behind the last delivery will be read again.</summary>
+    /// <summary>
+    /// Collects the events of the current page. Returns false if the step must end, in which case the writes after the
+    /// last delivery are read again later.
+    /// </summary>
     private bool Gather(IWatchMatcher matcher, StepEnd end)
     {
         int next = 0, first = 0;

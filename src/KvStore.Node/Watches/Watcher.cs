@@ -3,29 +3,32 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Watches;
 
-/// <summary>One watch as the watch worker sees it. Touched by that worker alone.</summary>
+/// <summary>The watch worker's state for one watch. Only that worker accesses it.</summary>
 internal sealed class Watcher(Watch watch, ulong number, WriteCursor cursor, MonotonicTime cursorExpires)
     : IWatchMatcher
 {
     private readonly List<WatchEvent> _gathered = [];
 
     public Watch Watch { get; } = watch;
-    /// <summary>Unique in this process.</summary>
+    /// <summary>An id that is unique in this process.</summary>
     public ulong Number { get; } = number;
     public WatcherState State { get; set; } = WatcherState.Behind;
-    /// <summary>It stands in the worker's queue of those that may read on.</summary>
+    /// <summary>Whether the watcher is in the worker's queue of lagging watchers.</summary>
     public bool IsQueued { get; set; }
 
-    /// <summary>Everything at or before it was told. Of a live watcher the feed's position is it.</summary>
+    /// <summary>
+    /// The revision up to which all events have been delivered. A live watcher uses the feed's position instead.
+    /// </summary>
     public Revision Position { get; set; } = cursor.Position;
 
     /// <summary>
-    /// Reads what it missed; null while live, and when its hold on history ended before there was room to go on.
+    /// Reads the events that the watcher has missed. It is null while the watcher is live, and if its pin on history
+    /// expired while the queue was full.
     /// </summary>
     public WatchReader? Reader { get; set; } = new(cursor);
     public MonotonicTime ReaderExpires { get; set; } = cursorExpires;
 
-    /// <summary>A bookmark at this revision or a later one was asked for.</summary>
+    /// <summary>The minimum revision of a requested bookmark, or null if none is pending.</summary>
     public Revision? ProgressWanted { get; set; }
     public MonotonicTime LastTold { get; set; }
 
@@ -35,7 +38,7 @@ internal sealed class Watcher(Watch watch, ulong number, WriteCursor cursor, Mon
 
     public void Gather(WatchEvent happened) => _gathered.Add(happened);
 
-    /// <summary>What was gathered, as one piece.</summary>
+    /// <summary>Removes the collected events and returns them as one batch.</summary>
     public WatchBatch TakeGathered(Revision through)
     {
         var events = _gathered.ToArray();
@@ -65,12 +68,14 @@ internal sealed class Watcher(Watch watch, ulong number, WriteCursor cursor, Mon
 /// <summary>How a watcher gets its events.</summary>
 internal enum WatcherState
 {
-    /// <summary>It stands where its feed stands and hears of each write with the others.</summary>
+    /// <summary>
+    /// The watcher is at the feed's position, and receives each write together with the other live watchers.
+    /// </summary>
     Live,
-    /// <summary>It reads records by itself until it has reached the feed.</summary>
+    /// <summary>The watcher reads with its own cursor until it reaches the feed's position.</summary>
     Behind,
-    /// <summary>Its queue is full: it waits for its consumer.</summary>
+    /// <summary>The watcher's queue is full, so it waits for its consumer.</summary>
     Starved,
-    /// <summary>It is no more.</summary>
+    /// <summary>The watcher has been removed.</summary>
     Gone,
 }

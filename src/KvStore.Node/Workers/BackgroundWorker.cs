@@ -4,8 +4,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Workers;
 
 /// <summary>
-/// Slow work of a node that no loop may wait for: reading and installing snapshots, completing checkpoints, reclaiming
-/// space, creating replicas. One thing after the other.
+/// Runs slow work that must not block a replica loop, one item at a time. This includes reading and installing
+/// snapshots, completing checkpoints, reclaiming space and creating replicas.
 /// </summary>
 internal sealed class BackgroundWorker : NodeWorker
 {
@@ -22,8 +22,8 @@ internal sealed class BackgroundWorker : NodeWorker
     public void Post(Action work) => _inbox.Post(work);
 
     /// <summary>
-    /// Registers, before the worker starts, what looks at the time after each turn and says when it wants to look
-    /// again.
+    /// Registers a timer callback. It is called in every iteration with the current time, and returns the time of its
+    /// next call or null. Call this method before the worker starts.
     /// </summary>
     public void AddTimer(Func<MonotonicTime, MonotonicTime?> timer) => _timers.Add(timer);
 
@@ -36,6 +36,6 @@ internal sealed class BackgroundWorker : NodeWorker
         return again;
     }
 
-    /// <summary>Nobody waits for this worker: its callers learn of the failure from the loops.</summary>
+    /// <summary>No caller waits for this worker. The replica loops report the failure to callers.</summary>
     protected override void Abandon(NodeError error) => _inbox.Drain();
 }

@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Workers;
 
 /// <summary>
-/// Something that runs on one thread at a time: a replica loop, the WAL writer, an apply worker. In a process the host
-/// gives it a thread, in simulation the virtual scheduler calls it.
+/// A component that runs on one thread at a time, such as a replica loop, the WAL writer or an apply worker. In
+/// production the host gives it a thread, and in the simulator the virtual scheduler calls it.
 /// </summary>
 public interface IWorker
 {
@@ -13,17 +13,17 @@ public interface IWorker
     WorkerRole Role => WorkerRole.Background;
 
     /// <summary>
-    /// Its next turn waits for nothing and is short, so that whoever woke it may take it instead of its thread. Asked
-    /// from any thread.
+    /// Whether the next iteration will be short and will not block, so that the thread that wakes the worker may run it
+    /// inline. Any thread may read this property.
     /// </summary>
     bool IsBrief => false;
 
-    /// <summary>Its turns may take seconds, and whoever else wants the processor is to have it first.</summary>
+    /// <summary>Whether the worker should run at a low CPU priority, because its iterations may take seconds.</summary>
     bool GivesWay => false;
 
     /// <summary>
-    /// Does all that is pending and returns when it wants to run again at the latest; null: only when woken. An
-    /// exception that leaves it is fatal for the node.
+    /// Does all pending work. Returns the latest time at which to run again, or null to run only when woken. An
+    /// exception from this method is fatal for the node.
     /// </summary>
     MonotonicTime? Run();
 }
@@ -33,16 +33,17 @@ public interface IWorkerHost
 {
     IWakeup Start(IWorker worker);
     /// <summary>
-    /// Does all of them and returns then: side by side in a process, one after the other in simulation. An exception
-    /// that leaves one is thrown here, after those under way have ended.
+    /// Runs all steps and returns when they have completed. They run in parallel in production, and sequentially in the
+    /// simulator. If a step throws, the exception is rethrown here after the running steps have finished.
     /// </summary>
     void DoAll(IReadOnlyList<Action> steps);
-    /// <summary>Asks every worker to end after its current turn and waits for it.</summary>
+    /// <summary>Stops every worker after its current iteration, and waits until all have stopped.</summary>
     void Stop();
 }
 
 /// <summary>
-/// Makes its worker run soon. From any thread; several calls before the run count as one; never lost.
+/// Schedules a worker to run soon. Thread-safe. Several calls before the worker runs are coalesced, and a wake-up is
+/// never lost.
 /// </summary>
 public interface IWakeup
 {

@@ -1,8 +1,8 @@
 namespace KvStore.Node.Workers;
 
 /// <summary>
-/// What other threads want from one worker: two lists that change places under a short lock, so that a post costs no
-/// allocation, and a wake-up only when none is outstanding.
+/// A worker's queue of items from other threads. It swaps two lists under a short lock, so that posting allocates
+/// nothing. A post wakes the worker only if no wake-up is pending.
 /// </summary>
 internal sealed class Inbox<T>(IWakeup wakeup)
 {
@@ -11,7 +11,7 @@ internal sealed class Inbox<T>(IWakeup wakeup)
     private List<T> _draining = [];
 
     /// <summary>
-    /// A wake-up was sent since the last <see cref="Drain"/>: whatever is posted meanwhile is found by that run.
+    /// Whether a wake-up was sent since the last <see cref="Drain"/>. The pending run will also find later items.
     /// </summary>
     private bool _woken;
 
@@ -26,15 +26,17 @@ internal sealed class Inbox<T>(IWakeup wakeup)
         wakeup.Wake();
     }
 
-    /// <summary>For what can wait until the worker runs for another reason: its own timer at the latest.</summary>
+    /// <summary>
+    /// Posts an item that can wait until the worker runs for another reason, at the latest on its own timer.
+    /// </summary>
     public void PostWithoutWaking(T item)
     {
         lock (_lock) _filling.Add(item);
     }
 
     /// <summary>
-    /// Everything posted so far, in order. The list is the inbox's own and is emptied by the next call. Only the worker
-    /// calls this.
+    /// Returns all items posted so far, in order. The inbox owns the list and clears it in the next call. Only the
+    /// worker calls this method.
     /// </summary>
     public List<T> Drain()
     {

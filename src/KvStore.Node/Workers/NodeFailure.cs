@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Workers;
 
 /// <summary>
-/// Why the node stopped by itself; set at most once. Nothing that a worker throws is swallowed: it ends here and the
-/// host exits.
+/// Holds the first fatal error of the node. Every exception that a worker throws is reported here, and the host then
+/// exits.
 /// </summary>
 internal sealed class NodeFailure(ILogger logger)
 {
@@ -26,13 +26,13 @@ internal sealed class NodeFailure(ILogger logger)
         Reported?.Invoke(exception);
     }
 
-    /// <exception cref="NodeException">The node has stopped by itself.</exception>
+    /// <exception cref="NodeException">A fatal error has stopped the node.</exception>
     public void ThrowIfReported()
     {
         if (Exception is not null) throw new NodeException(AsError() with { OutcomeUnknown = false });
     }
 
-    /// <summary>What a caller hears whose write may have been appended.</summary>
+    /// <summary>Returns the error for a caller whose write may already have been appended to the log.</summary>
     public NodeError AsError() =>
         NodeError.Stopping with { Message = $"the node has stopped: {Exception?.Message}", OutcomeUnknown = true };
 }

@@ -3,9 +3,9 @@ using KvStore.Raft;
 namespace KvStore.Node.Workers;
 
 /// <summary>
-/// A worker of a node. An exception that leaves its turn stops the whole node: it is reported to
-/// <see cref="NodeFailure"/>, and from then on no worker takes a turn; each one gives its callers an answer instead
-/// (<see cref="Abandon"/>).
+/// The base class of a node's workers. An exception in an iteration stops the whole node. It is reported to
+/// <see cref="NodeFailure"/>, and from then on every worker fails its waiting callers (<see cref="Abandon"/>) instead
+/// of running further iterations.
 /// </summary>
 internal abstract class NodeWorker(string name, NodeFailure failure) : IWorker, IWakeup
 {
@@ -19,7 +19,7 @@ internal abstract class NodeWorker(string name, NodeFailure failure) : IWorker, 
 
     public virtual bool GivesWay => false;
 
-    /// <summary>Wake-ups before this are not lost: the first turn comes anyway.</summary>
+    /// <summary>Starts the worker. Earlier wake-ups are not lost, because the first iteration always runs.</summary>
     public void StartOn(IWorkerHost host)
     {
         var wakeup = host.Start(this);
@@ -46,11 +46,14 @@ internal abstract class NodeWorker(string name, NodeFailure failure) : IWorker, 
         return null;
     }
 
-    /// <summary>Does all that is pending; returns when it wants to run again at the latest.</summary>
+    /// <summary>
+    /// Does all pending work. Returns the latest time at which to run again, or null to run only when woken.
+    /// </summary>
     protected abstract MonotonicTime? Turn();
 
     /// <summary>
-    /// The node has failed: answers every caller that still waits here. Called instead of every further turn.
+    /// Fails every caller that still waits for this worker. After the node has failed, it is called instead of each
+    /// iteration.
     /// </summary>
     protected abstract void Abandon(NodeError error);
 }

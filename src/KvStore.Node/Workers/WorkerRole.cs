@@ -1,9 +1,9 @@
 namespace KvStore.Node.Workers;
 
-/// <summary>Whether and why calls wait for a worker's turns. A long turn that delays calls is a stall.</summary>
+/// <summary>Whether and why calls wait for a worker. A long iteration that delays calls counts as a stall.</summary>
 public enum WorkerRole
 {
-    /// <summary>The turns may be long, and are not monitored.</summary>
+    /// <summary>The worker's iterations may be long, and are not monitored.</summary>
     Background,
     /// <summary>The worker replicates entries.</summary>
     Replication,

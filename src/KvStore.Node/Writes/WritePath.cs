@@ -216,8 +216,8 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     }
 
     /// <summary>
-    /// This node's map may lag behind an upgrade. The retry delay distinguishes this refusal from a failed precondition
-    /// in apply, which is final and never has one.
+    /// Returns a retryable error, because this node's map may lag behind an upgrade. The retry delay distinguishes it
+    /// from a precondition that fails during apply, which is final and has no retry delay.
     /// </summary>
     private static NodeError VersionTooLow(string message) =>
         new(NodeErrorCode.FailedPrecondition, message) { RetryAfter = TimeSpan.FromMilliseconds(100) };

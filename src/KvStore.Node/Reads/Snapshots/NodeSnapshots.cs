@@ -142,9 +142,10 @@ internal sealed class NodeSnapshots(KvNode node)
     }
 
     /// <summary>
-    /// Pauses the writers of the keys. If the locks expire before the last one is taken, as they do on slow disks or
-    /// between distant nodes, the next attempt takes them for twice as long as the failed one ran. A client
-    /// waits only a few seconds for one call, which leaves no time to find that lifetime in steps.
+    /// Takes the snapshot under shared key locks, which pause writers. On slow disks or between distant nodes, the
+    /// first locks may expire before the last is acquired. The next attempt then uses a lifetime of twice the duration
+    /// of the failed attempt. A client waits only a few seconds for one call, which is too short to raise the lifetime
+    /// in small steps.
     /// </summary>
     private async Task<IReadOnlyList<RangeRevision>> TakeUnderLocksAsync(SnapshotScope scope, MonotonicTime deadline)
     {

@@ -5,11 +5,11 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Reads.Snapshots;
 
 /// <summary>The keys that a snapshot covers.</summary>
-/// <param name="Keyspaces">The snapshot covers the same intervals in each of them.</param>
-/// <param name="Intervals">They may overlap. If there are none, the snapshot covers all keys.</param>
+/// <param name="Keyspaces">The keyspaces. The snapshot covers the same intervals in each of them.</param>
+/// <param name="Intervals">The intervals, which may overlap. If there are none, the snapshot covers all keys.</param>
 internal sealed record SnapshotScope(IReadOnlyList<KeyspaceId> Keyspaces, IReadOnlyList<KeyBounds> Intervals)
 {
-    /// <summary>The intervals that are not empty, or the one interval of all keys.</summary>
+    /// <summary>The non-empty intervals, or a single interval of all keys if the scope lists no intervals.</summary>
     public IEnumerable<KeyBounds> Bounds => Intervals.Count > 0 ? Intervals.Where(keys => !keys.IsEmpty) : [default];
 
     /// <summary>Returns a part for each range that has keys of the scope, in the order of the map.</summary>

@@ -3,9 +3,9 @@ using KvStore.StateMachine;
 namespace KvStore.Node.Transactions.Turns;
 
 /// <summary>
-/// The keys whose gets advise the caller to take a turn. Every get asks, so a lookup takes no lock and allocates
-/// nothing. Keys with the same slot displace each other, which costs their readers a conflict. Any thread may read,
-/// and only the worker of the calls writes.
+/// The set of hot keys, for which a get advises the caller to take a turn. Every get checks the set, so a lookup takes
+/// no lock and allocates nothing. Keys that hash to the same slot evict each other, which costs their readers a
+/// conflict. Any thread may read the set, but only the <c>GroupCalls</c> worker writes it.
 /// </summary>
 internal sealed class ContendedKeys
 {

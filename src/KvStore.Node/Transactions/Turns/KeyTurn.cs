@@ -22,10 +22,12 @@ internal sealed class KeyTurn(ulong id, IReadOnlyList<ByteString> pendingKeys, M
     /// <summary>Set when the turn is queued behind others. Any thread may read it.</summary>
     public LockConflict? Conflict { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    /// <summary>Faults with <see cref="NodeException"/>.</summary>
+    /// <summary>Completes when the turn is granted, or faults with <see cref="NodeException"/>.</summary>
     public Task<TurnGrant> Granted => _granted.Task;
 
-    /// <summary>Completes when a granted turn has been handed on, released or has expired.</summary>
+    /// <summary>
+    /// Completes when a granted turn has passed to the next waiter, has been released or has expired.
+    /// </summary>
     public Task Ended => _ended.Task;
 
     public void Grant(TurnGrant grant) => _granted.SetResult(grant);

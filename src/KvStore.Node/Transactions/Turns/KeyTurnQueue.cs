@@ -6,12 +6,12 @@ using KvStore.StateMachine;
 
 namespace KvStore.Node.Transactions.Turns;
 
-/// <summary>The turns of one key. Only the worker of the calls uses it.</summary>
+/// <summary>The queue of turns on one hot key. Only the <c>GroupCalls</c> worker uses it.</summary>
 /// <remarks>
 /// A holder gives up its turn when its commit is proposed. The next waiter starts at once if it can work with the
 /// values that the pending commits will store, so that several commits share a consensus round. Otherwise it starts
-/// when they have been decided. A commit that fails takes the commits behind it along, so the number of pending commits
-/// grows with the number of successes in a row.
+/// when they have been decided. If a commit fails, the commits behind it fail too, so the limit on pending commits
+/// grows only with the number of consecutive successes.
 /// </remarks>
 internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
 {
@@ -27,7 +27,7 @@ internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
     private MonotonicTime _expiresAt;
     private int _successes = SuccessesPerPendingCommit;
 
-    /// <summary>By how many the recent commits that wrote the key outnumber those that only read it.</summary>
+    /// <summary>The number of recent commits that wrote the key, minus the number that only read it.</summary>
     private int _writeLead;
 
     public KeyspaceId Keyspace => keyspace;

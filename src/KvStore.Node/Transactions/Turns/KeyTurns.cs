@@ -11,8 +11,8 @@ namespace KvStore.Node.Transactions.Turns;
 
 /// <summary>
 /// Lets interactive transactions on a contended key run one after another, in order of arrival at the key's leader.
-/// Turns are advisory: they are not replicated and hold up no read or write, and the conditions of each commit provide
-/// the isolation. The queues belong to the worker of the calls.
+/// Turns are advisory: they are not replicated and block no read or write, and the conditions of each commit provide
+/// the isolation. The <see cref="GroupCalls"/> worker owns the queues.
 /// </summary>
 internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSource time)
 {
@@ -49,7 +49,9 @@ internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSourc
         return turn;
     }
 
-    /// <summary>Proposes a transaction that names a turn, and then hands the turn on. Thread-safe.</summary>
+    /// <summary>
+    /// Proposes a transaction that holds a turn, and then passes the turn to the next waiter. Thread-safe.
+    /// </summary>
     public void Commit(WriteBatch batch, Action<WriteBatch> propose)
     {
         var keyspace = view().Map?.Find(batch.Commands.Route.Range)?.Keyspace;

@@ -17,7 +17,7 @@ internal sealed class TurnCommit : WriteBatch
     private volatile bool _isDecided;
 
     /// <param name="batch">A batch whose only command is the transaction.</param>
-    /// <param name="decided">Is called before the caller is answered.</param>
+    /// <param name="decided">Called before the caller is answered.</param>
     public TurnCommit(WriteBatch batch, Action<TurnCommit> decided)
     {
         (_batch, _decided) = (batch, decided);
@@ -34,14 +34,14 @@ internal sealed class TurnCommit : WriteBatch
 
     public ulong Turn { get; }
 
-    /// <summary>The key of the first condition, which is that of the turn.</summary>
+    /// <summary>The key that the turn is for, which is the key of the first condition.</summary>
     public ByteString Key { get; }
 
     public bool WritesKey { get; }
 
     /// <summary>
-    /// The values that a success stores, with null for a value that depends on the stored one. The property is null if
-    /// the commit is large or has other operations than puts.
+    /// The values that the commit stores if it succeeds. A value is null if it depends on the stored value. The whole
+    /// property is null if the commit is large or has operations other than puts.
     /// </summary>
     public Dictionary<ByteString, ByteString?>? Values { get; }
 
