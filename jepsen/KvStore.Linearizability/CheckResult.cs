@@ -34,7 +34,7 @@ public sealed record CheckResult
     }
 
     /// <summary>The keys on which the check gave up. The list is empty for a linearizable history.</summary>
-    public required IReadOnlyList<Unresolved> Unresolved { get; init; }
+    public required IReadOnlyList<UndecidedKeys> Unresolved { get; init; }
 
     /// <summary>
     /// The number of components that were checked independently. A component is a single key, or a set of keys that

@@ -12,11 +12,11 @@ internal static class ReplyJson
         switch (operation.Kind)
         {
             case OperationKind.Get:
-                return operation with { Result = JsonShape.Value(ref reader, "\"out\" of a get") };
+                return operation with { Result = JsonExpect.Value(ref reader, "\"out\" of a get") };
             case OperationKind.CompareAndSwap:
                 return operation with
                 {
-                    Answer = JsonShape.Boolean(ref reader, "\"out\" of a completed cas")
+                    Answer = JsonExpect.Boolean(ref reader, "\"out\" of a completed cas")
                         ? Answer.Swapped : Answer.Mismatched,
                 };
             case OperationKind.Delete:
@@ -24,7 +24,7 @@ internal static class ReplyJson
             case OperationKind.Transaction:
                 return operation with { TransactionResult = ParseTransaction(ref reader, operation.Transaction!) };
             default:
-                JsonShape.Null(ref reader, "\"out\" of a put or append");
+                JsonExpect.Null(ref reader, "\"out\" of a put or append");
                 return operation;
         }
     }
@@ -35,18 +35,18 @@ internal static class ReplyJson
         bool? taken = null;
         Utf8JsonReader results = default;
         var found = false;
-        JsonShape.Object(ref reader, what);
+        JsonExpect.Object(ref reader, what);
         while (reader.Read() && reader.TokenType is JsonTokenType.PropertyName)
         {
             if (taken is null && reader.ValueTextEquals("taken"u8))
             {
                 reader.Read();
-                taken = JsonShape.Boolean(ref reader, "\"taken\" of a txn");
+                taken = JsonExpect.Boolean(ref reader, "\"taken\" of a txn");
             }
             else if (!found && reader.ValueTextEquals("res"u8))
             {
                 reader.Read();
-                JsonShape.Array(ref reader, "\"res\" of a txn");
+                JsonExpect.Array(ref reader, "\"res\" of a txn");
                 results = reader;
                 found = true;
                 reader.Skip();
@@ -81,16 +81,16 @@ internal static class ReplyJson
         switch (kind)
         {
             case OperationKind.Get:
-                return new StepResult(JsonShape.Value(ref reader, "the result of a get in a txn"));
+                return new StepResult(JsonExpect.Value(ref reader, "the result of a get in a txn"));
             case OperationKind.Delete:
                 return new StepResult(Value.Absent, Deleted(ref reader, "the result of a delete in a txn"));
             default:
-                JsonShape.Null(ref reader, "the result of a put in a txn");
+                JsonExpect.Null(ref reader, "the result of a put in a txn");
                 return default;
         }
     }
 
     private static Answer Deleted(ref Utf8JsonReader reader, string what) =>
         reader.TokenType is JsonTokenType.Null ? Answer.None
-            : JsonShape.Boolean(ref reader, what) ? Answer.Existed : Answer.Missing;
+            : JsonExpect.Boolean(ref reader, what) ? Answer.Existed : Answer.Missing;
 }

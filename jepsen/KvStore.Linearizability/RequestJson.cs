@@ -12,20 +12,20 @@ internal static class RequestJson
         switch (kind)
         {
             case OperationKind.Get:
-                JsonShape.Null(ref reader, "\"in\" of a get");
+                JsonExpect.Null(ref reader, "\"in\" of a get");
                 return Operation.Get(client, key, call);
             case OperationKind.Delete:
-                JsonShape.Null(ref reader, "\"in\" of a delete");
+                JsonExpect.Null(ref reader, "\"in\" of a delete");
                 return Operation.Delete(client, key, call);
             case OperationKind.Put:
-                return Operation.Put(client, key, JsonShape.Present(ref reader, "\"in\" of a put"), call);
+                return Operation.Put(client, key, JsonExpect.Present(ref reader, "\"in\" of a put"), call);
             case OperationKind.Append:
-                return Operation.Append(client, key, JsonShape.Text(ref reader, "\"in\" of an append"), call);
+                return Operation.Append(client, key, JsonExpect.Text(ref reader, "\"in\" of an append"), call);
             case OperationKind.CompareAndSwap:
-                JsonShape.Array(ref reader, "\"in\" of a cas");
-                var expected = JsonShape.NextValue(ref reader, "\"in\" of a cas");
-                var replacement = JsonShape.NextValue(ref reader, "\"in\" of a cas");
-                JsonShape.End(ref reader, "\"in\" of a cas, which is [expected, new],");
+                JsonExpect.Array(ref reader, "\"in\" of a cas");
+                var expected = JsonExpect.NextValue(ref reader, "\"in\" of a cas");
+                var replacement = JsonExpect.NextValue(ref reader, "\"in\" of a cas");
+                JsonExpect.End(ref reader, "\"in\" of a cas, which is [expected, new],");
                 return Operation.CompareAndSwap(client, key, expected, replacement, call);
             default:
                 return Operation.Transact(client, ParseTransaction(ref reader), call);
@@ -37,7 +37,7 @@ internal static class RequestJson
         const string what = "\"in\" of a txn";
         List<KeyComparison>? conditions = null;
         List<TransactionStep>? then = null, otherwise = null;
-        JsonShape.Object(ref reader, what);
+        JsonExpect.Object(ref reader, what);
         while (reader.Read() && reader.TokenType is JsonTokenType.PropertyName)
         {
             if (conditions is null && reader.ValueTextEquals("if"u8)) conditions = Conditions(ref reader);
@@ -57,13 +57,13 @@ internal static class RequestJson
         const string what = "a condition of a txn";
         var conditions = new List<KeyComparison>();
         reader.Read();
-        JsonShape.Array(ref reader, "\"if\" of a txn");
+        JsonExpect.Array(ref reader, "\"if\" of a txn");
         while (reader.Read() && reader.TokenType is not JsonTokenType.EndArray)
         {
-            JsonShape.Array(ref reader, what);
+            JsonExpect.Array(ref reader, what);
             conditions.Add(
-                new KeyComparison(JsonShape.NextText(ref reader, what), JsonShape.NextValue(ref reader, what)));
-            JsonShape.End(ref reader, what);
+                new KeyComparison(JsonExpect.NextText(ref reader, what), JsonExpect.NextValue(ref reader, what)));
+            JsonExpect.End(ref reader, what);
         }
         return conditions;
     }
@@ -73,20 +73,20 @@ internal static class RequestJson
         var what = $"a step in {branch} of a txn";
         var steps = new List<TransactionStep>();
         reader.Read();
-        JsonShape.Array(ref reader, $"{branch} of a txn");
+        JsonExpect.Array(ref reader, $"{branch} of a txn");
         while (reader.Read() && reader.TokenType is not JsonTokenType.EndArray)
         {
-            JsonShape.Array(ref reader, what);
-            var kind = JsonShape.NextText(ref reader, what);
-            var key = JsonShape.NextText(ref reader, what);
+            JsonExpect.Array(ref reader, what);
+            var kind = JsonExpect.NextText(ref reader, what);
+            var key = JsonExpect.NextText(ref reader, what);
             steps.Add(kind switch
             {
                 "get" => TransactionStep.Get(key),
-                "put" => TransactionStep.Put(key, JsonShape.NextPresent(ref reader, what)),
+                "put" => TransactionStep.Put(key, JsonExpect.NextPresent(ref reader, what)),
                 "delete" => TransactionStep.Delete(key),
                 _ => throw new OperationSyntaxException($"{what} is {Value.Of(kind)}: expected get, put or delete"),
             });
-            JsonShape.End(ref reader, what);
+            JsonExpect.End(ref reader, what);
         }
         return steps;
     }

@@ -24,14 +24,14 @@ internal static class ResultText
         return text.ToString();
     }
 
-    public static string Describe(Unresolved unresolved) =>
+    public static string Describe(UndecidedKeys unresolved) =>
         $"undecided: {Names(unresolved.Keys)} ({Describe(unresolved.Reason)})";
 
-    private static string Describe(UnresolvedReason reason) => reason switch
+    private static string Describe(UndecidedReason reason) => reason switch
     {
-        UnresolvedReason.Memory => "the memory limit was reached",
-        UnresolvedReason.Steps => "the step limit was reached",
-        UnresolvedReason.Time => "the time limit was reached",
+        UndecidedReason.Memory => "the memory limit was reached",
+        UndecidedReason.Steps => "the step limit was reached",
+        UndecidedReason.Time => "the time limit was reached",
         _ => "too many operations on one key or connected keys",
     };
 

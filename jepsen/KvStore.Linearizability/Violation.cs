@@ -25,7 +25,7 @@ public sealed record Violation(
     /// verdict is still valid, but <see cref="LongestPrefix"/> is empty. On a key that has only appends and reads, the
     /// first operation that cannot be linearized may then be later than <see cref="Operation"/>.
     /// </summary>
-    public UnresolvedReason? CutShort { get; init; }
+    public UndecidedReason? CutShort { get; init; }
 
     /// <summary>The operation's key, or a comma-separated list of all keys of a transaction.</summary>
     public string Key =>

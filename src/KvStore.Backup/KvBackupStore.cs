@@ -42,7 +42,7 @@ public sealed class KvBackupStore : IDisposable
                 $"the encryption key has {key.Length} bytes instead of {BackupKey.Bytes}");
         BackupLocation.Validate(location);
         _key = options.EncryptionKey?.ToArray();
-        _notices = BackupLog.ToNotices(options.Logger ?? NullLogger.Instance);
+        _notices = BackupLogMessages.ToNotices(options.Logger ?? NullLogger.Instance);
         _storage = BackupStorage.At(location, options.S3Settings, _notices.Warn);
     }
 

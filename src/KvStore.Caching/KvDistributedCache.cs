@@ -25,7 +25,7 @@ public sealed class KvDistributedCache : IBufferDistributedCache
     private readonly string _prefix;
     private readonly double _tolerance;
     private readonly TimeProvider _time;
-    private readonly SlidingExtensions _extensions;
+    private readonly SlidingEntryExtender _extensions;
 
     /// <summary>Creates a cache.</summary>
     /// <param name="keys">The client or keyspace that stores the entries. The cache does not dispose it.</param>
@@ -48,7 +48,7 @@ public sealed class KvDistributedCache : IBufferDistributedCache
             throw new KvInvalidArgumentException(
                 $"ExtensionTimeout is {options.ExtensionTimeout}; it must be greater than 0.");
         _keys = keys;
-        _extensions = new SlidingExtensions(keys, options.ExtensionTimeout, logger);
+        _extensions = new SlidingEntryExtender(keys, options.ExtensionTimeout, logger);
         _prefix = KeyPrefix.Validate(options.Prefix);
         _tolerance = options.SlidingExpirationTolerance;
         _time = timeProvider ?? TimeProvider.System;

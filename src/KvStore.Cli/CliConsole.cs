@@ -31,8 +31,7 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
         if (input is null || !IsTerminal()) return false;
         error.WriteLine($"{question} Type yes to confirm:");
         using var reader = new StreamReader(input, leaveOpen: true);
-        var answer = await Task.Run(reader.ReadLine, cancellationToken).WaitAsync(cancellationToken)
-            .ConfigureAwait(false);
+        var answer = await Task.Run(reader.ReadLine, cancellationToken).WaitAsync(cancellationToken);
         return answer?.Trim() == "yes";
     }
 
@@ -64,7 +63,7 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     /// Provides a token that is also cancelled when the reader closes the output. A command that prints nothing for a
     /// long time would not notice that otherwise.
     /// </summary>
-    public ReaderWatch WatchReader(CancellationToken cancellationToken) =>
+    public OutputCloseMonitor WatchReader(CancellationToken cancellationToken) =>
         new(output as OutputStream, cancellationToken);
 
     public void Dispose() => output.Flush();

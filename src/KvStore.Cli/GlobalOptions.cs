@@ -152,21 +152,21 @@ internal sealed record CommandContext(CliConsole Console, string Endpoints, Cred
         SignInAsync(KvTransport.Unary, async options =>
         {
             await using var client = KvClient.Create([Endpoints], options);
-            return await collect(client.Cluster.Diagnostics).ConfigureAwait(false);
+            return await collect(client.Cluster.Diagnostics);
         });
 
     /// <summary>Connects, runs the action with the client, and returns success unless the action throws.</summary>
     public async Task<ExitCode> WithClientAsync(Func<KvClient, Task> work, CancellationToken cancellationToken)
     {
-        await using var client = await ConnectAsync(cancellationToken).ConfigureAwait(false);
-        await work(client).ConfigureAwait(false);
+        await using var client = await ConnectAsync(cancellationToken);
+        await work(client);
         return ExitCode.Ok;
     }
 
     /// <summary>Formats a key for use in a message.</summary>
     public string Show(KvBytes key) => Printers.Show(Keys.Write(key));
 
-    public void Print(CommandResult result) => Printers.Print(result, Format, Console);
+    public void Print(CommandOutput result) => Printers.Print(result, Format, Console);
 
     /// <summary>
     /// Makes the initial calls. If they are denied and the password file has a byte order mark, it retries with the
@@ -180,12 +180,12 @@ internal sealed record CommandContext(CliConsole Console, string Endpoints, Cred
         });
         try
         {
-            return await call(options).ConfigureAwait(false);
+            return await call(options);
         }
         catch (KvPermissionDeniedException) when (Credentials.User?.Password.Value.AsSetByEarlierReleases is { } marked)
         {
             options.Password = marked;
-            var result = await call(options).ConfigureAwait(false);
+            var result = await call(options);
             Console.Error.WriteLine($"kvctl: the stored password of {options.User} includes the byte order mark of "
                 + $"its file, so other clients cannot use it; set it again with kvctl user password {options.User}");
             return result;

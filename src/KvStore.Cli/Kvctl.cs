@@ -44,9 +44,9 @@ internal static class Kvctl
         };
         try
         {
-            return await parsed.InvokeAsync(invocation, interrupted).ConfigureAwait(false);
+            return await parsed.InvokeAsync(invocation, interrupted);
         }
-        catch (ReaderGoneException)
+        catch (OutputClosedException)
         {
             // The output was closed while printing the help or the version, which bypass the commands' error handling.
             return (int)ExitCode.Ok;
@@ -118,9 +118,9 @@ internal static class Kvctl
     {
         try
         {
-            return (int)await Waiting.WithNoticeAsync(work(), console).ConfigureAwait(false);
+            return (int)await SlowCommandNotice.WithNoticeAsync(work(), console);
         }
-        catch (ReaderGoneException)
+        catch (OutputClosedException)
         {
             return (int)ExitCode.Ok;
         }

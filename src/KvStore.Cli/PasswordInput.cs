@@ -35,7 +35,7 @@ internal static class PasswordInput
         if (!console.IsTerminal())
             return FirstLine(
                 await StandardInput.ReadTextAsync(console, InputLimits.SecretBytesMax,
-                    bytes => TextDecoding.Decode(bytes), cancellationToken).ConfigureAwait(false),
+                    bytes => TextDecoding.Decode(bytes), cancellationToken),
                 "standard input");
         var password = Typed(console, $"New password for {user}");
         return password == Typed(console, "Repeat the password")

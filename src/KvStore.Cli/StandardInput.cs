@@ -11,8 +11,8 @@ internal static class StandardInput
         using var content = new MemoryStream();
         var chunk = new byte[64 << 10];
         // A read from a terminal or a pipe ignores the token, and an interrupt must not wait for it.
-        while (await console.Input.ReadAsync(chunk, cancellationToken).AsTask().WaitAsync(cancellationToken)
-            .ConfigureAwait(false) is var count and > 0)
+        while (await console.Input.ReadAsync(chunk, cancellationToken).AsTask()
+            .WaitAsync(cancellationToken) is var count and > 0)
         {
             if (content.Length + count > bytesMax) throw Unusable(InputLimits.Exceeded(bytesMax));
             content.Write(chunk, 0, count);
@@ -27,7 +27,7 @@ internal static class StandardInput
     {
         try
         {
-            return decode(await ReadAsync(console, bytesMax, cancellationToken).ConfigureAwait(false));
+            return decode(await ReadAsync(console, bytesMax, cancellationToken));
         }
         catch (TextInputException e)
         {

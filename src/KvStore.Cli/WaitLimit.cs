@@ -39,9 +39,9 @@ internal sealed class WaitLimit : IDisposable
         {
             await ((Task)working).WaitAsync(_over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!working.IsCompleted)
-                await Task.WhenAny(working, Task.Delay(Margin, CancellationToken.None)).ConfigureAwait(false);
+                await Task.WhenAny(working, Task.Delay(Margin, CancellationToken.None));
             return working.IsCompleted
-                ? await working.ConfigureAwait(false) : throw new OperationCanceledException(_over.Token);
+                ? await working : throw new OperationCanceledException(_over.Token);
         }
         catch (OperationCanceledException) when (_over.IsCancellationRequested && !interrupted.IsCancellationRequested)
         {

@@ -16,7 +16,7 @@ public sealed class KvCluster : IKvCluster
 {
     private readonly Dispatcher _dispatcher;
     private readonly KvClient _client;
-    private readonly RepeatedCalls _calls;
+    private readonly RetryingCalls _calls;
     private readonly NodeCalls _nodes;
     private readonly RangeCalls _ranges;
 
@@ -24,7 +24,7 @@ public sealed class KvCluster : IKvCluster
     {
         _dispatcher = dispatcher;
         _client = client;
-        _calls = new RepeatedCalls(client);
+        _calls = new RetryingCalls(client);
         _nodes = new NodeCalls(dispatcher.Connections, dispatcher.Topology);
         _ranges = new RangeCalls(client);
         History = new HistoryCalls(client);
@@ -114,7 +114,8 @@ public sealed class KvCluster : IKvCluster
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(range);
-        return new RangeReading(_dispatcher, range, _client.Options).ReadAsync(revision, start, cancellationToken);
+        return new ReplicaRangeReader(_dispatcher, range, _client.Options)
+            .ReadAsync(revision, start, cancellationToken);
     }
 
     /// <summary>
@@ -129,7 +130,7 @@ public sealed class KvCluster : IKvCluster
     /// <exception cref="KvUnavailableException">A group has no reachable leader.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken = default) =>
-        new RepeatedCalls(_client).CallAsync("start_above", "start above", 0, _client.Options.Timeout,
+        new RetryingCalls(_client).CallAsync("start_above", "start above", 0, _client.Options.Timeout,
             (node, options) => new Backup.BackupClient(node).StartAboveAsync(
                 new StartAboveRequest { Number = number, LeaseNumber = leaseNumber }, options).ResponseAsync,
             cancellationToken);

@@ -40,7 +40,7 @@ public static class KvOperationsExtensions
         KvReadOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(many);
-        return ManyReads.GetAsync(keys, many, options, cancellationToken);
+        return MultiKeyReader.GetAsync(keys, many, options, cancellationToken);
     }
 
     /// <inheritdoc cref="GetAsync(IKvOperations, IEnumerable{KvBytes}, KvReadOptions?, CancellationToken)"/>
@@ -53,7 +53,7 @@ public static class KvOperationsExtensions
         KvReadOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(many);
-        return ManyReads.GetAsync(keys, many.Select(key => (KvBytes)key), options, cancellationToken);
+        return MultiKeyReader.GetAsync(keys, many.Select(key => (KvBytes)key), options, cancellationToken);
     }
 
     /// <inheritdoc cref="GetAsync(IKvOperations, IEnumerable{KvBytes}, KvReadOptions?, CancellationToken)"/>

@@ -105,8 +105,8 @@ public static class KvStoreClientServices
         Action<IServiceProvider, KvClientOptions>? configure)
     {
         var registration = new ClientRegistration(name ?? Options.DefaultName, configure);
-        services.AddOptions<ClientStart>(registration.StartName).ValidateOnStart();
-        services.AddSingleton<IValidateOptions<ClientStart>>(
+        services.AddOptions<ClientStartupOptions>(registration.StartName).ValidateOnStart();
+        services.AddSingleton<IValidateOptions<ClientStartupOptions>>(
             provider => new ClientStartValidation(provider, registration));
         if (name is null)
         {

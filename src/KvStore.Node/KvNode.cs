@@ -43,8 +43,8 @@ public sealed class KvNode : IDisposable
         (_options, _services, _directory, _wal, _failure, Peers) = (options, services, directory, wal, failure, peers);
         (_runtime, _replicas) = (runtime, runtime.Registry);
         Reads = new ReadPath(_replicas, runtime.LeaseTrust, runtime.Transactions.Reads, runtime.HandOffWaits, failure,
-            options.LeaderPatience, services.Time);
-        Scans = new ScanPath(_replicas, Reads, runtime.Transactions, options.LeaderPatience, services.Time);
+            options.LeaderTimeout, services.Time);
+        Scans = new ScanPath(_replicas, Reads, runtime.Transactions, options.LeaderTimeout, services.Time);
         Leases = new LeaseReads(Reads, services.Time);
         Watches = new WatchPath(_replicas, runtime.Watches, Reads, () => runtime.IsStopping);
         Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, Reads);
@@ -104,7 +104,7 @@ public sealed class KvNode : IDisposable
             };
             wal = Wal.Open(services.FileSystem, walOptions, directory.Identity.WalId, logger);
             var recovered = Recovery.Recover(directory, wal, services, options, logger);
-            options = FirstStart.Check(options, directory, recovered, services.FileSystem, logger);
+            options = BootstrapSettingsCheck.Check(options, directory, recovered, services.FileSystem, logger);
             var peers = new PeerIdentities(services.FileSystem, options.DataDirectory, directory.Identity, logger);
             var failure = new NodeFailure(logger);
             var runtime = new NodeRuntime(options, services, directory, peers, wal, failure, random, logger);
@@ -113,10 +113,10 @@ public sealed class KvNode : IDisposable
                 Convert.ToHexStringLower(directory.Identity.ClusterId.Span), recovered.Count);
             return new KvNode(options, services, directory, wal, failure, runtime, peers);
         }
-        catch (IOException damage)
+        catch (IOException corruption)
         {
             wal?.Dispose();
-            throw new NodeStartException(damage.Message, damage);
+            throw new NodeStartException(corruption.Message, corruption);
         }
         catch
         {
@@ -273,7 +273,7 @@ public sealed class KvNode : IDisposable
     /// How long a request waits for its group to have a leader, which is twice the maximum election timeout. After
     /// that, the request is rejected without being proposed.
     /// </summary>
-    public TimeSpan LeaderPatience => _options.LeaderPatience;
+    public TimeSpan LeaderTimeout => _options.LeaderTimeout;
 
     /// <summary>
     /// Whether the node has detected clock drift beyond the configured bound, in its own clock or another node's. It
@@ -299,7 +299,7 @@ public sealed class KvNode : IDisposable
     /// <summary>
     /// Makes this node take over a group that has permanently lost its quorum. Returns why it was refused, or null.
     /// </summary>
-    public Task<string?> TakeOverAsync(GroupId group, RecoveryMark recovery) =>
+    public Task<string?> TakeOverAsync(GroupId group, QuorumRecovery recovery) =>
         TakeOver.RequestAsync(this, _replicas, Reads, group, recovery, _services.Time.Now);
 
     /// <summary>
@@ -331,7 +331,7 @@ public sealed class KvNode : IDisposable
             foreach (var loop in _runtime.Workers.Loops) loop.Post(LoopInput.BeginDrain(drain));
             await drain.Completion;
         }
-        Close(Ending.Orderly);
+        Close(ShutdownMode.Orderly);
     }
 
     /// <summary>
@@ -340,20 +340,20 @@ public sealed class KvNode : IDisposable
     public void Dispose()
     {
         _runtime.BeginStopping();
-        Close(Ending.Abrupt);
+        Close(ShutdownMode.Abrupt);
     }
 
-    private enum Ending { Orderly, Abrupt }
+    private enum ShutdownMode { Orderly, Abrupt }
 
-    private void Close(Ending ending)
+    private void Close(ShutdownMode ending)
     {
         if (Interlocked.Exchange(ref _closed, 1) != 0) return;
         _services.Workers.Stop();
         try
         {
-            if (ending == Ending.Orderly) _runtime.HandOffWaits.Close();
-            if (ending == Ending.Orderly) _runtime.Calls.Close(NodeError.Stopping);
-            if (ending == Ending.Orderly && Failure is null) _wal.Seal();
+            if (ending == ShutdownMode.Orderly) _runtime.HandOffWaits.Close();
+            if (ending == ShutdownMode.Orderly) _runtime.Calls.Close(NodeError.Stopping);
+            if (ending == ShutdownMode.Orderly && Failure is null) _wal.Seal();
         }
         finally
         {

@@ -13,7 +13,7 @@ internal sealed class NodeBudgets(NodeOptions options)
     /// <summary>No limit of a group is reduced below this, so that the largest request still fits.</summary>
     private const long GroupBytesMin = 8L << 20;
 
-    private volatile Division _division = new(options.DataGroups, new Dictionary<GroupId, int>());
+    private volatile BudgetAllocation _division = new(options.DataGroups, new Dictionary<GroupId, int>());
 
     /// <summary>
     /// The number of log bytes after which a group is checkpointed. Each replica retains twice this amount, and the
@@ -29,16 +29,16 @@ internal sealed class NodeBudgets(NodeOptions options)
     /// </summary>
     public static int SharesOf(NodeId node, ClusterMap map) => Math.Max(
         map.Groups.Count(group => group.Id != GroupId.Meta && NodesOf(group).Contains(node)),
-        Math.Clamp(map.Groups.Count - 1, 1, NewGroups.ReplicasPerNode));
+        Math.Clamp(map.Groups.Count - 1, 1, NewGroupPlanner.ReplicasPerNode));
 
     /// <summary>
     /// Reduces a per-group limit so that no node of the group needs more than
-    /// <see cref="NewGroups.ReplicasPerNode"/> times the limit for all its replicas. The fullest node decides, because
-    /// sessions and leases are replicated.
+    /// <see cref="NewGroupPlanner.ReplicasPerNode"/> times the limit for all its replicas. The fullest node decides,
+    /// because sessions and leases are replicated.
     /// </summary>
     public long LimitOf(GroupId group, long configured) =>
         _division.Crowded.TryGetValue(group, out var replicas)
-            ? Math.Max(Math.Min(configured, GroupBytesMin), configured * NewGroups.ReplicasPerNode / replicas)
+            ? Math.Max(Math.Min(configured, GroupBytesMin), configured * NewGroupPlanner.ReplicasPerNode / replicas)
             : configured;
 
     /// <summary>Call it for each new map, before the replicas that the map adds are created.</summary>
@@ -47,7 +47,7 @@ internal sealed class NodeBudgets(NodeOptions options)
         var shares = SharesOf(options.Id, map);
         stores.ShareAmong(shares);
         // An upgraded cluster keeps its per-group limits until the operator enables balancing.
-        _division = new Division(shares, map.Balancing == BalancingMode.Off ? [] : FindCrowded(map));
+        _division = new BudgetAllocation(shares, map.Balancing == BalancingMode.Off ? [] : FindCrowded(map));
     }
 
     private static Dictionary<GroupId, int> FindCrowded(ClusterMap map)
@@ -55,7 +55,7 @@ internal sealed class NodeBudgets(NodeOptions options)
         var data = map.Groups.Where(group => group.Id != GroupId.Meta).ToList();
         var held = data.SelectMany(group => group.Replicas).CountBy(replica => replica.Node).ToDictionary();
         return data.Select(group => (group.Id, Replicas: group.Replicas.Max(replica => held[replica.Node])))
-            .Where(group => group.Replicas > NewGroups.ReplicasPerNode).ToDictionary();
+            .Where(group => group.Replicas > NewGroupPlanner.ReplicasPerNode).ToDictionary();
     }
 
     private static IEnumerable<NodeId> NodesOf(GroupDescriptor group) =>
@@ -64,5 +64,5 @@ internal sealed class NodeBudgets(NodeOptions options)
     /// <param name="Shares">See <see cref="SharesOf"/>.</param>
     /// <param name="Crowded">The groups that have a node with more replicas than usual, each with the replica count of
     /// its fullest node.</param>
-    private sealed record Division(int Shares, Dictionary<GroupId, int> Crowded);
+    private sealed record BudgetAllocation(int Shares, Dictionary<GroupId, int> Crowded);
 }

@@ -25,7 +25,7 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     /// </summary>
     public Storage.Engine.Revision? CompactRevision { get; init; }
     /// <summary>For <see cref="NodeErrorCode.NotColocated"/>, the keys that are not colocated.</summary>
-    public KeysApart? Keys { get; init; }
+    public NonColocatedKeys? Keys { get; init; }
     /// <summary>For a read that timed out waiting for key locks, the keys that are still locked.</summary>
     public IReadOnlyList<Transactions.KeySpan>? LockedKeys { get; init; }
 

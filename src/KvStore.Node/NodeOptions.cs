@@ -16,7 +16,7 @@ public sealed record NodeOptions
     /// The initial members of the cluster. The list must be the same on each of them. An entry without an id refers to
     /// this node.
     /// </summary>
-    public required IReadOnlyList<Founder> Founders { get; init; }
+    public required IReadOnlyList<InitialNode> Founders { get; init; }
     /// <summary>
     /// A secret that all initial members share. Together with their list, it determines the cluster id.
     /// </summary>
@@ -37,7 +37,7 @@ public sealed record NodeOptions
     /// <summary>
     /// This node's configured addresses and location, or null if the configuration does not specify them.
     /// </summary>
-    internal Founder? Own { get; init; }
+    internal InitialNode? Own { get; init; }
 
     internal NodeOptions Of(NodeId id) => this with
     {
@@ -45,7 +45,7 @@ public sealed record NodeOptions
         Founders = [.. Founders.Select(founder => founder.Id == NodeId.None ? founder with { Id = id } : founder)],
     };
 
-    internal Founding Founding => new(Token, Founders, DataGroups, ReplicasPerGroup);
+    internal BootstrapSettings Founding => new(Token, Founders, DataGroups, ReplicasPerGroup);
     /// <summary>After a node has been unresponsive for this long, its replicas are moved to other nodes.</summary>
     public TimeSpan ReplaceSilentAfter { get; init; } = TimeSpan.FromMinutes(30);
     /// <summary>A pending replica move is cancelled if its target node has been unresponsive for this long.</summary>
@@ -64,7 +64,7 @@ public sealed record NodeOptions
     public TimeSpan ElectionTimeoutMin { get; init; } = TimeSpan.FromMilliseconds(500);
     public TimeSpan ElectionTimeoutMax { get; init; } = TimeSpan.FromMilliseconds(1000);
     /// <summary>How long a request may wait for a leader to be known or to respond.</summary>
-    public TimeSpan LeaderPatience => ElectionTimeoutMax * 2;
+    public TimeSpan LeaderTimeout => ElectionTimeoutMax * 2;
     public double ClockDriftMax { get; init; } = 0.05;
     /// <summary>
     /// Whether a leader serves linearizable reads under its leader lease, which relies on clocks. If false, every such

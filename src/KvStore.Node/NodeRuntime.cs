@@ -37,7 +37,7 @@ internal sealed class NodeRuntime
     private readonly BackgroundWorker _background;
     private readonly AddressPublisher _addressPublisher;
     private readonly FrameRouter _frames;
-    private readonly HandOffLeaders _handOffLeaders;
+    private readonly HandOffScheduler _handOffLeaders;
     private int _stopping;
 
     /// <remarks>
@@ -65,12 +65,12 @@ internal sealed class NodeRuntime
         peers.Map = () => View.Map;
         peers.GivenUp = Membership.ReplicasAbandoned;
 
-        var pace = new CopyPace(options.CopyBytesPerSecondMax, Admission);
+        var pace = new CopyRateLimiter(options.CopyBytesPerSecondMax, Admission);
         var sender = new SnapshotSender(_background, transport, time, pace, RoundTrips, random, logger)
         {
             Memory = Memory,
         };
-        var room = new DiskRoom(services.FileSystem, options, WalWriter);
+        var room = new DiskSpaceGuard(services.FileSystem, options, WalWriter);
         _background.AddTimer(room.Look);
         var receiver = new SnapshotReceiver(_background, transport, time, maintenance, BeginInstall, room, logger)
         {
@@ -79,7 +79,7 @@ internal sealed class NodeRuntime
         var removal = new ReplicaRemoval(directory, _background, maintenance, receiver, WalWriter,
             group => View.FindApplier(group), ReplicaRemoved, logger);
 
-        LeaseTrust = new LeaseTrust(options.LeaseReads);
+        LeaseTrust = new LeaseReadSwitch(options.LeaseReads);
         Calls = new GroupCalls(options, () => View, transport, time, RoundTrips, random.Next(), failure);
         _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
         Watches = new WatchHub(options, Memory, time, () => View, failure);
@@ -91,24 +91,24 @@ internal sealed class NodeRuntime
         HandOffWaits = new HandOffWaits(services.Workers, time, options.QueueBytesMax, failure);
         var handOffs = new HandOffServices(options, () => View, new HandOffWorker(services.Workers, time, failure),
             Calls, pace, HandOffWaits, new HandOffCounts(), logger);
-        _handOffLeaders = new HandOffLeaders(handOffs, failure);
+        _handOffLeaders = new HandOffScheduler(handOffs, failure);
         HandOffs = new NodeHandOffs(handOffs, _handOffLeaders);
         RangeReports = new RangeReports(() => View, Calls, HandOffs);
         Balancer = new Balancer(handOffs, RangeReports, services.WallClock);
         var moving =
-            new MovingWrites(() => View, HandOffWaits, options.LeaderPatience, time, batch => Writes!.Propose(batch));
+            new MovingWrites(() => View, HandOffWaits, options.LeaderTimeout, time, batch => Writes!.Propose(batch));
         Transactions = new NodeTransactions(options, services, () => View, Calls, LeaseAdmissions,
             batch => Writes!.Propose(batch), moving, HandOffWaits, logger);
         Calls.Interceptor = Transactions;
         Writes = new WritePath(options, Budgets, Registry, WalWriter, Calls, LeaseAdmissions, Transactions, moving,
             failure, time, () => IsStopping);
-        var damaged = new DamagedReplicas(directory, () => View, Calls, removal, logger);
-        _background.AddTimer(damaged.Look);
+        var corrupt = new CorruptReplicas(directory, () => View, Calls, removal, logger);
+        _background.AddTimer(corrupt.Look);
 
         Outdated = new OutdatedReplicas(services.FileSystem, directory.Path, () => View, logger);
-        var led = new LedGroups(() => View);
+        var led = new LedGroupCounter(() => View);
         var leaders = new LeaderLog(options, logger, services.Events);
-        var longApply = new LongApplyPool(services.Workers, failure);
+        var longApply = new SlowApplyPool(services.Workers, failure);
         Workers = new ReplicaWorkers(
             [.. Enumerable.Range(0, options.ReplicaLoops).Select(NewLoop)],
             [.. Enumerable.Range(0, options.ApplyWorkers).Select(NewApplyWorker)]);
@@ -117,7 +117,7 @@ internal sealed class NodeRuntime
         var meter = new RoundTripMeter(options, RoundTrips, () => View.Map, transport, time, logger);
         _background.AddTimer(meter.Tick);
         _frames = new FrameRouter(
-            peers, Membership, Registry, Workers, damaged, Calls, sender, receiver, _background, meter, time);
+            peers, Membership, Registry, Workers, corrupt, Calls, sender, receiver, _background, meter, time);
 
         SnapshotInstall BeginInstall(ReplicaApplier applier) => GroupStore.BeginInstall(services.FileSystem,
             directory.Group(applier.Replica.Group), services.RecordStoresOf(applier.Replica.Group), logger);
@@ -154,7 +154,7 @@ internal sealed class NodeRuntime
     public NodeMembership Membership { get; }
     public OutdatedReplicas Outdated { get; }
     public WalWriter WalWriter { get; }
-    public LeaseTrust LeaseTrust { get; }
+    public LeaseReadSwitch LeaseTrust { get; }
     public RoundTrips RoundTrips { get; } = new();
     public GroupCalls Calls { get; }
     public WatchHub Watches { get; }

@@ -23,7 +23,7 @@ public sealed record NodeServices(IFileSystem FileSystem, IRecordStoreFactory Re
     /// <summary>
     /// The metrics that the workers record. If it is null, the workers skip the clock reads that only metrics need.
     /// </summary>
-    internal Measures.NodeMeasures? Measures { get; init; }
+    internal Measures.NodeWorkerMetrics? Measures { get; init; }
 
     /// <summary>Measures the process. Without it, the node never considers itself short of memory.</summary>
     internal Memory.IMemoryGauge? MemoryGauge { get; init; }

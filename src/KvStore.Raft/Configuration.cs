@@ -49,7 +49,7 @@ public sealed class Configuration(
     /// </summary>
     public bool TryApply(ConfigurationChange change, [NotNullWhen(true)] out Configuration? next,
         [NotNullWhen(false)] out string? reason) =>
-        ConfigurationArithmetic.TryApply(this, change, out next, out reason);
+        ConfigurationChanger.TryApply(this, change, out next, out reason);
 
     public bool Equals(Configuration? other) =>
         other is not null && AutoLeave == other.AutoLeave && Voters.SequenceEqual(other.Voters)

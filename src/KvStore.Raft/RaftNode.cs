@@ -58,7 +58,7 @@ public sealed class RaftNode
     /// </summary>
     public void LearnRemoval(LogIndex committed) => _replica.LearnRemoval(committed);
     /// <summary>Whether any configuration in the log or snapshot contains this replica.</summary>
-    public bool KnowsOfMembership => _replica.Configurations.NewestWith(_replica.Self) is not null;
+    public bool HasBeenMember => _replica.Configurations.NewestWith(_replica.Self) is not null;
     /// <summary>
     /// Returns the term of the entry at an index, which may be the last compacted index. Returns
     /// <see cref="Term.None"/> for any other index outside the log.
@@ -71,10 +71,10 @@ public sealed class RaftNode
     /// Whether a leader sends each new commit index at once, even ahead of a follower's acknowledgement. This costs
     /// messages, and saves a distant follower up to a round trip.
     /// </summary>
-    public bool HastensCommits
+    public bool SendsCommitEagerly
     {
-        get => _replica.HastensCommits;
-        set => _replica.HastensCommits = value;
+        get => _replica.SendsCommitEagerly;
+        set => _replica.SendsCommitEagerly = value;
     }
 
     /// <summary>Processes a message from another replica. Misaddressed and invalid messages are ignored.</summary>
@@ -222,7 +222,7 @@ public sealed class RaftNode
     public void Applied(LogIndex index, MonotonicTime now)
     {
         _replica.Advance(now);
-        _replica.Log.AcknowledgeApply(index, _replica.Role.HeldEverywhere);
+        _replica.Log.AcknowledgeApply(index, _replica.Role.ReplicatedToAll);
     }
 
     /// <summary>

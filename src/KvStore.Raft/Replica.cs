@@ -49,8 +49,8 @@ internal sealed class Replica
     public PeerClocks Clocks { get; }
     public Role Role { get; private set; }
 
-    /// <inheritdoc cref="RaftNode.HastensCommits"/>
-    public bool HastensCommits { get; set; }
+    /// <inheritdoc cref="RaftNode.SendsCommitEagerly"/>
+    public bool SendsCommitEagerly { get; set; }
 
     /// <summary>The time of the latest input, which never decreases.</summary>
     public MonotonicTime Now { get; private set; }
@@ -107,7 +107,7 @@ internal sealed class Replica
     /// <summary>
     /// Returns a random delay of one to two heartbeat intervals, so that two candidates do not retry in lockstep.
     /// </summary>
-    public TimeSpan PauseBeforeAskingAgain() =>
+    public TimeSpan NextVoteRetryDelay() =>
         _random.Between(Options.HeartbeatInterval, Options.HeartbeatInterval * 2);
 
     public void CampaignNotBefore(MonotonicTime time) => ElectionDue = time;

@@ -30,7 +30,7 @@ internal sealed class Voter(Replica replica)
     {
         var grants = !Refuses(request) && replica.Log.IsUpToDate(request.Index, request.LogTerm)
             && (request.Term > replica.Term || (request.Term == replica.Term && IsFree(request.From)))
-            && !replica.Role.ClaimsBefore(request);
+            && !replica.Role.HasPriorityOver(request);
         // A grant carries the term that the candidate requested. A rejection carries our term, so that a candidate with
         // a stale term learns the current one.
         replica.Outbox.Send(new RaftMessage

@@ -53,12 +53,12 @@ internal sealed class ClientApi(
         IEnumerable<ServerServiceDefinition> reports, DiskSpace disk, CancellationToken stopping)
     {
         var counted = new LocalServices();
-        var whenFull = new CallsWhenFull(node.Memory, node.MemoryPlan.CallsWhenFull);
+        var whenFull = new LowMemoryCallLimiter(node.Memory, node.MemoryPlan.CallsWhenFull);
         List<ServerServiceDefinition> services = [];
         foreach (var service in Services(reports))
         {
             var traced = counted.Add(TracedCalls.Wrap(Local.Add(Guarded(service)), _keyspaces, operations));
-            services.Add(whenFull.Wrap(StreamsEndWithServer.Wrap(traced, stopping)));
+            services.Add(whenFull.Wrap(StreamShutdownBinder.Wrap(traced, stopping)));
         }
         // The watch service and the health service close their streams themselves.
         services.Add(whenFull.Wrap(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches)))));
@@ -102,5 +102,5 @@ internal sealed class ClientApi(
     }
 
     private ServerServiceDefinition Guarded(ServerServiceDefinition service) =>
-        UnservableCalls.Wrap(ClusterIdCheck.Wrap(access.Calls.Wrap(service), node.ClusterId));
+        InvalidCallFilter.Wrap(ClusterIdCheck.Wrap(access.Calls.Wrap(service), node.ClusterId));
 }

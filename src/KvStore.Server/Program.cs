@@ -39,7 +39,7 @@ catch (ConfigurationException e)
     return 2;
 }
 
-using var collections = BackgroundCollections.Start();
+using var collections = BackgroundGcKeeper.Start();
 using var loggers = ConsoleLogging.Create(settings);
 var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 using var starting = new CancellationTokenSource();
@@ -49,7 +49,7 @@ await using var server = new KvStoreServer(settings.Options, loggers)
 {
     OwnProcess = ProcessMemory.OfProgram(settings.Options.MemoryMebibytesMax),
 };
-var logger = new PacedLoggerFactory(loggers).CreateLogger<KvStoreServer>();
+var logger = new ThrottledLoggerFactory(loggers).CreateLogger<KvStoreServer>();
 // Readiness is reported to systemd only after the node's ports are serving.
 var started = new TaskCompletionSource();
 _ = SystemdNotifier.ReportStartupAsync(() => server.NotReadyReason ?? (started.Task.IsCompleted ? null : "starting"),

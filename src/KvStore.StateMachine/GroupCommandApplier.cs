@@ -22,7 +22,7 @@ namespace KvStore.StateMachine;
 
 /// <summary>Applies the commands that concern the whole group instead of one range.</summary>
 internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, SessionTable sessions, LeaseCommands leases,
-    LockCommands locks, EffectHash hash, ClusterMap? map, ulong sessionBase, UserTable users, ExpiryCommands expiry)
+    LockCommands locks, StateHasher hash, ClusterMap? map, ulong sessionBase, UserTable users, ExpiryCommands expiry)
 {
     private static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
     private static readonly CommandResult Changed = new(CommandStatus.Ok, default) { HasChanged = true };
@@ -103,7 +103,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
             case GroupCommand.CommandOneofCase.ExpireKeys:
                 return expiry.Expire(command.ExpireKeys, _groupTime);
             case GroupCommand.CommandOneofCase.Reconcile:
-                if (command.Reconcile.Begin is not null) Volatile.Write(ref _users, UserGap.After(_users));
+                if (command.Reconcile.Begin is not null) Volatile.Write(ref _users, UserIdGap.After(_users));
                 return Reconciler.Apply(command.Reconcile, _index);
             case GroupCommand.CommandOneofCase.HandOffStep:
                 return HandOffs.Apply(command.HandOffStep, SessionBase + _index.Value, new Revision(SessionBase));
@@ -144,7 +144,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (_map is not null) return Unchanged;
         if (ClusterMapRecords.TryBuild(command) is not { } built) return Refused;
         Volatile.Write(ref _map, built);
-        hash.Change(EffectKind.MapInitialized, built.Revision, (ulong)built.Ranges.Count, (ulong)built.Groups.Count);
+        hash.Change(StateChangeKind.MapInitialized, built.Revision, (ulong)built.Ranges.Count,
+            (ulong)built.Groups.Count);
         hash.Mix(built.ClusterId.Span);
         return Changed;
     }
@@ -159,7 +160,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         var response = change.Node is { } node ? ClusterMapRecords.ToRecord(node).ToByteArray() : null;
         if (change.Map is not { } changed) return Unchanged with { Id = change.Number, Response = response };
         Volatile.Write(ref _map, changed);
-        hash.Change(EffectKind.MapChanged, changed.Revision, (ulong)command.ChangeCase, change.Number);
+        hash.Change(StateChangeKind.MapChanged, changed.Revision, (ulong)command.ChangeCase, change.Number);
         // A keyspace's users stay until its drop is complete, because they guard the keys that still exist.
         if (_users.State.EtcdAuth.Any(auth => !HasKeyspace(auth)))
             SetEtcdAuth(_users.State.EtcdAuth.Where(HasKeyspace));
@@ -179,7 +180,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         }
         Volatile.Write(ref _users, _users.After(command));
         var state = _users.State;
-        hash.Change(EffectKind.UsersChanged, state.Revision, (ulong)state.Users.Count, (ulong)state.Roles.Count);
+        hash.Change(StateChangeKind.UsersChanged, state.Revision, (ulong)state.Users.Count, (ulong)state.Roles.Count);
         return Changed;
     }
 
@@ -189,7 +190,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         Volatile.Write(ref _users, _users.WithEtcdAuth(records));
         var all = _users.State.EtcdAuth;
-        hash.Change(EffectKind.UsersChanged, _users.Version, (ulong)all.Sum(auth => auth.Users.Count),
+        hash.Change(StateChangeKind.UsersChanged, _users.Version, (ulong)all.Sum(auth => auth.Users.Count),
             (ulong)all.Sum(auth => auth.Roles.Count));
     }
 
@@ -200,12 +201,12 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (ranges.Contains(range.Id)) return Unchanged;
         if (Keyspaces.IsDropped(range.Keyspace)) return Refused;
         // A leader with an outdated map must not recreate a range that has left the group.
-        var stay = new Stay(_index.Value);
-        if (!ranges.IsUnused(stay) || ranges.IsRetired(range.Id) || !ranges.MayCreate(range)) return Refused;
-        ranges.Create(range, stay, EtcdRevisions.FirstOf(range));
+        var incarnation = new RangeIncarnation(_index.Value);
+        if (!ranges.IsUnused(incarnation) || ranges.IsRetired(range.Id) || !ranges.MayCreate(range)) return Refused;
+        ranges.Create(range, incarnation, EtcdRevisions.FirstOf(range));
         if (command.Origin is { } origin)
             Keyspaces.Begin(ranges.Find(new RangeRoute(range.Id, range.Epoch))!, origin, SessionBase + _index.Value);
-        hash.Change(EffectKind.RangeCreated, range.Id.Value, range.Epoch, _index.Value);
+        hash.Change(StateChangeKind.RangeCreated, range.Id.Value, range.Epoch, _index.Value);
         return Changed;
     }
 
@@ -225,7 +226,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
             return new CommandResult(CommandStatus.Ok, range.Revision);
         range.Store.Compact(revision);
         ranges.Set(range, range.Properties.CompactTo(revision));
-        hash.Change(EffectKind.RangeCompacted, range.Store.Stay.Value, revision.Value, 0);
+        hash.Change(StateChangeKind.RangeCompacted, range.Store.Incarnation.Value, revision.Value, 0);
         return new CommandResult(CommandStatus.Ok, range.Revision) { HasChanged = true };
     }
 
@@ -243,7 +244,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         leases.StartAbove(command.LeaseNumber, command.LeaseGap);
         locks.StartAbove(command.Number);
         Volatile.Write(ref _sessionBase, Math.Max(SessionBase, command.Number));
-        hash.Change(EffectKind.StartedAbove, command.Number, command.LeaseNumber, command.LeaseGap);
+        hash.Change(StateChangeKind.StartedAbove, command.Number, command.LeaseNumber, command.LeaseGap);
         return Changed;
     }
 }

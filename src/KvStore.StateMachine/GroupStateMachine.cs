@@ -31,7 +31,7 @@ namespace KvStore.StateMachine;
 public sealed class GroupStateMachine
 {
     private readonly GroupId _group;
-    private readonly EffectHash _hash;
+    private readonly StateHasher _hash;
     private readonly SessionTable _sessions;
     private readonly RangeTable _ranges;
     private readonly LeaseTable _leases;
@@ -47,7 +47,7 @@ public sealed class GroupStateMachine
     private ulong _applied;
     private ulong _appliedTerm;
     private ulong _groupTime;
-    private HashPoint? _compared;
+    private HashAtIndex? _compared;
 
     /// <param name="store">An empty store, or the store that was recovered together with
     /// <paramref name="state"/>.</param>
@@ -59,7 +59,7 @@ public sealed class GroupStateMachine
         ArgumentNullException.ThrowIfNull(state);
         Invariant.That(state.GroupId == group.Value, "the state is of this group");
         _group = group;
-        _hash = new EffectHash(state.Hash.IsEmpty ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(state.Hash.Span));
+        _hash = new StateHasher(state.Hash.IsEmpty ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(state.Hash.Span));
         _sessions = new SessionTable(_hash);
         _sessions.Restore(state.Sessions, state.SessionBytesMax);
         _leases = new LeaseTable(group, _hash, HasLockClaim);
@@ -81,7 +81,7 @@ public sealed class GroupStateMachine
         Parts.Unlocked += _leases.ResumeCollection;
         var records = new RecordWriter(_hash, attachments, Expiries, _entry);
         var fenceGuard = new FenceGuard(_ranges, _locks, _fences);
-        var shares = new ShareRunner(_ranges, Parts, records, attachments, _entry);
+        var shares = new PartExecutor(_ranges, Parts, records, attachments, _entry);
         var transactions = new TransactionExecutor(records, attachments, Parts,
             new GroupTransactionExecutor(_ranges, Parts, shares), _entry);
         _prefetcher = new EntryPrefetcher(_ranges);
@@ -146,13 +146,13 @@ public sealed class GroupStateMachine
     /// <summary>The hand-off that the group takes part in. Immutable; safe to read from any thread.</summary>
     internal HandOffStatus HandOffs => _handOffs.Status;
     /// <summary>What remains to be reconciled after a recovery. Immutable; safe to read from any thread.</summary>
-    internal ReconciliationAgenda Reconciliation => _reconciler.Agenda;
+    internal PendingReconciliation Reconciliation => _reconciler.Agenda;
 
     /// <summary>
     /// The state hash after the most recent CompareHash command, which replicas compare with each other. Null if no
     /// such command has been applied since this replica started.
     /// </summary>
-    public HashPoint? Compared => _compared;
+    public HashAtIndex? Compared => _compared;
 
     /// <summary>
     /// Applies one committed entry of any kind. A leader with waiting callers passes <paramref name="results"/>, which
@@ -255,7 +255,7 @@ public sealed class GroupStateMachine
         Expiries.Publish();
         _locks.Publish();
         Parts.Publish();
-        if (_groupCommands.TakeHashComparison()) _compared = new HashPoint(entry.Index, _hash.Value);
+        if (_groupCommands.TakeHashComparison()) _compared = new HashAtIndex(entry.Index, _hash.Value);
     }
 
     private bool HasLockClaim(LeaseId lease) => _locks.HasClaim(lease.Value);

@@ -40,9 +40,9 @@ public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, ID
             await RefusedAsync(bytes[..^1]);
             await File.WriteAllBytesAsync(file, bytes);
 
-            async Task RefusedAsync(byte[] damaged)
+            async Task RefusedAsync(byte[] corrupt)
             {
-                await File.WriteAllBytesAsync(file, damaged);
+                await File.WriteAllBytesAsync(file, corrupt);
                 var (code, output, error) = await RunAsync(verify);
                 Assert.Equal((1, ""), (code, output));
                 Assert.StartsWith($"kvctl: {file} is ", error, StringComparison.Ordinal);

@@ -39,10 +39,10 @@ public sealed class ContinuousBackupTests(SingleNode node) : IClassFixture<Singl
         foreach (var file in files)
         {
             var bytes = await File.ReadAllBytesAsync(file);
-            foreach (var damaged in (byte[][])[Flipped(bytes, 0), Flipped(bytes, bytes.Length / 2),
+            foreach (var corrupt in (byte[][])[Flipped(bytes, 0), Flipped(bytes, bytes.Length / 2),
                 Flipped(bytes, bytes.Length - 3), bytes[..^1], []])
             {
-                await File.WriteAllBytesAsync(file, damaged);
+                await File.WriteAllBytesAsync(file, corrupt);
                 await RefusedAsync(1, $"{file} is corrupt", restore);
                 await RefusedAsync(1, $"{file} is corrupt", ["backup", "verify", Backups, .. key]);
             }
@@ -151,7 +151,7 @@ public sealed class ContinuousBackupTests(SingleNode node) : IClassFixture<Singl
         [.. bytes[..place], (byte)(bytes[place] ^ 1), .. bytes[(place + 1)..]];
 
     /// <summary>Begins a log, takes a full backup, and saves what is written after that in one segment.</summary>
-    private async Task<LogSegment> SaveAsync(KvClient client, string[] key, Func<Task> write)
+    private async Task<SegmentManifest> SaveAsync(KvClient client, string[] key, Func<Task> write)
     {
         using var storage = new DirectoryStorage(Backups);
         var cluster = new ConnectedCluster(client);

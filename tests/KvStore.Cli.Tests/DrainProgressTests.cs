@@ -26,8 +26,8 @@ public sealed class DrainProgressTests
     {
         var (map, progress) = (Map(Group(0, leader: 1, [1, 2, 3])), new DrainProgress(2));
         Assert.Equal("node 2 waits for node 3, which does not respond: start, replace or remove that node",
-            progress.WhyItStays(map, [Says(1), Says(2), Silent(3)]));
-        Assert.Null(progress.WhyItStays(map, [Says(1), Says(2), Says(3)]));
+            progress.RemovalBlocker(map, [Says(1), Says(2), Silent(3)]));
+        Assert.Null(progress.RemovalBlocker(map, [Says(1), Says(2), Says(3)]));
     }
 
     [Fact]

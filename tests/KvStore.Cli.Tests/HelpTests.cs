@@ -40,9 +40,9 @@ public sealed class HelpTests
 
     private sealed class Gone : MemoryStream
     {
-        public override void Write(byte[] buffer, int offset, int count) => throw new ReaderGoneException();
+        public override void Write(byte[] buffer, int offset, int count) => throw new OutputClosedException();
 
-        public override void Write(ReadOnlySpan<byte> buffer) => throw new ReaderGoneException();
+        public override void Write(ReadOnlySpan<byte> buffer) => throw new OutputClosedException();
     }
 
     [Fact]

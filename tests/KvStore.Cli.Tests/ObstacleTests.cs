@@ -16,9 +16,9 @@ public sealed class ObstacleTests
         var obstacle =
             new Obstacles(Map, [Holding(1, stopped: "bad checksum"), Holding(2), Empty(3), Empty(4)]).ToReplace(3);
         var clock = new Clock();
-        var watch = new ObstacleWatch("node replace 3", clock);
+        var watch = new ObstacleTimeout("node replace 3", clock);
         watch.Observe(obstacle);
-        clock.Now += obstacle!.Patience;
+        clock.Now += obstacle!.TimeLimit;
 
         var end = Assert.Throws<CommandException>(() => watch.Observe(obstacle));
         Assert.Equal(ExitCode.Unavailable, end.Code);
@@ -54,9 +54,10 @@ public sealed class ObstacleTests
     public void An_obstacle_that_goes_away_starts_its_time_again()
     {
         var clock = new Clock();
-        var (watch, obstacle) = (new ObstacleWatch("node drain 1", clock), new Obstacle("x", TimeSpan.FromSeconds(9)));
+        var (watch, obstacle) =
+            (new ObstacleTimeout("node drain 1", clock), new Obstacle("x", TimeSpan.FromSeconds(9)));
         watch.Observe(obstacle);
-        clock.Now += obstacle.Patience;
+        clock.Now += obstacle.TimeLimit;
         watch.Observe(null);
         Assert.Null(Record.Exception(() => watch.Observe(obstacle)));
     }
@@ -83,9 +84,9 @@ public sealed class ObstacleTests
     [Fact]
     public void A_replacement_is_under_way_while_the_map_lists_a_replica_of_the_lost_node()
     {
-        Assert.True(Refill.IsUnderWay(Map, With(3, [Replica(99, "")])));
-        Assert.False(Refill.IsUnderWay(Map, Holding(3)));
-        Assert.False(Refill.IsUnderWay(Map, Empty(3)));
+        Assert.True(NodeReplacementWait.IsUnderWay(Map, With(3, [Replica(99, "")])));
+        Assert.False(NodeReplacementWait.IsUnderWay(Map, Holding(3)));
+        Assert.False(NodeReplacementWait.IsUnderWay(Map, Empty(3)));
     }
 
     private static KvReplica Voter(ulong node) => new(node, node, KvReplicaKind.Voter);

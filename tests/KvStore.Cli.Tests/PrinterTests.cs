@@ -5,8 +5,8 @@ namespace KvStore.Cli.Tests;
 
 public sealed class PrinterTests
 {
-    private static readonly CommandResult List =
-        CommandResult.List(["name", "size", "up", "note"],
+    private static readonly CommandOutput List =
+        CommandOutput.List(["name", "size", "up", "note"],
             [["a", 1UL, true, null], ["long name", 20UL, false, (ReadOnlyMemory<byte>)new byte[] { 0xFF, 0 }]]);
 
     [Fact]
@@ -23,12 +23,12 @@ public sealed class PrinterTests
     [Fact]
     public void Json_of_one_thing_is_an_object() =>
         Assert.Equal("{\"v\":\"é\\\"\"}",
-            Print(CommandResult.One(("v", (ReadOnlyMemory<byte>)"é\""u8.ToArray())), OutputFormat.Json)
+            Print(CommandOutput.One(("v", (ReadOnlyMemory<byte>)"é\""u8.ToArray())), OutputFormat.Json)
                 .Replace(" ", "", StringComparison.Ordinal).Replace("\n", "", StringComparison.Ordinal));
 
     [Fact]
     public void A_table_shows_markup_characters_as_they_are() =>
-        Assert.Contains("[red]", Print(CommandResult.One(("v", "[red]")), OutputFormat.Table),
+        Assert.Contains("[red]", Print(CommandOutput.One(("v", "[red]")), OutputFormat.Table),
             StringComparison.Ordinal);
 
     [Theory]
@@ -51,7 +51,7 @@ public sealed class PrinterTests
         Assert.Contains("--timeout", Assert.Throws<CommandException>(() => Durations.Parse(text, "--timeout")).Message,
             StringComparison.Ordinal);
 
-    private static string Print(CommandResult result, OutputFormat format)
+    private static string Print(CommandOutput result, OutputFormat format)
     {
         var output = new MemoryStream();
         using var console = new CliConsole(output, TextWriter.Null, Stream.Null, _ => null);

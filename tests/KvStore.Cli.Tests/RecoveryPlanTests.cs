@@ -62,8 +62,8 @@ public sealed class RecoveryPlanTests
         Assert.Equal(Obstacle, RecoveryPlan.Of(Map(three), [3], [whole, refilled]).Obstacle);
         Assert.Equal(Obstacle, RecoveryPlan.Of(Map(five), [3, 4, 5], [whole, wiped]).Obstacle);
 
-        var damaged = Node(2, Replica(7, 12, role: "stopped"), Replica(8, 12));
-        var plan = RecoveryPlan.Of(Map(three, new KvGroup(8, 0, 0, Replicas(2, 3, 4))), [3, 4], [whole, damaged]);
+        var corrupt = Node(2, Replica(7, 12, role: "stopped"), Replica(8, 12));
+        var plan = RecoveryPlan.Of(Map(three, new KvGroup(8, 0, 0, Replicas(2, 3, 4))), [3, 4], [whole, corrupt]);
         Assert.Equal((Obstacle, 8UL), (plan.Obstacle, Assert.Single(plan.TakeOvers).Group));
     }
 

@@ -16,6 +16,6 @@ public sealed class RefillTests
         var group = new KvGroup(1, 1, 1,
             [.. Enumerable.Range(1, replicas).Select(n => new KvReplica((ulong)n, (ulong)n, KvReplicaKind.Voter))]);
         var map = new KvClusterMap("", 1, 2, [node], [group], []) { ReplicasPerGroup = 3 };
-        Assert.Equal(left, Refill.GroupsLeft(map, new NodeState(node, Status: null)));
+        Assert.Equal(left, NodeReplacementWait.GroupsLeft(map, new NodeState(node, Status: null)));
     }
 }

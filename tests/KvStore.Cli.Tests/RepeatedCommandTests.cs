@@ -71,7 +71,7 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
         using var limit = new CancellationTokenSource(Patiently.Limit);
 
         var replace = await Assert.ThrowsAsync<CommandException>(
-            () => Refill.WaitAsync(client, 2, TextWriter.Null, new RacingClock(), limit.Token));
+            () => NodeReplacementWait.WaitAsync(client, 2, TextWriter.Null, new RacingClock(), limit.Token));
         var recover = await Assert.ThrowsAsync<CommandException>(
             () => new ReconciliationWait([2], new RacingClock()).RunAsync(client, TextWriter.Null, limit.Token));
 

@@ -46,9 +46,9 @@ public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleN
         await SaveAsync(root);
         var file = Directory.GetFiles(_backups, BackupFormat.UsersFile, SearchOption.AllDirectories).Single();
         var bytes = await File.ReadAllBytesAsync(file);
-        foreach (var damaged in (byte[][])[bytes[..^1], [.. bytes[..^1], (byte)(bytes[^1] ^ 1)]])
+        foreach (var corrupt in (byte[][])[bytes[..^1], [.. bytes[..^1], (byte)(bytes[^1] ^ 1)]])
         {
-            await File.WriteAllBytesAsync(file, damaged);
+            await File.WriteAllBytesAsync(file, corrupt);
             Assert.StartsWith($"kvctl: {file} is corrupt", (await RunAsync(_new, root, "restore", _backups)).Error,
                 StringComparison.Ordinal);
         }

@@ -7,7 +7,7 @@ public sealed class FailureTests
 {
     /// <summary>By the client's clock, which is put forward to its end.</summary>
     private static readonly TimeSpan LongTimeout = TimeSpan.FromHours(3);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60);
 
     public static TheoryData<KvTransport, Fate> Ambiguities { get; } = new()
     {
@@ -166,15 +166,15 @@ public sealed class FailureTests
         await client.PutAsync("a", "0");
         cluster.Node(1).Next([.. Enumerable.Repeat(Fate.Silence, 100)]);
         var put = client.PutAsync("a", "1", new KvWriteOptions { Timeout = LongTimeout }).AsTask();
-        Assert.True(await cluster.Node(1).Silenced.WaitAsync(Patience));
+        Assert.True(await cluster.Node(1).Silenced.WaitAsync(TimeLimit));
         clock.Advance(LongTimeout);
-        var error = await Assert.ThrowsAsync<KvTimeoutException>(() => put.WaitAsync(Patience));
+        var error = await Assert.ThrowsAsync<KvTimeoutException>(() => put.WaitAsync(TimeLimit));
         Assert.True(error.OutcomeUnknown);
         Assert.True(error.IsTransient);
         var get = client.GetAsync("a", new KvReadOptions { Timeout = LongTimeout }).AsTask();
-        Assert.True(await cluster.Node(1).Silenced.WaitAsync(Patience));
+        Assert.True(await cluster.Node(1).Silenced.WaitAsync(TimeLimit));
         clock.Advance(LongTimeout);
-        Assert.False((await Assert.ThrowsAsync<KvTimeoutException>(() => get.WaitAsync(Patience))).OutcomeUnknown);
+        Assert.False((await Assert.ThrowsAsync<KvTimeoutException>(() => get.WaitAsync(TimeLimit))).OutcomeUnknown);
     }
 
     /// <summary>
@@ -221,7 +221,7 @@ public sealed class FailureTests
         var put = client.PutAsync("a", "1", new KvWriteOptions { Timeout = LongTimeout }).AsTask();
         await retried.Given;
         clock.Advance(LongTimeout);
-        var error = await Assert.ThrowsAsync<KvUnavailableException>(() => put.WaitAsync(Patience));
+        var error = await Assert.ThrowsAsync<KvUnavailableException>(() => put.WaitAsync(TimeLimit));
         Assert.False(error.OutcomeUnknown);
         Assert.Contains(cluster.Addresses[1], error.Message, StringComparison.Ordinal);
     }
@@ -298,7 +298,7 @@ public sealed class FailureTests
     {
         private readonly TaskCompletionSource _given = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Task Given => _given.Task.WaitAsync(Patience);
+        public Task Given => _given.Task.WaitAsync(TimeLimit);
 
         public ILogger CreateLogger(string categoryName) => this;
 

@@ -42,8 +42,8 @@ public sealed class WatchPositionsTests
         Assert.Equal(Two.Entries, parsed.Positions.Entries);
         for (var i = 0; i < text.Length - 1; i++)
         {
-            var damaged = text[..i] + (text[i] == 'A' ? 'B' : 'A') + text[(i + 1)..];
-            Assert.Throws<KvInvalidArgumentException>(() => KvResumeToken.Parse(damaged));
+            var corrupt = text[..i] + (text[i] == 'A' ? 'B' : 'A') + text[(i + 1)..];
+            Assert.Throws<KvInvalidArgumentException>(() => KvResumeToken.Parse(corrupt));
             Assert.Throws<KvInvalidArgumentException>(() => KvResumeToken.Parse(text[..i]));
         }
     }

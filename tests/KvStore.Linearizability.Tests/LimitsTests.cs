@@ -16,7 +16,7 @@ public sealed class LimitsTests
         Assert.Equal(Verdict.Unknown, result.Verdict);
         var unresolved = Assert.Single(result.Unresolved);
         Assert.Equal(["hard"], unresolved.Keys);
-        Assert.Equal(UnresolvedReason.Memory, unresolved.Reason);
+        Assert.Equal(UndecidedReason.Memory, unresolved.Reason);
         Assert.InRange(result.PeakMemoryBytes, 1 << 18, 1 << 20);
         Assert.Null(result.Violation);
         Assert.Contains("undecided: \"hard\" (the memory limit was reached)", result.ToString());
@@ -79,7 +79,7 @@ public sealed class LimitsTests
         var second = LinearizabilityChecker.Check(history, new CheckOptions { StepsMax = stepsMax });
 
         Assert.Equal(Verdict.Unknown, first.Verdict);
-        Assert.Equal(UnresolvedReason.Steps, Assert.Single(first.Unresolved).Reason);
+        Assert.Equal(UndecidedReason.Steps, Assert.Single(first.Unresolved).Reason);
         Assert.InRange(first.Steps, stepsMax, stepsMax + (2 * Hard));
         Assert.Equal(first.Steps, second.Steps);
     }
@@ -92,7 +92,7 @@ public sealed class LimitsTests
         var result = LinearizabilityChecker.Check(history, new CheckOptions { TimeMax = TimeSpan.FromMilliseconds(1) });
 
         Assert.Equal(Verdict.Unknown, result.Verdict);
-        Assert.Equal(UnresolvedReason.Time, Assert.Single(result.Unresolved).Reason);
+        Assert.Equal(UndecidedReason.Time, Assert.Single(result.Unresolved).Reason);
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class LimitsTests
         {
             var result = LinearizabilityChecker.Check(history, new CheckOptions { StepsMax = stepsMax });
             Assert.InRange(result.Steps, 0, stepsMax + 20);
-            var stage = (result.Verdict, result.Violation?.CutShort is UnresolvedReason.Steps);
+            var stage = (result.Verdict, result.Violation?.CutShort is UndecidedReason.Steps);
             if (stages.LastOrDefault() != stage || stages.Count == 0) stages.Add(stage);
             if (stage.Item2)
                 Assert.Contains("was abandoned: the step limit was reached", result.ToString());
@@ -158,7 +158,7 @@ public sealed class LimitsTests
 
         var violation = component.Explain(new CheckLimits(new CheckOptions(), CancellationToken.None));
 
-        Assert.Equal(UnresolvedReason.Memory, violation.CutShort);
+        Assert.Equal(UndecidedReason.Memory, violation.CutShort);
         Assert.Empty(violation.LongestPrefix);
     }
 

@@ -79,7 +79,7 @@ public sealed class TimelineTests
         var full = LinearizabilityChecker.Check(history);
         var result = full with
         {
-            Verdict = Verdict.Unknown, Unresolved = [new Unresolved(["x"], UnresolvedReason.Memory)],
+            Verdict = Verdict.Unknown, Unresolved = [new UndecidedKeys(["x"], UndecidedReason.Memory)],
         };
 
         var page = Draw(result);

@@ -34,7 +34,7 @@ public sealed class ConfigurationVectorTests
     {
         if (test.Command == "simple")
         {
-            var refusal = ConfigurationArithmetic.Simple(current, new ConfigurationChange(steps), out var simple);
+            var refusal = ConfigurationChanger.Simple(current, new ConfigurationChange(steps), out var simple);
             return (simple, refusal);
         }
         var transition = test.Command == "leave-joint" ? ConfigurationTransition.LeaveJoint

@@ -12,7 +12,7 @@ internal sealed class KeyValueService(RaftCluster cluster, PeerStore store) : KV
         await OnLeaderAsync(
             async () =>
                 await cluster.ReplicateAsync(PeerStore.Encode(request.Key, request.Value),
-                    token: context.CancellationToken).ConfigureAwait(false)).ConfigureAwait(false);
+                    token: context.CancellationToken));
         return new PutResponse();
     }
 
@@ -21,9 +21,8 @@ internal sealed class KeyValueService(RaftCluster cluster, PeerStore store) : KV
         await OnLeaderAsync(async () =>
         {
             if (cluster.LeadershipToken.IsCancellationRequested) throw new NotLeaderException();
-            await cluster.ApplyReadBarrierAsync(ReadBarrierType.Strong, context.CancellationToken)
-                .ConfigureAwait(false);
-        }).ConfigureAwait(false);
+            await cluster.ApplyReadBarrierAsync(ReadBarrierType.Strong, context.CancellationToken);
+        });
         var response = new RangeResponse();
         if (store.Find(request.Key) is { } value) response.Kvs.Add(new KeyValue { Key = request.Key, Value = value });
         response.Count = response.Kvs.Count;
@@ -34,7 +33,7 @@ internal sealed class KeyValueService(RaftCluster cluster, PeerStore store) : KV
     {
         try
         {
-            await call().ConfigureAwait(false);
+            await call();
         }
         catch (Exception e) when (e is NotLeaderException or QuorumUnreachableException)
         {

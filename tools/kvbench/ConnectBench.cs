@@ -20,7 +20,7 @@ internal static class ConnectBench
         Exit codes: 0 all were served, 1 not within a minute, 2 wrong usage.
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(1);
 
     /// <exception cref="UsageException">An argument is unknown, missing or out of its limits.</exception>
     public static async Task<int> RunAsync(string[] args, TextWriter output)
@@ -30,7 +30,7 @@ internal static class ConnectBench
         var count = (int)arguments.Take("clients", 1000, 1, 20_000);
         arguments.End();
         var options = cluster.Options();
-        options.Timeout = options.ConnectTimeout = Patience;
+        options.Timeout = options.ConnectTimeout = TimeLimit;
         var clients = Enumerable.Range(0, count).Select(_ => KvClient.Create(cluster.Endpoints, options)).ToList();
         var used = Environment.CpuUsage.TotalTime;
         var clock = Stopwatch.StartNew();

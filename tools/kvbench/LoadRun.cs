@@ -29,19 +29,19 @@ internal sealed class LoadRun
 
     public async Task<BenchReport> RunAsync()
     {
-        if (_options is { Load: LoadKind.Get, Fills: true }) await FillAsync().ConfigureAwait(false);
+        if (_options is { Load: LoadKind.Get, Fills: true }) await FillAsync();
         var callers = Enumerable.Range(0, _options.Callers).Select(CallAsync).ToArray();
         // A call that waits for contended keys can outlast the measured time, and must still count for the p99.
         var countsAllCalls = _options.UsesHotKeys;
-        if (!countsAllCalls) await Task.Delay(TimeSpan.FromSeconds(_options.WarmUpSeconds)).ConfigureAwait(false);
+        if (!countsAllCalls) await Task.Delay(TimeSpan.FromSeconds(_options.WarmUpSeconds));
         _measuring = true;
         var started = Stopwatch.GetTimestamp();
-        var slowest = await SlowestSecondAsync(started).ConfigureAwait(false);
+        var slowest = await SlowestSecondAsync(started);
         _stopping = true;
-        if (countsAllCalls) await Task.WhenAll(callers).ConfigureAwait(false);
+        if (countsAllCalls) await Task.WhenAll(callers);
         _measuring = false;
         var seconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
-        await Task.WhenAll(callers).ConfigureAwait(false);
+        await Task.WhenAll(callers);
         var total = new LatencyHistogram();
         foreach (var lane in _lanes) lane.AddTo(total);
         return new BenchReport(_options, total.Count * _target.OperationsPerCall, seconds, slowest,
@@ -56,7 +56,7 @@ internal sealed class LoadRun
         var (counted, at) = (0L, started);
         for (var left = _options.Seconds; left > 0; left--)
         {
-            await Task.Delay(TimeSpan.FromSeconds(Math.Min(left, 1))).ConfigureAwait(false);
+            await Task.Delay(TimeSpan.FromSeconds(Math.Min(left, 1)));
             if (left < 1) break;
             var (count, now) = (_lanes.Sum(lane => lane.Count) * _target.OperationsPerCall, Stopwatch.GetTimestamp());
             slowest =
@@ -79,13 +79,13 @@ internal sealed class LoadRun
             var begin = Stopwatch.GetTimestamp();
             try
             {
-                await _target.CallAsync(caller, (int)(random % (uint)_options.Keys)).ConfigureAwait(false);
+                await _target.CallAsync(caller, (int)(random % (uint)_options.Keys));
             }
             catch (Exception e) when (e is Client.KvException or Grpc.Core.RpcException or InvalidOperationException)
             {
                 Interlocked.Increment(ref _errors);
                 Interlocked.CompareExchange(ref _firstError, e.Message, null);
-                await Task.Delay(PauseAfterError).ConfigureAwait(false);
+                await Task.Delay(PauseAfterError);
                 continue;
             }
             if (_measuring)
@@ -100,7 +100,7 @@ internal sealed class LoadRun
         {
             for (int i; (i = Interlocked.Increment(ref next)) < _options.Keys;
                  )
-                await _target.FillAsync(caller, i).ConfigureAwait(false);
-        })).ConfigureAwait(false);
+                await _target.FillAsync(caller, i);
+        }));
     }
 }

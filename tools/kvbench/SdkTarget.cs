@@ -14,13 +14,13 @@ internal sealed class SdkTarget(BenchOptions options, KvClient client) : ITarget
         options.Load == LoadKind.Put ? FillAsync(caller, index) : GetAsync(index);
 
     public async ValueTask FillAsync(int caller, int index) =>
-        await client.PutAsync(_keys[index], _value).ConfigureAwait(false);
+        await client.PutAsync(_keys[index], _value);
 
     public ValueTask DisposeAsync() => client.DisposeAsync();
 
     private async ValueTask GetAsync(int index)
     {
-        if (await client.GetAsync(_keys[index]).ConfigureAwait(false) is null)
+        if (await client.GetAsync(_keys[index]) is null)
             throw new InvalidOperationException("A key that was written is missing.");
     }
 }

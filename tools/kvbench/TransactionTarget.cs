@@ -42,19 +42,19 @@ internal sealed class TransactionTarget : ITarget
             if (before is not null) transaction.When(KvCompare.Value(account).EqualTo(before));
             transaction.Then(KvOperation.Put(account, after));
         }
-        return (await transaction.CommitAsync().ConfigureAwait(false)).Succeeded;
+        return (await transaction.CommitAsync()).Succeeded;
     }
 
     private Task TransferHotPairAsync() => _client.RunAsync(async tx =>
     {
-        var source = await tx.IncrementAsync(_hotSource, -1).ConfigureAwait(false);
-        var target = await tx.IncrementAsync(_hotTarget, 1).ConfigureAwait(false);
+        var source = await tx.IncrementAsync(_hotSource, -1);
+        var target = await tx.IncrementAsync(_hotTarget, 1);
         if (source + target != 0) throw new InvalidOperationException("The two balances do not add up to zero.");
     }, Shared);
 
     private Task AddToHotPairAsync() => _client.RunAsync(async tx =>
     {
-        await tx.AddAsync(_hotSource, -1).ConfigureAwait(false);
-        await tx.AddAsync(_hotTarget, 1).ConfigureAwait(false);
+        await tx.AddAsync(_hotSource, -1);
+        await tx.AddAsync(_hotTarget, 1);
     }, Shared);
 }

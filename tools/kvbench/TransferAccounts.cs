@@ -20,7 +20,7 @@ internal sealed class TransferAccounts(int callers, BenchKeys keys, Func<int, Ba
         var before = _moved[caller];
         var after = before + 1 ?? 0;
         _moved[caller] = null;
-        if (!await commit(caller, [Change(0, -before, -after), Change(1, before, after)]).ConfigureAwait(false))
+        if (!await commit(caller, [Change(0, -before, -after), Change(1, before, after)]))
             throw new InvalidOperationException("An account does not have the balance that was last written.");
         _moved[caller] = after;
 

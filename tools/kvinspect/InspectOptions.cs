@@ -7,7 +7,7 @@ namespace KvStore.Inspect;
 internal sealed record InspectOptions(string Directory, InspectDetail Detail, GroupId? Group)
 {
     public const int ExitSound = 0;
-    public const int ExitDamaged = 1;
+    public const int ExitCorrupt = 1;
     public const int ExitUsage = 2;
 
     private const string Help = """

@@ -32,9 +32,9 @@ internal sealed class WalInspection(IFileSystem fileSystem, InspectOptions optio
             output.WriteLine($"sound up to batch {chain.LastSequence}");
             return InspectOptions.ExitSound;
         }
-        catch (IOException damage)
+        catch (IOException corruption)
         {
-            return Refuse(damage.Message);
+            return Refuse(corruption.Message);
         }
         finally
         {
@@ -132,6 +132,6 @@ internal sealed class WalInspection(IFileSystem fileSystem, InspectOptions optio
     private int Refuse(string what)
     {
         error.WriteLine($"kvinspect: {what}");
-        return InspectOptions.ExitDamaged;
+        return InspectOptions.ExitCorrupt;
     }
 }

@@ -31,14 +31,13 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
         Directory.CreateDirectory(_mount);
         if (kind == DiskKind.ImageInMemory)
         {
-            await Shell.RunAsync("mount", "-t", "tmpfs", "-o", RoomFor(3 * (ImageMebibytes << 20)), "tmpfs", _backing)
-                .ConfigureAwait(false);
+            await Shell.RunAsync("mount", "-t", "tmpfs", "-o", RoomFor(3 * (ImageMebibytes << 20)), "tmpfs", _backing);
             _backingMounted = true;
         }
 
         using (var file = File.Create(Image)) file.SetLength(ImageMebibytes << 20);
-        await Shell.RunAsync("mkfs.ext4", "-q", "-E", "nodiscard", Image).ConfigureAwait(false);
-        await MountAsync().ConfigureAwait(false);
+        await Shell.RunAsync("mkfs.ext4", "-q", "-E", "nodiscard", Image);
+        await MountAsync();
     }
 
     /// <summary>
@@ -51,7 +50,7 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
         for (var attempt = 1; attempt <= CopyAttemptsMax; attempt++)
         {
             var before = Written();
-            await Shell.RunAsync("cp", "--sparse=always", Image, Kept).ConfigureAwait(false);
+            await Shell.RunAsync("cp", "--sparse=always", Image, Kept);
             if (before == Written() && before.InFlight == 0) return;
         }
 
@@ -69,9 +68,9 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
 
     public async Task RestoreAfterCutAsync()
     {
-        await UnmountAsync().ConfigureAwait(false);
+        await UnmountAsync();
         File.Move(Kept, Image, overwrite: true);
-        await MountAsync().ConfigureAwait(false);
+        await MountAsync();
         DropBallast();
     }
 
@@ -79,8 +78,7 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
     {
         var free = new DriveInfo(_mount).AvailableFreeSpace - (LeftFreeMebibytes << 20);
         if (free > 0)
-            await Shell.RunAsync("fallocate", "-l", free.ToString(CultureInfo.InvariantCulture), Ballast)
-                .ConfigureAwait(false);
+            await Shell.RunAsync("fallocate", "-l", free.ToString(CultureInfo.InvariantCulture), Ballast);
     }
 
     public Task DrainAsync()
@@ -98,12 +96,12 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
     public async Task StallAsync()
     {
         _stalled = true;
-        await Shell.RunAsync("fsfreeze", "-f", _mount).ConfigureAwait(false);
+        await Shell.RunAsync("fsfreeze", "-f", _mount);
     }
 
     public async Task ResumeAsync()
     {
-        await Shell.RunAsync("fsfreeze", "-u", _mount).ConfigureAwait(false);
+        await Shell.RunAsync("fsfreeze", "-u", _mount);
         _stalled = false;
     }
 
@@ -116,7 +114,7 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
             // the usage.
             var size = RoomFor(backing.TotalSize - backing.AvailableFreeSpace + (attempt * MarginBytes));
             var (code, _, error) =
-                await Shell.TryAsync("mount", "-o", $"remount,{size}", _backing).ConfigureAwait(false);
+                await Shell.TryAsync("mount", "-o", $"remount,{size}", _backing);
             if (code == 0) return;
             if (attempt == ShrinkAttemptsMax)
                 throw new InvalidOperationException($"{_backing} could not be shrunk: {error.Trim()}");
@@ -125,27 +123,26 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
 
     public async Task ReviveAsync()
     {
-        await Shell.RunAsync("mount", "-o", $"remount,{RoomFor(3 * (ImageMebibytes << 20))}", _backing)
-            .ConfigureAwait(false);
-        await UnmountAsync().ConfigureAwait(false);
+        await Shell.RunAsync("mount", "-o", $"remount,{RoomFor(3 * (ImageMebibytes << 20))}", _backing);
+        await UnmountAsync();
         // Exit codes 1 and 2 mean that e2fsck repaired the file system, which is expected after a disk failure.
-        var (code, output, error) = await Shell.TryAsync("e2fsck", "-f", "-y", Image).ConfigureAwait(false);
+        var (code, output, error) = await Shell.TryAsync("e2fsck", "-f", "-y", Image);
         if (code is not (0 or 1 or 2))
             throw new InvalidOperationException($"e2fsck {Image}: exit code {code}: {output}{error}");
-        await MountAsync().ConfigureAwait(false);
+        await MountAsync();
         DropBallast();
     }
 
     public async Task ReleaseAsync()
     {
-        if (_stalled) await ResumeAsync().ConfigureAwait(false);
+        if (_stalled) await ResumeAsync();
     }
 
     public async ValueTask DisposeAsync()
     {
-        await UnmountAsync().ConfigureAwait(false);
+        await UnmountAsync();
         if (!_backingMounted) return;
-        await Shell.RunAsync("umount", _backing).ConfigureAwait(false);
+        await Shell.RunAsync("umount", _backing);
         _backingMounted = false;
     }
 
@@ -153,17 +150,17 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
 
     private async Task MountAsync()
     {
-        await Shell.RunAsync("mount", "-o", "loop", Image, _mount).ConfigureAwait(false);
+        await Shell.RunAsync("mount", "-o", "loop", Image, _mount);
         _mounted = true;
         _device =
             Path.GetFileName(
-                (await Shell.RunAsync("findmnt", "-n", "-o", "SOURCE", _mount).ConfigureAwait(false)).Trim());
+                (await Shell.RunAsync("findmnt", "-n", "-o", "SOURCE", _mount)).Trim());
     }
 
     private async Task UnmountAsync()
     {
         if (!_mounted) return;
-        await Shell.RunAsync("umount", _mount).ConfigureAwait(false);
+        await Shell.RunAsync("umount", _mount);
         _mounted = false;
     }
 }

@@ -15,7 +15,7 @@ internal static class Shell
     /// error.</exception>
     public static async Task<string> RunAsync(string tool, params string[] arguments)
     {
-        var (code, output, error) = await TryAsync(tool, arguments).ConfigureAwait(false);
+        var (code, output, error) = await TryAsync(tool, arguments);
         return code == 0
             ? output : throw new InvalidOperationException(
                 $"{tool} {string.Join(' ', arguments)}: exit code {code}: {error.Trim()}");
@@ -32,8 +32,8 @@ internal static class Shell
         using var process = Process.Start(start) ?? throw new InvalidOperationException($"{tool} could not be started");
         var output = process.StandardOutput.ReadToEndAsync();
         var error = process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync().ConfigureAwait(false);
-        return (process.ExitCode, await output.ConfigureAwait(false), await error.ConfigureAwait(false));
+        await process.WaitForExitAsync();
+        return (process.ExitCode, await output, await error);
     }
 
     private static string? PathOf(string tool) =>

@@ -19,24 +19,24 @@ internal sealed class ClockNemesis : INemesis
 
     public Func<int, NodeClock>? Clocks(Random random) => _ => New(random);
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var victim = field.Random.Next(2) == 0
-            ? await field.Leaders.MostLeadingAsync(field.Random).ConfigureAwait(false) : field.Some(1)[0];
-        using var claim = await field.ClaimAsync(victim).ConfigureAwait(false);
-        if (field.IsOver) return;
-        var clock = New(field.Random);
+        var victim = context.Random.Next(2) == 0
+            ? await context.Leaders.MostLeadingAsync(context.Random) : context.Some(1)[0];
+        using var claim = await context.ClaimAsync(victim);
+        if (context.IsOver) return;
+        var clock = New(context.Random);
         var fault =
-            field.Log.Begin(Name,
+            context.Log.Begin(Name,
                 $"clock of node {victim + 1} skewed: {clock.RatePartsPerMillion / 10_000.0:+0.0;-0.0} "
                 + $"%{(clock.StrobeMilliseconds > 0 ? $" alternating every {clock.StrobeMilliseconds} ms" : "")}, "
                 + $"{clock.AheadSeconds} s ahead");
-        field.Cluster.Nodes[victim].Kill();
-        field.Cluster.SetClock(victim, clock);
-        await field.HoldAsync(0.05, 0.5).ConfigureAwait(false);
-        field.Cluster.Nodes[victim].Start();
-        field.Log.End(fault);
-        await field.HoldAsync(1, 3).ConfigureAwait(false);
+        context.Cluster.Nodes[victim].Kill();
+        context.Cluster.SetClock(victim, clock);
+        await context.HoldAsync(0.05, 0.5);
+        context.Cluster.Nodes[victim].Start();
+        context.Log.End(fault);
+        await context.HoldAsync(1, 3);
     }
 
     private static NodeClock New(Random random) => new(

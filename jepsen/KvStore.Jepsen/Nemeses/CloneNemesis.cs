@@ -13,15 +13,15 @@ internal sealed class CloneNemesis : INemesis
 
     public string Summary => "start a copy of a node's data directory beside the running node";
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var victim = field.Some(1)[0];
-        using var claim = await field.ClaimAsync(victim).ConfigureAwait(false);
-        if (!await DirectoryCopies.AwaitReadyAsync(field, victim).ConfigureAwait(false)) return;
-        var node = field.Cluster.Nodes[victim];
+        var victim = context.Some(1)[0];
+        using var claim = await context.ClaimAsync(victim);
+        if (!await DirectoryCopies.AwaitReadyAsync(context, victim)) return;
+        var node = context.Cluster.Nodes[victim];
         var home = Path.Combine(Path.GetDirectoryName(node.ConfigurationFile)!, "clone");
-        var fault = field.Log.Begin(Name, $"a clone of node {victim + 1} is started");
-        await DirectoryCopies.SnapshotAsync(field, victim, home).ConfigureAwait(false);
+        var fault = context.Log.Begin(Name, $"a clone of node {victim + 1} is started");
+        await DirectoryCopies.SnapshotAsync(context, victim, home);
         using var ports = PortBlock.Claim(3);
         var clone = node.WithFiles(Configure(node, home, ports), $"{home}.log");
         clone.Start();
@@ -29,7 +29,7 @@ internal sealed class CloneNemesis : INemesis
         {
             for (var looks = 0; node.IsRunning; looks++)
             {
-                if (await clone.HasEndedAsync(LookInterval, CancellationToken.None).ConfigureAwait(false)) break;
+                if (await clone.HasEndedAsync(LookInterval, CancellationToken.None)) break;
                 if (looks == LooksMax) throw new TimeoutException($"node {node.Id} and its clone both keep running");
             }
         }
@@ -43,7 +43,7 @@ internal sealed class CloneNemesis : INemesis
             node.ExpectEnd();
             node.Start();
         }
-        field.Log.End(fault);
+        context.Log.End(fault);
     }
 
     private static bool IsRefusal(string line) =>

@@ -7,16 +7,16 @@ internal static class DirectoryCopies
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Copies the directory of a running node at one instant, like a disk snapshot.</summary>
-    public static async Task SnapshotAsync(Battlefield field, int node, string target)
+    public static async Task SnapshotAsync(NemesisContext context, int node, string target)
     {
-        await field.Cluster.Nodes[node].HaltAsync().ConfigureAwait(false);
+        await context.Cluster.Nodes[node].HaltAsync();
         try
         {
-            Replace(field.Cluster.Disks[node].DataDirectory, target);
+            Replace(context.Cluster.Disks[node].DataDirectory, target);
         }
         finally
         {
-            field.Cluster.Nodes[node].Resume();
+            context.Cluster.Nodes[node].Resume();
         }
     }
 
@@ -39,12 +39,12 @@ internal static class DirectoryCopies
     }
 
     /// <summary>Waits until a node has been rebuilt and is ready. Returns false if the run is over.</summary>
-    public static async Task<bool> AwaitReadyAsync(Battlefield field, int node)
+    public static async Task<bool> AwaitReadyAsync(NemesisContext context, int node)
     {
-        while (!field.IsOver)
+        while (!context.IsOver)
         {
-            if (await field.Leaders.StatusAsync(node, AskTimeout).ConfigureAwait(false) is { Ready: true }) return true;
-            await Task.Delay(Pause).ConfigureAwait(false);
+            if (await context.Leaders.StatusAsync(node, AskTimeout) is { Ready: true }) return true;
+            await Task.Delay(Pause);
         }
         return false;
     }

@@ -16,43 +16,41 @@ internal sealed class DiskNemesis : INemesis
 
     public DiskKind Disk => DiskKind.ImageInMemory;
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var victim = field.Random.Next(2) == 0
-            ? await field.Leaders.MostLeadingAsync(field.Random).ConfigureAwait(false) : field.Some(1)[0];
-        using var claim = await field.ClaimAsync(victim).ConfigureAwait(false);
-        if (field.IsOver) return;
-        var (disk, node) = (field.Cluster.Disks[victim], field.Cluster.Nodes[victim]);
-        switch (field.Random.Next(3))
+        var victim = context.Random.Next(2) == 0
+            ? await context.Leaders.MostLeadingAsync(context.Random) : context.Some(1)[0];
+        using var claim = await context.ClaimAsync(victim);
+        if (context.IsOver) return;
+        var (disk, node) = (context.Cluster.Disks[victim], context.Cluster.Nodes[victim]);
+        switch (context.Random.Next(3))
         {
             case 0:
-                await DuringAsync(field, $"disk of node {victim + 1} full", disk.FillAsync, disk.DrainAsync)
-                    .ConfigureAwait(false);
+                await DuringAsync(context, $"disk of node {victim + 1} full", disk.FillAsync, disk.DrainAsync);
                 break;
             case 1:
-                await DuringAsync(field, $"disk of node {victim + 1} stalled", disk.StallAsync, disk.ResumeAsync)
-                    .ConfigureAwait(false);
+                await DuringAsync(context, $"disk of node {victim + 1} stalled", disk.StallAsync, disk.ResumeAsync);
                 break;
             default:
-                var fault = field.Log.Begin(Name, $"disk of node {victim + 1} fails");
+                var fault = context.Log.Begin(Name, $"disk of node {victim + 1} fails");
                 node.ExpectEnd();
-                await disk.DieAsync().ConfigureAwait(false);
+                await disk.DieAsync();
                 // A node must exit when a sync fails, but a node with nothing to write may keep running.
-                await node.HasEndedAsync(DeathTimeout, CancellationToken.None).ConfigureAwait(false);
+                await node.HasEndedAsync(DeathTimeout, CancellationToken.None);
                 node.Kill();
-                await disk.ReviveAsync().ConfigureAwait(false);
+                await disk.ReviveAsync();
                 node.Start();
-                field.Log.End(fault);
+                context.Log.End(fault);
                 break;
         }
     }
 
-    private async Task DuringAsync(Battlefield field, string what, Func<Task> begin, Func<Task> end)
+    private async Task DuringAsync(NemesisContext context, string what, Func<Task> begin, Func<Task> end)
     {
-        var fault = field.Log.Begin(Name, what);
-        await begin().ConfigureAwait(false);
-        await field.HoldAsync(0.5, 4).ConfigureAwait(false);
-        await end().ConfigureAwait(false);
-        field.Log.End(fault);
+        var fault = context.Log.Begin(Name, what);
+        await begin();
+        await context.HoldAsync(0.5, 4);
+        await end();
+        context.Log.End(fault);
     }
 }

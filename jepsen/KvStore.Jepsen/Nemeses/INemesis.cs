@@ -17,15 +17,16 @@ internal interface INemesis
     string Summary { get; }
 
     /// <summary>The reason why the nemesis cannot run on this machine, or null if it can.</summary>
-    string? Unavailable => NodeDisk.Unavailable(Disk) ?? (Wiring == Wiring.Packets ? PacketNetwork.Unavailable : null);
+    string? Unavailable =>
+        NodeDisk.Unavailable(Disk) ?? (Wiring == NetworkMode.Packets ? PacketNetwork.Unavailable : null);
 
     /// <summary>The kind of disk that the nemesis requires.</summary>
     DiskKind Disk => DiskKind.Directory;
 
     /// <summary>
-    /// The network setup that the nemesis requires. <see cref="Wiring.Direct"/> means that any setup works.
+    /// The network setup that the nemesis requires. <see cref="NetworkMode.Direct"/> means that any setup works.
     /// </summary>
-    Wiring Wiring => Wiring.Direct;
+    NetworkMode Wiring => NetworkMode.Direct;
 
     /// <summary>Whether the nemesis needs spare nodes to which a group's replicas can move.</summary>
     bool MovesReplicas => false;
@@ -37,7 +38,7 @@ internal interface INemesis
     bool IsUnfinished => false;
 
     /// <summary>The longest pause between two faults.</summary>
-    TimeSpan CalmMax => TimeSpan.FromSeconds(3);
+    TimeSpan FaultIntervalMax => TimeSpan.FromSeconds(3);
 
     /// <summary>Returns each node's initial clock settings, or null to use the machine's clock.</summary>
     Func<int, NodeClock>? Clocks(Random random) => null;
@@ -46,5 +47,5 @@ internal interface INemesis
     /// Injects one fault, waits, and reverts it. When the run is over, the wait is cut short, but the fault is still
     /// reverted.
     /// </summary>
-    Task StrikeAsync(Battlefield field);
+    Task StrikeAsync(NemesisContext context);
 }

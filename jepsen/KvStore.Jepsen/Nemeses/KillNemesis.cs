@@ -7,27 +7,29 @@ internal sealed class KillNemesis : INemesis
 
     public string Summary => "kill one node (preferably a leader), a quorum or all nodes, and restart them";
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var victims = field.Random.Next(10) switch
+        var victims = context.Random.Next(10) switch
         {
-            < 4 => [await field.Leaders.MostLeadingAsync(field.Random).ConfigureAwait(false)],
-            < 6 => field.Some(1),
-            < 8 => field.Some(field.Majority),
-            _ => field.Some(field.Nodes),
+            < 4 => [await context.Leaders.MostLeadingAsync(context.Random)],
+            < 6 => context.Some(1),
+            < 8 => context.Some(context.Majority),
+            _ => context.Some(context.Nodes),
         };
-        using var claim = await field.ClaimAsync(victims).ConfigureAwait(false);
-        if (field.IsOver) return;
+        using var claim = await context.ClaimAsync(victims);
+        if (context.IsOver) return;
         var leaderless =
-            (await field.Leaders.AskAsync().ConfigureAwait(false)).Where(l => victims.Contains(l.Value))
+            (await context.Leaders.AskAsync()).Where(l => victims.Contains(l.Value))
                 .Select(l => l.Key).ToList();
         // Failover time is measured only if a majority survives, so that a new leader can be elected immediately.
         var fault =
-            field.Log.Begin(Name,
-                $"kill {Battlefield.Names(victims)}{(leaderless.Count > 0 ? $" (leading {string.Join(", ", leaderless)})" : "")}", field.Nodes - victims.Length >= field.Majority ? leaderless : []);
-        foreach (var victim in victims) field.Cluster.Nodes[victim].Kill();
-        await field.HoldAsync(0.1, 3).ConfigureAwait(false);
-        foreach (var victim in victims) field.Cluster.Nodes[victim].Start();
-        field.Log.End(fault);
+            context.Log.Begin(Name,
+                $"kill {NemesisContext.Names(victims)}"
+                + (leaderless.Count > 0 ? $" (leading {string.Join(", ", leaderless)})" : ""),
+                context.Nodes - victims.Length >= context.Majority ? leaderless : []);
+        foreach (var victim in victims) context.Cluster.Nodes[victim].Kill();
+        await context.HoldAsync(0.1, 3);
+        foreach (var victim in victims) context.Cluster.Nodes[victim].Start();
+        context.Log.End(fault);
     }
 }

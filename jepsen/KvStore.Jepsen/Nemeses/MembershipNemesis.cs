@@ -15,57 +15,56 @@ internal sealed class MembershipNemesis : INemesis
 
     public bool MovesReplicas => true;
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var victim = field.Some(1)[0];
-        if (field.Random.Next(2) == 0) await DrainAsync(field, victim).ConfigureAwait(false);
-        else await LoseDiskAsync(field, victim).ConfigureAwait(false);
+        var victim = context.Some(1)[0];
+        if (context.Random.Next(2) == 0) await DrainAsync(context, victim);
+        else await LoseDiskAsync(context, victim);
     }
 
-    private async Task DrainAsync(Battlefield field, int victim)
+    private async Task DrainAsync(NemesisContext context, int victim)
     {
-        var fault = field.Log.Begin(Name, $"drain node {victim + 1}");
-        if (await TryAsync(field, cluster => cluster.DrainNodeAsync((ulong)victim + 1)).ConfigureAwait(false))
-            await UntilAsync(field, map => Task.FromResult(map.Groups.All(
-                group => group.Id == 0 || group.Replicas.All(replica => replica.Node != (ulong)victim + 1))))
-                .ConfigureAwait(false);
-        await InsistAsync(field, cluster => cluster.UndrainNodeAsync((ulong)victim + 1)).ConfigureAwait(false);
-        field.Log.End(fault);
+        var fault = context.Log.Begin(Name, $"drain node {victim + 1}");
+        if (await TryAsync(context, cluster => cluster.DrainNodeAsync((ulong)victim + 1)))
+            await UntilAsync(context, map => Task.FromResult(map.Groups.All(
+                group => group.Id == 0 || group.Replicas.All(replica => replica.Node != (ulong)victim + 1))));
+        await RetryUntilDoneAsync(context, cluster => cluster.UndrainNodeAsync((ulong)victim + 1));
+        context.Log.End(fault);
     }
 
     /// <summary>Wipes and replaces a node, but only after every group has all of its replicas again.</summary>
-    private async Task LoseDiskAsync(Battlefield field, int victim)
+    private async Task LoseDiskAsync(NemesisContext context, int victim)
     {
-        using var claim = await field.ClaimAsync(victim).ConfigureAwait(false);
-        if (!await UntilAsync(field, map => IsWholeAsync(field, map)).ConfigureAwait(false)) return;
-        var fault = field.Log.Begin(Name, $"node {victim + 1} loses its disk and is replaced");
-        var node = field.Cluster.Nodes[victim];
+        using var claim = await context.ClaimAsync(victim);
+        if (!await UntilAsync(context, map => IsWholeAsync(context, map))) return;
+        var fault = context.Log.Begin(Name, $"node {victim + 1} loses its disk and is replaced");
+        var node = context.Cluster.Nodes[victim];
         node.Kill();
-        foreach (var entry in new DirectoryInfo(field.Cluster.Disks[victim].DataDirectory).EnumerateFileSystemInfos())
+        foreach (var entry in new DirectoryInfo(context.Cluster.Disks[victim].DataDirectory).EnumerateFileSystemInfos())
         {
             if (entry is DirectoryInfo directory) directory.Delete(recursive: true);
             else entry.Delete();
         }
         node.Start();
-        await InsistAsync(field, async cluster =>
+        await RetryUntilDoneAsync(context, async cluster =>
         {
             // An earlier call may have replaced the node even though it received no response.
-            var status = await field.Leaders.StatusAsync(victim, AskTimeout).ConfigureAwait(false);
+            var status = await context.Leaders.StatusAsync(victim, AskTimeout);
             if (status is not { Replicas.Count: > 0 })
-                await cluster.ReplaceNodeAsync((ulong)victim + 1).ConfigureAwait(false);
-        }).ConfigureAwait(false);
-        await UntilAsync(field, map => IsWholeAsync(field, map)).ConfigureAwait(false);
-        field.Log.End(fault);
+                await cluster.ReplaceNodeAsync((ulong)victim + 1);
+        });
+        await UntilAsync(context, map => IsWholeAsync(context, map));
+        context.Log.End(fault);
     }
 
     /// <summary>
     /// Returns whether every replica in the cluster map is running. A replica that was lost with its disk stays in the
     /// map until it has been replaced.
     /// </summary>
-    private static async Task<bool> IsWholeAsync(Battlefield field, KvClusterMap map)
+    private static async Task<bool> IsWholeAsync(NemesisContext context, KvClusterMap map)
     {
-        var statuses = await Task.WhenAll(Enumerable.Range(0, field.Nodes)
-            .Select(node => field.Leaders.StatusAsync(node, AskTimeout))).ConfigureAwait(false);
+        var statuses = await Task.WhenAll(Enumerable.Range(0, context.Nodes)
+            .Select(node => context.Leaders.StatusAsync(node, AskTimeout)));
         var running = statuses.OfType<KvNodeStatus>().SelectMany(status => status.Replicas)
             .Where(replica => replica.Role != "stopped").Select(replica => (replica.Group, replica.Id)).ToHashSet();
         return map.Groups.All(group => group.Wanted.Count == 0 && group.Replicas.Count >= 3
@@ -73,15 +72,14 @@ internal sealed class MembershipNemesis : INemesis
     }
 
     /// <summary>Waits until the condition holds. Returns false if the run is over first.</summary>
-    private static async Task<bool> UntilAsync(Battlefield field, Func<KvClusterMap, Task<bool>> condition)
+    private static async Task<bool> UntilAsync(NemesisContext context, Func<KvClusterMap, Task<bool>> condition)
     {
-        while (!field.IsOver)
+        while (!context.IsOver)
         {
             KvClusterMap? map = null;
-            await TryAsync(field, async cluster => map = await cluster.MapAsync().ConfigureAwait(false))
-                .ConfigureAwait(false);
-            if (map is not null && await condition(map).ConfigureAwait(false)) return true;
-            await Task.Delay(Pause).ConfigureAwait(false);
+            await TryAsync(context, async cluster => map = await cluster.MapAsync());
+            if (map is not null && await condition(map)) return true;
+            await Task.Delay(Pause);
         }
         return false;
     }
@@ -89,22 +87,22 @@ internal sealed class MembershipNemesis : INemesis
     /// <summary>
     /// Retries a call that reverts a fault, because other faults may block it. Throws after <see cref="UndoTime"/>.
     /// </summary>
-    private static async Task InsistAsync(Battlefield field, Func<KvCluster, Task> call)
+    private static async Task RetryUntilDoneAsync(NemesisContext context, Func<KvCluster, Task> call)
     {
         var began = TimeProvider.System.GetTimestamp();
-        while (!await TryAsync(field, call).ConfigureAwait(false))
+        while (!await TryAsync(context, call))
         {
             if (TimeProvider.System.GetElapsedTime(began) > UndoTime)
                 throw new TimeoutException($"a membership change could not be undone within {UndoTime.TotalSeconds} s");
-            await Task.Delay(Pause).ConfigureAwait(false);
+            await Task.Delay(Pause);
         }
     }
 
-    private static async Task<bool> TryAsync(Battlefield field, Func<KvCluster, Task> call)
+    private static async Task<bool> TryAsync(NemesisContext context, Func<KvCluster, Task> call)
     {
         try
         {
-            await call(field.Client.Cluster).ConfigureAwait(false);
+            await call(context.Client.Cluster);
             return true;
         }
         catch (KvException e) when (e.IsTransient || e is KvPreconditionFailedException)

@@ -16,24 +16,24 @@ internal sealed class MoveNemesis : INemesis
 
     public string Summary => "split, move and merge ranges";
 
-    public TimeSpan CalmMax => TimeSpan.FromMilliseconds(500);
+    public TimeSpan FaultIntervalMax => TimeSpan.FromMilliseconds(500);
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
         using var limit = new CancellationTokenSource(WaitMax);
         try
         {
-            var map = await field.Client.Cluster.MapAsync(limit.Token).ConfigureAwait(false);
-            if (field.IsOver) return;
-            var (description, call) = Pick(field, map, limit.Token);
-            var fault = field.Log.Begin(Name, description);
+            var map = await context.Client.Cluster.MapAsync(limit.Token);
+            if (context.IsOver) return;
+            var (description, call) = Pick(context, map, limit.Token);
+            var fault = context.Log.Begin(Name, description);
             try
             {
-                await call().ConfigureAwait(false);
+                await call();
             }
             finally
             {
-                field.Log.End(fault);
+                context.Log.End(fault);
             }
         }
         catch (Exception e) when (e is KvException { IsTransient: true } or KvPreconditionFailedException
@@ -44,20 +44,20 @@ internal sealed class MoveNemesis : INemesis
         }
     }
 
-    private static (string Description, Func<Task> Call) Pick(Battlefield field, KvClusterMap map,
+    private static (string Description, Func<Task> Call) Pick(NemesisContext context, KvClusterMap map,
         CancellationToken limit)
     {
-        var (cluster, random) = (field.Client.Cluster, field.Random);
+        var (cluster, random) = (context.Client.Cluster, context.Random);
         var ranges = map.Ranges.Where(range => range.Keyspace == Keyspace).ToList();
         var neighbours = ranges.Zip(ranges.Skip(1)).Where(pair => pair.First.Group == pair.Second.Group).ToList();
         if (neighbours.Count > 0 && random.Next(2 * RangesMax) < ranges.Count)
         {
             var (lower, upper) = neighbours[random.Next(neighbours.Count)];
-            var mode = field.KeepsHistory ? KvMergeMode.OnlyWithoutHistory : KvMergeMode.DiscardHistory;
+            var mode = context.KeepsHistory ? KvMergeMode.OnlyWithoutHistory : KvMergeMode.DiscardHistory;
             return ($"merge ranges {lower.Id} and {upper.Id}",
                 () => cluster.MergeRangesAsync(lower.Id, upper.Id, mode, limit));
         }
-        var cut = field.PickCut(random) ?? $"{(char)('b' + random.Next(24))}";
+        var cut = context.PickCut(random) ?? $"{(char)('b' + random.Next(24))}";
         var source = ranges.Last(range => range.Keys.Start.Span.SequenceCompareTo(Encoding.UTF8.GetBytes(cut)) <= 0);
         var targets = map.Groups.Where(group => group.Id != 0 && group.Id != source.Group).ToList();
         var target = targets[random.Next(targets.Count)].Id;
@@ -75,8 +75,8 @@ internal sealed class MoveNemesis : INemesis
         for (var length = 1; length < cut.Length; length++)
         {
             if (cut[length - 1] == '/')
-                await cluster.SpreadPrefixAsync(cut[..length], Keyspace, limit).ConfigureAwait(false);
+                await cluster.SpreadPrefixAsync(cut[..length], Keyspace, limit);
         }
-        await cluster.SplitRangeAsync(cut, options, limit).ConfigureAwait(false);
+        await cluster.SplitRangeAsync(cut, options, limit);
     }
 }

@@ -14,48 +14,47 @@ internal sealed class PacketNemesis : INemesis
     public string Summary =>
         "drop packets between nodes, or power off a node's machine (needs root)";
 
-    public Wiring Wiring => Wiring.Packets;
+    public NetworkMode Wiring => NetworkMode.Packets;
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var leader = await field.Leaders.MostLeadingAsync(field.Random).ConfigureAwait(false);
-        if (field.IsOver) return;
-        switch (field.Random.Next(6))
+        var leader = await context.Leaders.MostLeadingAsync(context.Random);
+        if (context.IsOver) return;
+        switch (context.Random.Next(6))
         {
-            case <= 1: await DropAsync(field, "isolate all nodes", (_, _) => true, 14, 17).ConfigureAwait(false); break;
+            case <= 1: await DropAsync(context, "isolate all nodes", (_, _) => true, 14, 17); break;
             case 2:
-                await DropAsync(field, $"leader, node {leader + 1}, apart",
-                    (from, to) => from == leader || to == leader, 2, 17).ConfigureAwait(false); break;
+                await DropAsync(context, $"leader, node {leader + 1}, apart",
+                    (from, to) => from == leader || to == leader, 2, 17); break;
             case 3:
-                await DropAsync(field,
-                    $"drop packets from the leader, node {leader + 1}", (from, _) => from == leader, 2, 17)
-                    .ConfigureAwait(false); break;
-            case 4: await CutPowerAsync(field, leader).ConfigureAwait(false); break;
-            default: await CutPowerAsync(field, field.Some(1)[0]).ConfigureAwait(false); break;
+                await DropAsync(context,
+                    $"drop packets from the leader, node {leader + 1}", (from, _) => from == leader, 2, 17); break;
+            case 4: await CutPowerAsync(context, leader); break;
+            default: await CutPowerAsync(context, context.Some(1)[0]); break;
         }
     }
 
-    private async Task DropAsync(Battlefield field, string what, Func<int, int, bool> isCut, double secondsMin,
+    private async Task DropAsync(NemesisContext context, string what, Func<int, int, bool> isCut, double secondsMin,
         double secondsMax)
     {
-        var fault = field.Log.Begin(Name, what);
-        await field.Packets.CutAsync(isCut).ConfigureAwait(false);
-        await field.HoldAsync(secondsMin, secondsMax).ConfigureAwait(false);
-        await field.Packets.HealAsync().ConfigureAwait(false);
-        field.Log.End(fault);
+        var fault = context.Log.Begin(Name, what);
+        await context.Packets.CutAsync(isCut);
+        await context.HoldAsync(secondsMin, secondsMax);
+        await context.Packets.HealAsync();
+        context.Log.End(fault);
     }
 
-    private async Task CutPowerAsync(Battlefield field, int victim)
+    private async Task CutPowerAsync(NemesisContext context, int victim)
     {
-        using var claim = await field.ClaimAsync(victim).ConfigureAwait(false);
-        if (field.IsOver) return;
-        var fault = field.Log.Begin(Name, $"power off the machine of node {victim + 1}");
-        await field.Packets.UnplugAsync(victim).ConfigureAwait(false);
-        field.Cluster.Nodes[victim].Kill();
-        await field.Packets.TakeAwayAsync(victim).ConfigureAwait(false);
-        await field.HoldAsync(1, 8).ConfigureAwait(false);
-        await field.Packets.PlugInAsync(victim).ConfigureAwait(false);
-        field.Cluster.Nodes[victim].Start();
-        field.Log.End(fault);
+        using var claim = await context.ClaimAsync(victim);
+        if (context.IsOver) return;
+        var fault = context.Log.Begin(Name, $"power off the machine of node {victim + 1}");
+        await context.Packets.UnplugAsync(victim);
+        context.Cluster.Nodes[victim].Kill();
+        await context.Packets.TakeAwayAsync(victim);
+        await context.HoldAsync(1, 8);
+        await context.Packets.PlugInAsync(victim);
+        context.Cluster.Nodes[victim].Start();
+        context.Log.End(fault);
     }
 }

@@ -14,112 +14,112 @@ internal sealed class PartitionNemesis : INemesis
     public string Summary =>
         "cut or delay links between nodes, reset connections, hide the leader from clients";
 
-    public Wiring Wiring => Wiring.Proxies;
+    public NetworkMode Wiring => NetworkMode.Proxies;
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var leader = await field.Leaders.MostLeadingAsync(field.Random).ConfigureAwait(false);
-        if (field.IsOver) return;
-        switch (field.Random.Next(11))
+        var leader = await context.Leaders.MostLeadingAsync(context.Random);
+        if (context.IsOver) return;
+        switch (context.Random.Next(11))
         {
-            case <= 2: await IsolateAsync(field, leader, "leader, ").ConfigureAwait(false); break;
-            case 3: await IsolateAsync(field, field.Some(1)[0], "").ConfigureAwait(false); break;
-            case 4: await HalvesAsync(field, leader).ConfigureAwait(false); break;
-            case 5: await OneWayAsync(field, leader).ConfigureAwait(false); break;
-            case 6: await BridgeAsync(field).ConfigureAwait(false); break;
-            case 7: await RingAsync(field).ConfigureAwait(false); break;
-            case 8: await SlowAsync(field).ConfigureAwait(false); break;
-            case 9: await HideAsync(field, leader).ConfigureAwait(false); break;
-            default: await ResetAsync(field).ConfigureAwait(false); break;
+            case <= 2: await IsolateAsync(context, leader, "leader, "); break;
+            case 3: await IsolateAsync(context, context.Some(1)[0], ""); break;
+            case 4: await HalvesAsync(context, leader); break;
+            case 5: await OneWayAsync(context, leader); break;
+            case 6: await BridgeAsync(context); break;
+            case 7: await RingAsync(context); break;
+            case 8: await SlowAsync(context); break;
+            case 9: await HideAsync(context, leader); break;
+            default: await ResetAsync(context); break;
         }
     }
 
-    private Task IsolateAsync(Battlefield field, int node, string which) =>
-        CutAsync(field, $"isolate {which}node {node + 1}", (from, to) => from == node || to == node);
+    private Task IsolateAsync(NemesisContext context, int node, string which) =>
+        CutAsync(context, $"isolate {which}node {node + 1}", (from, to) => from == node || to == node);
 
     // Splits the nodes into a majority and a minority, with the leader in the minority.
-    private Task HalvesAsync(Battlefield field, int leader)
+    private Task HalvesAsync(NemesisContext context, int leader)
     {
         int[] minority = [leader,
-            .. field.Some(field.Nodes).Where(n => n != leader).Take(field.Nodes - field.Majority - 1)];
-        return CutAsync(field, $"cut off {Battlefield.Names(minority)}",
+            .. context.Some(context.Nodes).Where(n => n != leader).Take(context.Nodes - context.Majority - 1)];
+        return CutAsync(context, $"cut off {NemesisContext.Names(minority)}",
             (from, to) => minority.Contains(from) != minority.Contains(to));
     }
 
     // Blocks either all outgoing or all incoming traffic between the node and its peers.
-    private Task OneWayAsync(Battlefield field, int node) => field.Random.Next(2) == 0
-        ? CutAsync(field, $"cut links from the leader, node {node + 1}", (from, _) => from == node)
-        : CutAsync(field, $"cut links to the leader, node {node + 1}", (_, to) => to == node);
+    private Task OneWayAsync(NemesisContext context, int node) => context.Random.Next(2) == 0
+        ? CutAsync(context, $"cut links from the leader, node {node + 1}", (from, _) => from == node)
+        : CutAsync(context, $"cut links to the leader, node {node + 1}", (_, to) => to == node);
 
     // Splits the nodes into two halves, and leaves one node connected to both.
-    private Task BridgeAsync(Battlefield field)
+    private Task BridgeAsync(NemesisContext context)
     {
-        var order = field.Some(field.Nodes);
-        var (bridge, left) = (order[0], order[1..(1 + (field.Nodes / 2))]);
-        return CutAsync(field, $"bridge over node {bridge + 1}",
+        var order = context.Some(context.Nodes);
+        var (bridge, left) = (order[0], order[1..(1 + (context.Nodes / 2))]);
+        return CutAsync(context, $"bridge over node {bridge + 1}",
             (from, to) => from != bridge && to != bridge && left.Contains(from) != left.Contains(to));
     }
 
     // Each node reaches a different majority. With three nodes, each node can send to only one neighbour.
-    private Task RingAsync(Battlefield field)
+    private Task RingAsync(NemesisContext context)
     {
-        var order = field.Some(field.Nodes);
-        var place = Enumerable.Range(0, field.Nodes).ToDictionary(i => order[i]);
-        var reach = field.Nodes == 3 ? 0 : (field.Majority - 1) / 2;
-        return CutAsync(field, $"ring of {Battlefield.Names(order)}", (from, to) =>
+        var order = context.Some(context.Nodes);
+        var place = Enumerable.Range(0, context.Nodes).ToDictionary(i => order[i]);
+        var reach = context.Nodes == 3 ? 0 : (context.Majority - 1) / 2;
+        return CutAsync(context, $"ring of {NemesisContext.Names(order)}", (from, to) =>
         {
-            var ahead = (place[to] - place[from] + field.Nodes) % field.Nodes;
-            return reach == 0 ? ahead != 1 : ahead > reach && field.Nodes - ahead > reach;
+            var ahead = (place[to] - place[from] + context.Nodes) % context.Nodes;
+            return reach == 0 ? ahead != 1 : ahead > reach && context.Nodes - ahead > reach;
         });
     }
 
-    private async Task CutAsync(Battlefield field, string what, Func<int, int, bool> isCut)
+    private async Task CutAsync(NemesisContext context, string what, Func<int, int, bool> isCut)
     {
-        var fault = field.Log.Begin(Name, what);
-        SetAll(field, isCut, LinkCondition.Cut);
-        await field.HoldAsync(1, 6).ConfigureAwait(false);
-        SetAll(field, isCut, LinkCondition.Good);
-        field.Log.End(fault);
+        var fault = context.Log.Begin(Name, what);
+        SetAll(context, isCut, LinkCondition.Cut);
+        await context.HoldAsync(1, 6);
+        SetAll(context, isCut, LinkCondition.Good);
+        context.Log.End(fault);
     }
 
-    private async Task SlowAsync(Battlefield field)
+    private async Task SlowAsync(NemesisContext context)
     {
-        var node = field.Some(1)[0];
-        var delay = TimeSpan.FromMilliseconds(field.Random.Next(20, 400));
-        var fault = field.Log.Begin(Name, $"delay links of node {node + 1} by {delay.TotalMilliseconds:0} ms");
-        SetAll(field, (from, to) => from == node || to == node, LinkCondition.Slow(delay, 1 << 20));
-        await field.HoldAsync(0.5, 5).ConfigureAwait(false);
-        SetAll(field, (from, to) => from == node || to == node, LinkCondition.Good);
-        field.Log.End(fault);
+        var node = context.Some(1)[0];
+        var delay = TimeSpan.FromMilliseconds(context.Random.Next(20, 400));
+        var fault = context.Log.Begin(Name, $"delay links of node {node + 1} by {delay.TotalMilliseconds:0} ms");
+        SetAll(context, (from, to) => from == node || to == node, LinkCondition.Slow(delay, 1 << 20));
+        await context.HoldAsync(0.5, 5);
+        SetAll(context, (from, to) => from == node || to == node, LinkCondition.Good);
+        context.Log.End(fault);
     }
 
     // The node remains the leader, but no client can reach it.
-    private async Task HideAsync(Battlefield field, int node)
+    private async Task HideAsync(NemesisContext context, int node)
     {
-        var fault = field.Log.Begin(Name, $"hide the leader, node {node + 1}, from clients");
-        foreach (var link in field.Network.Clients(node)) link.Condition = LinkCondition.Cut;
-        await field.HoldAsync(0.5, 3).ConfigureAwait(false);
-        foreach (var link in field.Network.Clients(node)) link.Condition = LinkCondition.Good;
-        field.Log.End(fault);
+        var fault = context.Log.Begin(Name, $"hide the leader, node {node + 1}, from clients");
+        foreach (var link in context.Network.Clients(node)) link.Condition = LinkCondition.Cut;
+        await context.HoldAsync(0.5, 3);
+        foreach (var link in context.Network.Clients(node)) link.Condition = LinkCondition.Good;
+        context.Log.End(fault);
     }
 
-    private async Task ResetAsync(Battlefield field)
+    private async Task ResetAsync(NemesisContext context)
     {
-        var fault = field.Log.Begin(Name, "reset random node and client connections");
-        for (var i = field.Random.Next(3, 20); i > 0; i--)
+        var fault = context.Log.Begin(Name, "reset random node and client connections");
+        for (var i = context.Random.Next(3, 20); i > 0; i--)
         {
-            var pair = field.Some(2);
-            field.Network.Between(pair[0], pair[1]).Reset();
-            foreach (var link in field.Network.Clients(pair[0])) link.Reset();
-            await field.HoldAsync(0.05, 0.3).ConfigureAwait(false);
+            var pair = context.Some(2);
+            context.Network.Between(pair[0], pair[1]).Reset();
+            foreach (var link in context.Network.Clients(pair[0])) link.Reset();
+            await context.HoldAsync(0.05, 0.3);
         }
 
-        field.Log.End(fault);
+        context.Log.End(fault);
     }
 
-    private static void SetAll(Battlefield field, Func<int, int, bool> concerns, LinkCondition condition)
+    private static void SetAll(NemesisContext context, Func<int, int, bool> concerns, LinkCondition condition)
     {
-        foreach (var (from, to) in field.Network.Directions)
-            if (concerns(from, to)) field.Network.Between(from, to).Condition = condition;
+        foreach (var (from, to) in context.Network.Directions)
+            if (concerns(from, to)) context.Network.Between(from, to).Condition = condition;
     }
 }

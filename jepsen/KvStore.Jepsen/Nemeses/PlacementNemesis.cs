@@ -15,22 +15,22 @@ internal sealed class PlacementNemesis : INemesis
 
     public string Summary => "change the placement policies of keyspaces";
 
-    public Wiring Wiring => Wiring.Proxies;
+    public NetworkMode Wiring => NetworkMode.Proxies;
 
     public bool MovesReplicas => true;
 
     public bool NeedsRegions => true;
 
-    public TimeSpan CalmMax => TimeSpan.FromSeconds(1);
+    public TimeSpan FaultIntervalMax => TimeSpan.FromSeconds(1);
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var keyspace = field.Random.Next(4) == 0 ? "system" : "default";
-        var policy = field.Random.Next(6) == 0 ? null : Pick(field);
+        var keyspace = context.Random.Next(4) == 0 ? "system" : "default";
+        var policy = context.Random.Next(6) == 0 ? null : Pick(context);
         using var limit = new CancellationTokenSource(WaitMax);
         try
         {
-            await field.Client.Keyspaces.PlaceAsync(keyspace, policy, limit.Token).ConfigureAwait(false);
+            await context.Client.Keyspaces.PlaceAsync(keyspace, policy, limit.Token);
         }
         catch (Exception e) when (e is KvException { IsTransient: true } or KvPreconditionFailedException
             || e is OperationCanceledException && limit.IsCancellationRequested)
@@ -39,20 +39,20 @@ internal sealed class PlacementNemesis : INemesis
             return;
         }
         // Only an accepted policy counts as a fault, so a run does not pass if the cluster refuses all of them.
-        field.Log.End(field.Log.Begin(Name, $"place {keyspace} {Describe(policy)}"));
+        context.Log.End(context.Log.Begin(Name, $"place {keyspace} {Describe(policy)}"));
     }
 
-    private static KvPlacement Pick(Battlefield field)
+    private static KvPlacement Pick(NemesisContext context)
     {
-        var random = field.Random;
-        string[] regions = [.. field.Regions.Names.Distinct().OrderBy(_ => random.Next())];
+        var random = context.Random;
+        string[] regions = [.. context.Regions.Names.Distinct().OrderBy(_ => random.Next())];
         // Only a policy with few voters leaves regions that need a read replica.
         return random.Next(2) == 0
             ? new() { LeaderRegions = regions[..1], Replicas = random.Next(1, 4), ReadRegions = regions[1..] }
             : new()
             {
                 LeaderRegions = regions[..random.Next(1, 3)], Survive = KvSurvivalGoal.Region,
-                Replicas = random.Next(2) == 0 ? 3 : field.Nodes,
+                Replicas = random.Next(2) == 0 ? 3 : context.Nodes,
             };
     }
 

@@ -14,21 +14,21 @@ internal sealed class PowerNemesis : INemesis
 
     public DiskKind Disk => DiskKind.Image;
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var victims = field.Some(field.Random.Next(10) switch
+        var victims = context.Some(context.Random.Next(10) switch
         {
             < 4 => 1,
-            < 6 => field.Majority,
-            _ => field.Nodes,
+            < 6 => context.Majority,
+            _ => context.Nodes,
         });
-        using var claim = await field.ClaimAsync(victims).ConfigureAwait(false);
-        if (field.IsOver) return;
-        var fault = field.Log.Begin(Name, $"power cut of {Battlefield.Names(victims)}");
-        await CutAsync(field.Cluster, victims).ConfigureAwait(false);
-        await field.HoldAsync(0.05, 1).ConfigureAwait(false);
-        foreach (var victim in victims) field.Cluster.Nodes[victim].Start();
-        field.Log.End(fault);
+        using var claim = await context.ClaimAsync(victims);
+        if (context.IsOver) return;
+        var fault = context.Log.Begin(Name, $"power cut of {NemesisContext.Names(victims)}");
+        await CutAsync(context.Cluster, victims);
+        await context.HoldAsync(0.05, 1);
+        foreach (var victim in victims) context.Cluster.Nodes[victim].Start();
+        context.Log.End(fault);
     }
 
     /// <summary>
@@ -37,9 +37,9 @@ internal sealed class PowerNemesis : INemesis
     /// </summary>
     public static async Task CutAsync(Processes.ProcessCluster cluster, IReadOnlyList<int> victims)
     {
-        await Task.WhenAll(victims.Select(victim => cluster.Nodes[victim].HaltAsync())).ConfigureAwait(false);
-        await Task.WhenAll(victims.Select(victim => cluster.Disks[victim].CutPowerAsync())).ConfigureAwait(false);
+        await Task.WhenAll(victims.Select(victim => cluster.Nodes[victim].HaltAsync()));
+        await Task.WhenAll(victims.Select(victim => cluster.Disks[victim].CutPowerAsync()));
         foreach (var victim in victims) cluster.Nodes[victim].Kill();
-        foreach (var victim in victims) await cluster.Disks[victim].RestoreAfterCutAsync().ConfigureAwait(false);
+        foreach (var victim in victims) await cluster.Disks[victim].RestoreAfterCutAsync();
     }
 }

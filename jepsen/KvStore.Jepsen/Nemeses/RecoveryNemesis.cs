@@ -20,45 +20,44 @@ internal sealed class RecoveryNemesis : INemesis
 
     public string? Unavailable => File.Exists(Kvctl) ? null : "KVSTORE_KVCTL does not name the kvctl program";
 
-    public Wiring Wiring => Wiring.Proxies;
+    public NetworkMode Wiring => NetworkMode.Proxies;
 
     public bool MovesReplicas => true;
 
     private static string Kvctl => Environment.GetEnvironmentVariable("KVSTORE_KVCTL") ?? "";
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        using var claim = await field.ClaimAsync([.. Enumerable.Range(0, field.Nodes)]).ConfigureAwait(false);
-        var map = await field.Client.Cluster.MapAsync().ConfigureAwait(false);
+        using var claim = await context.ClaimAsync([.. Enumerable.Range(0, context.Nodes)]);
+        var map = await context.Client.Cluster.MapAsync();
         // Each group must keep a replica, so the cluster must first recover completely from the previous fault.
-        if (field.IsOver || map.Groups.Any(group => group.Wanted.Count > 0 || group.Replicas.Count < 3)) return;
+        if (context.IsOver || map.Groups.Any(group => group.Wanted.Count > 0 || group.Replicas.Count < 3)) return;
         var groups = map.Groups.Where(group => group.Id != 0).ToList();
-        var nodes = groups[field.Random.Next(groups.Count)].Replicas.Select(replica => (int)replica.Node - 1)
-            .OrderBy(_ => field.Random.Next()).ToArray();
+        var nodes = groups[context.Random.Next(groups.Count)].Replicas.Select(replica => (int)replica.Node - 1)
+            .OrderBy(_ => context.Random.Next()).ToArray();
         var (behind, lost) = (nodes[0], nodes[1..3]);
-        var fault = field.Log.Begin(Name, $"lose {Battlefield.Names(lost)} while node {behind + 1} is behind");
-        SetLinks(field, behind, LinkCondition.Cut);
-        await field.HoldAsync(3, 6).ConfigureAwait(false);
-        foreach (var node in lost) field.Cluster.Nodes[node].Kill();
-        SetLinks(field, behind, LinkCondition.Good);
-        var endpoint = field.Cluster.Endpoints[behind];
-        await RunAsync(endpoint, "cluster", "recover", "--lost", string.Join(',', lost.Select(IdOf)), "--yes")
-            .ConfigureAwait(false);
+        var fault = context.Log.Begin(Name, $"lose {NemesisContext.Names(lost)} while node {behind + 1} is behind");
+        SetLinks(context, behind, LinkCondition.Cut);
+        await context.HoldAsync(3, 6);
+        foreach (var node in lost) context.Cluster.Nodes[node].Kill();
+        SetLinks(context, behind, LinkCondition.Good);
+        var endpoint = context.Cluster.Endpoints[behind];
+        await RunAsync(endpoint, "cluster", "recover", "--lost", string.Join(',', lost.Select(IdOf)), "--yes");
         foreach (var node in lost)
         {
-            Wipe(field.Cluster.Disks[node].DataDirectory);
-            field.Cluster.Nodes[node].Start();
+            Wipe(context.Cluster.Disks[node].DataDirectory);
+            context.Cluster.Nodes[node].Start();
         }
-        foreach (var node in lost) await RunAsync(endpoint, "node", "replace", IdOf(node)).ConfigureAwait(false);
-        field.Log.End(fault);
+        foreach (var node in lost) await RunAsync(endpoint, "node", "replace", IdOf(node));
+        context.Log.End(fault);
     }
 
     private static string IdOf(int node) => (node + 1).ToString(CultureInfo.InvariantCulture);
 
-    private static void SetLinks(Battlefield field, int node, LinkCondition condition)
+    private static void SetLinks(NemesisContext context, int node, LinkCondition condition)
     {
-        foreach (var (from, to) in field.Network.Directions)
-            if (from == node || to == node) field.Network.Between(from, to).Condition = condition;
+        foreach (var (from, to) in context.Network.Directions)
+            if (from == node || to == node) context.Network.Between(from, to).Condition = condition;
     }
 
     private static void Wipe(string directory)
@@ -75,11 +74,11 @@ internal sealed class RecoveryNemesis : INemesis
         while (true)
         {
             var (code, _, error) = await Shell.TryAsync("timeout",
-                [seconds, Kvctl, .. command, "--endpoints", endpoint]).ConfigureAwait(false);
+                [seconds, Kvctl, .. command, "--endpoints", endpoint]);
             if (code == 0) return;
             if (TimeProvider.System.GetElapsedTime(began) > CommandTimeMax)
                 throw new TimeoutException($"kvctl {string.Join(' ', command)}: exit code {code}: {error.Trim()}");
-            await Task.Delay(Pause).ConfigureAwait(false);
+            await Task.Delay(Pause);
         }
     }
 }

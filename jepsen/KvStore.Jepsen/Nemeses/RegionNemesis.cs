@@ -13,37 +13,38 @@ internal sealed class RegionNemesis : INemesis
 
     public string Summary => "kill or isolate a whole region, preferably that of the leaders";
 
-    public Wiring Wiring => Wiring.Proxies;
+    public NetworkMode Wiring => NetworkMode.Proxies;
 
     public bool NeedsRegions => true;
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var layout = field.Regions;
-        var region = layout.RegionOf(field.Random.Next(3) == 0
-            ? field.Some(1)[0] : await field.Leaders.MostLeadingAsync(field.Random).ConfigureAwait(false));
-        int[] nodes = [.. Enumerable.Range(0, field.Nodes).Where(node => layout.RegionOf(node) == region)];
-        var isLoss = field.Random.Next(2) == 0;
-        using var claim = await field.ClaimAsync(isLoss ? nodes : []).ConfigureAwait(false);
-        if (field.IsOver) return;
-        var fault = field.Log.Begin(Name, $"{(isLoss ? "kill" : "isolate")} {region} ({Battlefield.Names(nodes)})");
-        await (isLoss ? KillAsync(field, nodes) : IsolateAsync(field, nodes)).ConfigureAwait(false);
-        field.Log.End(fault);
+        var layout = context.Regions;
+        var region = layout.RegionOf(context.Random.Next(3) == 0
+            ? context.Some(1)[0] : await context.Leaders.MostLeadingAsync(context.Random));
+        int[] nodes = [.. Enumerable.Range(0, context.Nodes).Where(node => layout.RegionOf(node) == region)];
+        var isLoss = context.Random.Next(2) == 0;
+        using var claim = await context.ClaimAsync(isLoss ? nodes : []);
+        if (context.IsOver) return;
+        var fault = context.Log.Begin(Name,
+            $"{(isLoss ? "kill" : "isolate")} {region} ({NemesisContext.Names(nodes)})");
+        await (isLoss ? KillAsync(context, nodes) : IsolateAsync(context, nodes));
+        context.Log.End(fault);
     }
 
-    private static async Task KillAsync(Battlefield field, int[] nodes)
+    private static async Task KillAsync(NemesisContext context, int[] nodes)
     {
-        foreach (var node in nodes) field.Cluster.Nodes[node].Kill();
-        await field.HoldAsync(1, 4).ConfigureAwait(false);
-        foreach (var node in nodes) field.Cluster.Nodes[node].Start();
+        foreach (var node in nodes) context.Cluster.Nodes[node].Kill();
+        await context.HoldAsync(1, 4);
+        foreach (var node in nodes) context.Cluster.Nodes[node].Start();
     }
 
-    private static async Task IsolateAsync(Battlefield field, int[] nodes)
+    private static async Task IsolateAsync(NemesisContext context, int[] nodes)
     {
-        var links = field.Network.Directions.Where(pair => nodes.Contains(pair.From) != nodes.Contains(pair.To))
-            .Select(pair => field.Network.Between(pair.From, pair.To)).ToList();
+        var links = context.Network.Directions.Where(pair => nodes.Contains(pair.From) != nodes.Contains(pair.To))
+            .Select(pair => context.Network.Between(pair.From, pair.To)).ToList();
         foreach (var link in links) link.Condition = LinkCondition.Cut;
-        await field.HoldAsync(1, 5).ConfigureAwait(false);
+        await context.HoldAsync(1, 5);
         foreach (var link in links) link.Condition = LinkCondition.Good;
     }
 }

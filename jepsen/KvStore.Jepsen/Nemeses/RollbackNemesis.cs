@@ -7,20 +7,20 @@ internal sealed class RollbackNemesis : INemesis
 
     public string Summary => "restart a node on an older copy of its data directory";
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var victim = field.Some(1)[0];
-        using var claim = await field.ClaimAsync(victim).ConfigureAwait(false);
-        if (!await DirectoryCopies.AwaitReadyAsync(field, victim).ConfigureAwait(false)) return;
-        var node = field.Cluster.Nodes[victim];
+        var victim = context.Some(1)[0];
+        using var claim = await context.ClaimAsync(victim);
+        if (!await DirectoryCopies.AwaitReadyAsync(context, victim)) return;
+        var node = context.Cluster.Nodes[victim];
         var snapshot = Path.Combine(Path.GetDirectoryName(node.ConfigurationFile)!, "snapshot");
-        var fault = field.Log.Begin(Name, $"node {victim + 1} is rolled back to a snapshot");
-        await DirectoryCopies.SnapshotAsync(field, victim, snapshot).ConfigureAwait(false);
-        await field.HoldAsync(0.5, 3).ConfigureAwait(false);
+        var fault = context.Log.Begin(Name, $"node {victim + 1} is rolled back to a snapshot");
+        await DirectoryCopies.SnapshotAsync(context, victim, snapshot);
+        await context.HoldAsync(0.5, 3);
         node.Kill();
-        DirectoryCopies.Replace(snapshot, field.Cluster.Disks[victim].DataDirectory);
+        DirectoryCopies.Replace(snapshot, context.Cluster.Disks[victim].DataDirectory);
         node.Start();
-        await DirectoryCopies.AwaitReadyAsync(field, victim).ConfigureAwait(false);
-        field.Log.End(fault);
+        await DirectoryCopies.AwaitReadyAsync(context, victim);
+        context.Log.End(fault);
     }
 }

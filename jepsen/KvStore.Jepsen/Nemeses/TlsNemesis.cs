@@ -16,59 +16,59 @@ internal sealed class TlsNemesis : INemesis
 
     public string Summary => "change Tls from off to optional to required, node by node, then renew the certificates";
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        if (!field.Cluster.TakesTls)
+        if (!context.Cluster.TakesTls)
         {
             foreach (var tls in (NodeTls[])[NodeTls.Optional, NodeTls.Required])
-                foreach (var node in field.Some(field.Nodes))
-                    await RestartAsync(field, node, tls).ConfigureAwait(false);
+                foreach (var node in context.Some(context.Nodes))
+                    await RestartAsync(context, node, tls);
         }
 
-        await RenewAsync(field, field.Cluster.Certificates!).ConfigureAwait(false);
+        await RenewAsync(context, context.Cluster.Certificates!);
     }
 
-    private async Task RestartAsync(Battlefield field, int n, NodeTls tls)
+    private async Task RestartAsync(NemesisContext context, int n, NodeTls tls)
     {
-        var node = field.Cluster.Nodes[n];
-        using (await field.ClaimAsync(n).ConfigureAwait(false))
+        var node = context.Cluster.Nodes[n];
+        using (await context.ClaimAsync(n))
         {
-            var fault = field.Log.Begin(Name, $"restart node {node.Id} with Tls {tls}");
+            var fault = context.Log.Begin(Name, $"restart node {node.Id} with Tls {tls}");
             node.Kill();
-            field.Cluster.SetTls(n, tls);
+            context.Cluster.SetTls(n, tls);
             node.Start();
-            await UntilShownAsync(field, node).ConfigureAwait(false);
-            field.Log.End(fault);
+            await UntilShownAsync(context, node);
+            context.Log.End(fault);
         }
 
-        await field.HoldAsync(0.5, 1.5).ConfigureAwait(false);
+        await context.HoldAsync(0.5, 1.5);
     }
 
-    private async Task RenewAsync(Battlefield field, ClusterCertificates certificates)
+    private async Task RenewAsync(NemesisContext context, ClusterCertificates certificates)
     {
-        var fault = field.Log.Begin(Name, "renew all certificates");
-        await certificates.RenewClientsAsync().ConfigureAwait(false);
-        foreach (var node in field.Cluster.Nodes)
+        var fault = context.Log.Begin(Name, "renew all certificates");
+        await certificates.RenewClientsAsync();
+        foreach (var node in context.Cluster.Nodes)
         {
             // The claim prevents the node from restarting after its key is written but before its certificate is.
-            using var claim = await field.ClaimAsync(node.Id - 1).ConfigureAwait(false);
-            await UntilShownAsync(field, node).ConfigureAwait(false);
-            await certificates.RenewAsync(node.Id).ConfigureAwait(false);
+            using var claim = await context.ClaimAsync(node.Id - 1);
+            await UntilShownAsync(context, node);
+            await certificates.RenewAsync(node.Id);
         }
 
-        field.Log.End(fault);
-        foreach (var node in field.Cluster.Nodes) await UntilShownAsync(field, node).ConfigureAwait(false);
+        context.Log.End(fault);
+        foreach (var node in context.Cluster.Nodes) await UntilShownAsync(context, node);
     }
 
-    private static async Task UntilShownAsync(Battlefield field, NodeProcess node)
+    private static async Task UntilShownAsync(NemesisContext context, NodeProcess node)
     {
         var began = TimeProvider.System.GetTimestamp();
-        while (!await field.Cluster.Certificates!.IsShownAsync(node).ConfigureAwait(false))
+        while (!await context.Cluster.Certificates!.PresentsNewestAsync(node))
         {
             if (TimeProvider.System.GetElapsedTime(began) > ShowTimeMax)
                 throw new TimeoutException(
                     $"node {node.Id} does not present its newest certificate: {node.LastLine()}");
-            await Task.Delay(Pause).ConfigureAwait(false);
+            await Task.Delay(Pause);
         }
     }
 }

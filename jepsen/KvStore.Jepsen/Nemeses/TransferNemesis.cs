@@ -9,18 +9,18 @@ internal sealed class TransferNemesis : INemesis
 
     public string Summary => "transfer the leadership of groups to other nodes";
 
-    public TimeSpan CalmMax => TimeSpan.FromMilliseconds(700);
+    public TimeSpan FaultIntervalMax => TimeSpan.FromMilliseconds(700);
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
-        var leaders = await field.Leaders.AskAsync().ConfigureAwait(false);
-        if (leaders.Count == 0 || field.IsOver) return;
-        var (group, from) = leaders.ElementAt(field.Random.Next(leaders.Count));
-        var target = (from + field.Random.Next(1, field.Nodes)) % field.Nodes;
-        var fault = field.Log.Begin(Name, $"group {group} from node {from + 1} to node {target + 1}");
+        var leaders = await context.Leaders.AskAsync();
+        if (leaders.Count == 0 || context.IsOver) return;
+        var (group, from) = leaders.ElementAt(context.Random.Next(leaders.Count));
+        var target = (from + context.Random.Next(1, context.Nodes)) % context.Nodes;
+        var fault = context.Log.Begin(Name, $"group {group} from node {from + 1} to node {target + 1}");
         try
         {
-            await field.Client.Cluster.TransferLeadershipAsync(group, (ulong)target + 1).ConfigureAwait(false);
+            await context.Client.Cluster.TransferLeadershipAsync(group, (ulong)target + 1);
         }
         catch (KvException e) when (e.IsTransient)
         {
@@ -29,6 +29,6 @@ internal sealed class TransferNemesis : INemesis
             _ = e;
         }
 
-        field.Log.End(fault);
+        context.Log.End(fault);
     }
 }

@@ -24,65 +24,64 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
 
     public string EarlierServer => earlierServer;
 
-    public async Task StrikeAsync(Battlefield field)
+    public async Task StrikeAsync(NemesisContext context)
     {
         if (!_isUnfinished) return;
-        var before = (await MapAsync(field).ConfigureAwait(false)).ClusterVersion;
-        var order = field.Some(field.Nodes);
-        await RestartAsync(field, order[0], server).ConfigureAwait(false);
-        await RestartAsync(field, order[0], earlierServer).ConfigureAwait(false);
-        foreach (var node in order[..^1]) await RestartAsync(field, node, server).ConfigureAwait(false);
-        if (await TryRaiseVersionAsync(field).ConfigureAwait(false) > before)
+        var before = (await MapAsync(context)).ClusterVersion;
+        var order = context.Some(context.Nodes);
+        await RestartAsync(context, order[0], server);
+        await RestartAsync(context, order[0], earlierServer);
+        foreach (var node in order[..^1]) await RestartAsync(context, node, server);
+        if (await TryRaiseVersionAsync(context) > before)
             throw new InvalidOperationException(
                 $"the cluster version rose although node {order[^1] + 1} runs the earlier release");
-        await RestartAsync(field, order[^1], server).ConfigureAwait(false);
+        await RestartAsync(context, order[^1], server);
 
-        var fault = field.Log.Begin(Name, $"raise the cluster version from {before}");
+        var fault = context.Log.Begin(Name, $"raise the cluster version from {before}");
         await UntilAsync($"the cluster version does not rise above {before}",
-            async () => await TryRaiseVersionAsync(field).ConfigureAwait(false) > before).ConfigureAwait(false);
-        field.Log.End(fault);
-        await DwellAsync(field).ConfigureAwait(false);
-        _isUnfinished = field.IsOver;
+            async () => await TryRaiseVersionAsync(context) > before);
+        context.Log.End(fault);
+        await RunCurrentStageAsync(context);
+        _isUnfinished = context.IsOver;
     }
 
-    private async Task RestartAsync(Battlefield field, int n, string program)
+    private async Task RestartAsync(NemesisContext context, int n, string program)
     {
-        var node = field.Cluster.Nodes[n];
-        using (await field.ClaimAsync(n).ConfigureAwait(false))
+        var node = context.Cluster.Nodes[n];
+        using (await context.ClaimAsync(n))
         {
-            var fault = field.Log.Begin(Name, $"{(program == server ? "upgrade" : "roll back")} node {node.Id}");
+            var fault = context.Log.Begin(Name, $"{(program == server ? "upgrade" : "roll back")} node {node.Id}");
             node.Kill();
             node.Server = program;
             node.Start();
             await UntilAsync($"node {node.Id} does not respond after its restart; see node-{node.Id}/log",
-                async () => await field.Leaders.StatusAsync(n, TimeSpan.FromSeconds(1)).ConfigureAwait(false)
-                    is not null).ConfigureAwait(false);
-            field.Log.End(fault);
+                async () => await context.Leaders.StatusAsync(n, TimeSpan.FromSeconds(1))
+                    is not null);
+            context.Log.End(fault);
         }
 
-        await DwellAsync(field).ConfigureAwait(false);
+        await RunCurrentStageAsync(context);
     }
 
     /// <summary>Lets the clients and the other nemeses work on the current mix of releases.</summary>
-    private async Task DwellAsync(Battlefield field)
+    private async Task RunCurrentStageAsync(NemesisContext context)
     {
-        var before = await MapAsync(field).ConfigureAwait(false);
-        await field.HoldAsync(1, 3).ConfigureAwait(false);
+        var before = await MapAsync(context);
+        await context.HoldAsync(1, 3);
         if (others.Any(nemesis => nemesis is MoveNemesis))
             await UntilAsync("no range is split, moved or merged",
-                async () => field.IsOver || HasMoved(await MapAsync(field).ConfigureAwait(false)))
-                .ConfigureAwait(false);
+                async () => context.IsOver || HasMoved(await MapAsync(context)));
 
         bool HasMoved(KvClusterMap map) => map.Revision > before.Revision && map.Ranges.Any(
             range => range.Epoch > 1 && before.Ranges.All(old => (old.Id, old.Epoch) != (range.Id, range.Epoch)));
     }
 
     /// <returns>The cluster version after the call, or 0 if the call has failed.</returns>
-    private static async Task<int> TryRaiseVersionAsync(Battlefield field)
+    private static async Task<int> TryRaiseVersionAsync(NemesisContext context)
     {
         try
         {
-            return await field.Client.Cluster.UpgradeAsync().ConfigureAwait(false);
+            return await context.Client.Cluster.UpgradeAsync();
         }
         catch (KvException e) when (e.IsTransient || e is KvPreconditionFailedException)
         {
@@ -90,18 +89,18 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
         }
     }
 
-    private static async Task<KvClusterMap> MapAsync(Battlefield field)
+    private static async Task<KvClusterMap> MapAsync(NemesisContext context)
     {
         var began = TimeProvider.System.GetTimestamp();
         while (true)
         {
             try
             {
-                return await field.Client.Cluster.MapAsync().ConfigureAwait(false);
+                return await context.Client.Cluster.MapAsync();
             }
             catch (KvException e) when (e.IsTransient && TimeProvider.System.GetElapsedTime(began) < StepTimeMax)
             {
-                await Task.Delay(Pause).ConfigureAwait(false);
+                await Task.Delay(Pause);
             }
         }
     }
@@ -109,10 +108,10 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
     private static async Task UntilAsync(string failure, Func<Task<bool>> condition)
     {
         var began = TimeProvider.System.GetTimestamp();
-        while (!await condition().ConfigureAwait(false))
+        while (!await condition())
         {
             if (TimeProvider.System.GetElapsedTime(began) > StepTimeMax) throw new TimeoutException(failure);
-            await Task.Delay(Pause).ConfigureAwait(false);
+            await Task.Delay(Pause);
         }
     }
 }

@@ -12,7 +12,7 @@ internal sealed class Link
     /// The latency and bandwidth between two regions, or null within a region. Faults apply in addition to it, and
     /// healing does not remove it.
     /// </summary>
-    public LongPath? Path { get; init; }
+    public InterRegionPath? Path { get; init; }
 
     public LinkCondition Condition
     {
@@ -53,14 +53,14 @@ internal sealed class Link
             lock (_gate) (condition, changed) = (_condition, _changed.Task);
             if (condition.IsCut)
             {
-                await changed.WaitAsync(cancellationToken).ConfigureAwait(false);
+                await changed.WaitAsync(cancellationToken);
                 continue;
             }
 
             var wait = condition.Delay;
             if (condition.BytesPerSecond > 0) wait += TimeSpan.FromSeconds((double)bytes / condition.BytesPerSecond);
             if (wait > TimeSpan.Zero)
-                await Task.WhenAny(changed, Task.Delay(wait, cancellationToken)).ConfigureAwait(false);
+                await Task.WhenAny(changed, Task.Delay(wait, cancellationToken));
             cancellationToken.ThrowIfCancellationRequested();
             if (!Condition.IsCut) return;
         }

@@ -40,14 +40,13 @@ internal sealed class PacketNetwork : IAsyncDisposable
     public static async Task<PacketNetwork> CreateAsync(int nodes)
     {
         // Named network namespaces are files under /run. A fresh tmpfs keeps them private to this run.
-        await Shell.RunAsync("mount", "-t", "tmpfs", "none", "/run").ConfigureAwait(false);
-        await Shell.RunAsync("ip", "link", "set", "lo", "up").ConfigureAwait(false);
-        await Shell.RunAsync("ip", "link", "add", Bridge, "type", "bridge").ConfigureAwait(false);
-        await Shell.RunAsync("ip", "address", "add", $"{Subnet}{ClientsNumber}/24", "dev", Bridge)
-            .ConfigureAwait(false);
-        await Shell.RunAsync("ip", "link", "set", Bridge, "up").ConfigureAwait(false);
+        await Shell.RunAsync("mount", "-t", "tmpfs", "none", "/run");
+        await Shell.RunAsync("ip", "link", "set", "lo", "up");
+        await Shell.RunAsync("ip", "link", "add", Bridge, "type", "bridge");
+        await Shell.RunAsync("ip", "address", "add", $"{Subnet}{ClientsNumber}/24", "dev", Bridge);
+        await Shell.RunAsync("ip", "link", "set", Bridge, "up");
         var network = new PacketNetwork(nodes);
-        for (var node = 0; node < nodes; node++) await network.PlugInAsync(node).ConfigureAwait(false);
+        for (var node = 0; node < nodes; node++) await network.PlugInAsync(node);
         return network;
     }
 
@@ -61,10 +60,11 @@ internal sealed class PacketNetwork : IAsyncDisposable
         {
             var silenced =
                 Enumerable.Range(0, _nodes).Where(from => from != to && isCut(from, to)).Select(AddressOf).ToList();
-            await OnAsync(to, "nft", "flush", "ruleset").ConfigureAwait(false);
+            await OnAsync(to, "nft", "flush", "ruleset");
             if (silenced.Count == 0) continue;
             await OnAsync(to, "nft",
-                $"table ip cut {{ chain input {{ type filter hook input priority 0; ip saddr {{ {string.Join(", ", silenced)} }} drop; }}; }}").ConfigureAwait(false);
+                $"table ip cut {{ chain input {{ type filter hook input priority 0; "
+                + $"ip saddr {{ {string.Join(", ", silenced)} }} drop; }}; }}");
         }
     }
 
@@ -75,25 +75,23 @@ internal sealed class PacketNetwork : IAsyncDisposable
     /// its processes and remove its namespace with <see cref="TakeAwayAsync"/>.
     /// </summary>
     public async Task UnplugAsync(int node) =>
-        await Shell.RunAsync("ip", "link", "delete", CableOf(node)).ConfigureAwait(false);
+        await Shell.RunAsync("ip", "link", "delete", CableOf(node));
 
     public async Task TakeAwayAsync(int node) =>
-        await Shell.RunAsync("ip", "netns", "delete", NameOf(node)).ConfigureAwait(false);
+        await Shell.RunAsync("ip", "netns", "delete", NameOf(node));
 
     /// <summary>Creates a namespace with the node's address and without any previous network state.</summary>
     public async Task PlugInAsync(int node)
     {
         var (name, cable) = (NameOf(node), CableOf(node));
-        await Shell.RunAsync("ip", "netns", "add", name).ConfigureAwait(false);
+        await Shell.RunAsync("ip", "netns", "add", name);
         // Reuse the same MAC address each time, because the other hosts cache it.
         await Shell.RunAsync("ip", "link", "add", cable, "type", "veth", "peer", "name", "eth0", "address",
-            string.Create(CultureInfo.InvariantCulture, $"02:00:00:00:00:{node + 1:x2}"), "netns", name)
-            .ConfigureAwait(false);
-        await Shell.RunAsync("ip", "link", "set", cable, "master", Bridge, "up").ConfigureAwait(false);
-        await Shell.RunAsync("ip", "-n", name, "address", "add", $"{AddressOf(node)}/24", "dev", "eth0")
-            .ConfigureAwait(false);
-        await Shell.RunAsync("ip", "-n", name, "link", "set", "lo", "up").ConfigureAwait(false);
-        await Shell.RunAsync("ip", "-n", name, "link", "set", "eth0", "up").ConfigureAwait(false);
+            string.Create(CultureInfo.InvariantCulture, $"02:00:00:00:00:{node + 1:x2}"), "netns", name);
+        await Shell.RunAsync("ip", "link", "set", cable, "master", Bridge, "up");
+        await Shell.RunAsync("ip", "-n", name, "address", "add", $"{AddressOf(node)}/24", "dev", "eth0");
+        await Shell.RunAsync("ip", "-n", name, "link", "set", "lo", "up");
+        await Shell.RunAsync("ip", "-n", name, "link", "set", "eth0", "up");
     }
 
     public async ValueTask DisposeAsync()
@@ -101,9 +99,9 @@ internal sealed class PacketNetwork : IAsyncDisposable
         // Ignore errors, because a fault may have removed a namespace before the run was aborted.
         for (var node = 0; node < _nodes;
              node++)
-            await Shell.TryAsync("ip", "netns", "delete", NameOf(node)).ConfigureAwait(false);
-        await Shell.TryAsync("ip", "link", "delete", Bridge).ConfigureAwait(false);
-        await Shell.TryAsync("umount", "/run").ConfigureAwait(false);
+            await Shell.TryAsync("ip", "netns", "delete", NameOf(node));
+        await Shell.TryAsync("ip", "link", "delete", Bridge);
+        await Shell.TryAsync("umount", "/run");
     }
 
     private static Task<string> OnAsync(int node, params string[] command) =>

@@ -20,13 +20,13 @@ internal static class PeerGreeting
         CancellationToken cancellationToken)
     {
         var bytes = new byte[HeaderBytes + HelloBytesMax];
-        if (!await FillAsync(socket, bytes.AsMemory(0, HeaderBytes), cancellationToken).ConfigureAwait(false))
+        if (!await FillAsync(socket, bytes.AsMemory(0, HeaderBytes), cancellationToken))
             return null;
         // These bytes start a TLS handshake record of version 3.x (RFC 8446, 5.1), and never a valid greeting length.
         if (bytes is [22, 3, > 0, ..]) return (null, bytes.AsMemory(0, HeaderBytes));
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
         if (length is <= 0 or > HelloBytesMax) return null;
-        if (!await FillAsync(socket, bytes.AsMemory(HeaderBytes, length), cancellationToken).ConfigureAwait(false))
+        if (!await FillAsync(socket, bytes.AsMemory(HeaderBytes, length), cancellationToken))
             return null;
         return NodeOf(bytes.AsSpan(HeaderBytes, length)) is { } node
             ? (node, bytes.AsMemory(0, HeaderBytes + length)) : null;
@@ -66,7 +66,7 @@ internal static class PeerGreeting
     {
         while (target.Length > 0)
         {
-            var read = await socket.ReceiveAsync(target, cancellationToken).ConfigureAwait(false);
+            var read = await socket.ReceiveAsync(target, cancellationToken);
             if (read == 0) return false;
             target = target[read..];
         }

@@ -30,12 +30,12 @@ internal sealed class Proxy(int listenPort, int targetPort,
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
+        await _stop.CancelAsync();
         _listener.Dispose();
-        await _accepting.ConfigureAwait(false);
+        await _accepting;
         Task[] running;
         lock (_gate) running = [.. _running];
-        await Task.WhenAll(running).ConfigureAwait(false);
+        await Task.WhenAll(running);
         _stop.Dispose();
     }
 
@@ -46,7 +46,7 @@ internal sealed class Proxy(int listenPort, int targetPort,
             Socket dialled;
             try
             {
-                dialled = await _listener.AcceptAsync(_stop.Token).ConfigureAwait(false);
+                dialled = await _listener.AcceptAsync(_stop.Token);
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
             {
@@ -76,7 +76,7 @@ internal sealed class Proxy(int listenPort, int targetPort,
         };
         try
         {
-            if (await recognize(dialled, _stop.Token).ConfigureAwait(false) is not { } caller)
+            if (await recognize(dialled, _stop.Token) is not { } caller)
             {
                 dialled.Dispose();
                 return;
@@ -85,8 +85,7 @@ internal sealed class Proxy(int listenPort, int targetPort,
             using var connection = new ProxyConnection(dialled, target, caller.Forth, caller.Back);
             try
             {
-                await target.ConnectAsync(new IPEndPoint(IPAddress.Loopback, targetPort), _stop.Token)
-                    .ConfigureAwait(false);
+                await target.ConnectAsync(new IPEndPoint(IPAddress.Loopback, targetPort), _stop.Token);
             }
             catch (SocketException)
             {
@@ -95,7 +94,7 @@ internal sealed class Proxy(int listenPort, int targetPort,
                 return;
             }
 
-            await connection.RunAsync(caller.First, _stop.Token).ConfigureAwait(false);
+            await connection.RunAsync(caller.First, _stop.Token);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException or ObjectDisposedException)
         {

@@ -18,7 +18,7 @@ internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth,
         try
         {
             await Task.WhenAll(PumpAsync(dialled, target, forth, first, ends.Token),
-                PumpAsync(target, dialled, back, default, ends.Token)).ConfigureAwait(false);
+                PumpAsync(target, dialled, back, default, ends.Token));
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException or ObjectDisposedException)
         {
@@ -68,8 +68,8 @@ internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth,
     {
         if (first.Length > 0)
         {
-            await link.PassAsync(first.Length, end).ConfigureAwait(false);
-            await SendAllAsync(to, first, end).ConfigureAwait(false);
+            await link.PassAsync(first.Length, end);
+            await SendAllAsync(to, first, end);
         }
 
         var buffer = new byte[PieceBytes];
@@ -79,8 +79,8 @@ internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth,
             ReadOnlyMemory<byte> piece;
             try
             {
-                piece = transit is null ? buffer.AsMemory(0, await from.ReceiveAsync(buffer, end).ConfigureAwait(false))
-                    : await transit.NextAsync(end).ConfigureAwait(false);
+                piece = transit is null ? buffer.AsMemory(0, await from.ReceiveAsync(buffer, end))
+                    : await transit.NextAsync(end);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
@@ -88,19 +88,19 @@ internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth,
                 throw;
             }
 
-            await link.PassAsync(piece.Length, end).ConfigureAwait(false);
+            await link.PassAsync(piece.Length, end);
             if (piece.IsEmpty)
             {
                 to.Shutdown(SocketShutdown.Send);
                 return;
             }
 
-            await SendAllAsync(to, piece, end).ConfigureAwait(false);
+            await SendAllAsync(to, piece, end);
         }
     }
 
     private static async ValueTask SendAllAsync(Socket to, ReadOnlyMemory<byte> bytes, CancellationToken end)
     {
-        while (bytes.Length > 0) bytes = bytes[await to.SendAsync(bytes, end).ConfigureAwait(false)..];
+        while (bytes.Length > 0) bytes = bytes[await to.SendAsync(bytes, end)..];
     }
 }

@@ -60,12 +60,12 @@ internal sealed class ProxyNetwork : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var proxy in _proxies) await proxy.DisposeAsync().ConfigureAwait(false);
+        foreach (var proxy in _proxies) await proxy.DisposeAsync();
     }
 
     private async ValueTask<Caller?> RecognizeAsync(int to, Socket socket, CancellationToken cancellationToken)
     {
-        if (await PeerGreeting.ReadAsync(socket, cancellationToken).ConfigureAwait(false) is not { } greeting)
+        if (await PeerGreeting.ReadAsync(socket, cancellationToken) is not { } greeting)
             return null;
         var from = greeting.Node is { } node ? node - 1 : SocketOwners.Find(socket, Processes());
         return from >= 0 && from < Nodes && from != to

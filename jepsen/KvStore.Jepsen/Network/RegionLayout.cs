@@ -40,8 +40,8 @@ internal sealed record RegionLayout(IReadOnlyList<string> Names)
     public string RegionOf(int node) => Names[node % Names.Count];
 
     /// <summary>Returns a new path for one direction between two nodes, or null if they share a region.</summary>
-    public LongPath? PathBetween(int from, int to) =>
-        RegionOf(from) == RegionOf(to) ? null : new LongPath(RoundTrip / 2, Jitter / 2, BytesPerSecond);
+    public InterRegionPath? PathBetween(int from, int to) =>
+        RegionOf(from) == RegionOf(to) ? null : new InterRegionPath(RoundTrip / 2, Jitter / 2, BytesPerSecond);
 
     public override string ToString() => FormattableString.Invariant(
         $"regions {string.Join(',', Names)} at {RoundTrip.TotalMilliseconds:0} ms");

@@ -23,10 +23,10 @@ internal sealed class ClusterCertificates(string kvctl, string directory)
 
     public async Task CreateAsync(IEnumerable<NodeProcess> nodes)
     {
-        await RunAsync("create", "ca").ConfigureAwait(false);
-        await RunAsync("create", "client", User).ConfigureAwait(false);
+        await RunAsync("create", "ca");
+        await RunAsync("create", "client", User);
         foreach (var node in nodes)
-            await RunAsync("create", "node", $"{node.Id}", "--host", node.Ports.Host).ConfigureAwait(false);
+            await RunAsync("create", "node", $"{node.Id}", "--host", node.Ports.Host);
     }
 
     public Task RenewAsync(int node) => RunAsync("renew", $"node-{node}");
@@ -59,7 +59,7 @@ internal sealed class ClusterCertificates(string kvctl, string directory)
     /// <summary>
     /// Returns whether the node completes a handshake with the certificate that is currently in its file.
     /// </summary>
-    public async Task<bool> IsShownAsync(NodeProcess node)
+    public async Task<bool> PresentsNewestAsync(NodeProcess node)
     {
         using var newest = X509CertificateLoader.LoadCertificateFromFile(CertificateFile(node.Id));
         using var limit = new CancellationTokenSource(HandshakeTimeout);
@@ -68,9 +68,9 @@ internal sealed class ClusterCertificates(string kvctl, string directory)
         options.TargetHost = node.Ports.Host;
         try
         {
-            await connection.ConnectAsync(node.Ports.Host, node.Ports.Http, limit.Token).ConfigureAwait(false);
+            await connection.ConnectAsync(node.Ports.Host, node.Ports.Http, limit.Token);
             await using var stream = new SslStream(connection.GetStream());
-            await stream.AuthenticateAsClientAsync(options, limit.Token).ConfigureAwait(false);
+            await stream.AuthenticateAsClientAsync(options, limit.Token);
             return newest.Equals(stream.RemoteCertificate);
         }
         catch (Exception e) when (e is SocketException or IOException or AuthenticationException

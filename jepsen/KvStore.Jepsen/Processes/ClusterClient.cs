@@ -23,7 +23,7 @@ internal sealed class ClusterClient : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _plain.DisposeAsync().ConfigureAwait(false);
-        if (_secure is not null) await _secure.DisposeAsync().ConfigureAwait(false);
+        await _plain.DisposeAsync();
+        if (_secure is not null) await _secure.DisposeAsync();
     }
 }

@@ -29,7 +29,7 @@ internal sealed record ClusterOptions
     public DiskKind Disk { get; init; }
 
     /// <summary>The network setup for peer and client connections.</summary>
-    public Wiring Wiring { get; init; }
+    public NetworkMode Wiring { get; init; }
 
     /// <summary>Null if the nodes have no regions. The delay between regions requires proxies.</summary>
     public RegionLayout? Regions { get; init; }
@@ -44,7 +44,7 @@ internal sealed record ClusterOptions
 }
 
 /// <summary>How connections to the nodes are made.</summary>
-internal enum Wiring
+internal enum NetworkMode
 {
     Direct,
     /// <summary>Every connection passes through a proxy in this process.</summary>

@@ -11,7 +11,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
     private const int SignalStop = 19;
     private const int WaitForProcess = 1;
     // WSTOPPED | WEXITED | WNOWAIT: wait until the child stops or exits, but leave its status for other waiters.
-    private const int StoppedExitedNotTaken = 0x2 | 0x4 | 0x0100_0000;
+    private const int WaitStoppedOrExitedNoReap = 0x2 | 0x4 | 0x0100_0000;
     private const int ErrorInterrupted = 4;
     private const int SignalInfoBytes = 128;
     private Process? _process;
@@ -33,7 +33,8 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
     /// The exit codes of all unexpected exits, including the latest. An exit is unexpected if the node was not killed
     /// and no fault explains it.
     /// </summary>
-    public IReadOnlyList<int> UnexplainedEnds => EndedByItself ? [.. _unexplained, _process!.ExitCode] : _unexplained;
+    public IReadOnlyList<int> UnexpectedExitCodes =>
+        EndedByItself ? [.. _unexplained, _process!.ExitCode] : _unexplained;
 
     /// <summary>Whether the node is down although it was not killed and no fault explains its exit.</summary>
     public bool EndedByItself => !_killed && _process is { HasExited: true };
@@ -101,7 +102,8 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         // Retry only on EINTR. Any other error means that the child has already exited.
         return Task.Run(() =>
         {
-            while (IsPaused && Wait(WaitForProcess, ProcessId, new byte[SignalInfoBytes], StoppedExitedNotTaken) != 0
+            while (IsPaused
+                && Wait(WaitForProcess, ProcessId, new byte[SignalInfoBytes], WaitStoppedOrExitedNoReap) != 0
                 && Marshal.GetLastPInvokeError() == ErrorInterrupted)
             {
             }
@@ -127,7 +129,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
         limit.CancelAfter(within);
         try
         {
-            await process.WaitForExitAsync(limit.Token).ConfigureAwait(false);
+            await process.WaitForExitAsync(limit.Token);
         }
         catch (OperationCanceledException)
         {

@@ -32,7 +32,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         _configuration =
             new NodeConfiguration(Guid.NewGuid().ToString("N"), all, options, Certificates);
         _guard = new ProcessGuard();
-        Network = options.Wiring == Wiring.Proxies
+        Network = options.Wiring == NetworkMode.Proxies
             ? new ProxyNetwork(all, options.Regions) { Processes = ProcessIds } : null;
         Nodes = [
             .. all.Select(
@@ -41,7 +41,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
                         Path.Combine(HomeOf(n), "log"), ports, _guard) 
         {
             Environment = options.Environment,
-            Machine = options.Wiring == Wiring.Packets ? PacketNetwork.CommandOn(n) : [],
+            Machine = options.Wiring == NetworkMode.Packets ? PacketNetwork.CommandOn(n) : [],
         })];
         Disks = [.. all.Select((_, n) => NodeDisk.Of(options.Disk, HomeOf(n)))];
     }
@@ -75,28 +75,28 @@ internal sealed class ProcessCluster : IAsyncDisposable
         var cluster = new ProcessCluster(options);
         try
         {
-            if (options.Wiring == Wiring.Packets)
-                cluster.Packets = await PacketNetwork.CreateAsync(options.Nodes).ConfigureAwait(false);
+            if (options.Wiring == NetworkMode.Packets)
+                cluster.Packets = await PacketNetwork.CreateAsync(options.Nodes);
             for (var n = 0; n < options.Nodes; n++)
             {
                 Directory.CreateDirectory(cluster.HomeOf(n));
-                await cluster.Disks[n].CreateAsync(cancellationToken).ConfigureAwait(false);
+                await cluster.Disks[n].CreateAsync(cancellationToken);
                 cluster.SetClock(n, options.Clock?.Invoke(n) ?? NodeClock.Right);
             }
 
             if (cluster.Certificates is { } certificates)
             {
-                await certificates.CreateAsync(cluster.Nodes).ConfigureAwait(false);
+                await certificates.CreateAsync(cluster.Nodes);
                 cluster._connections.SslOptions = certificates.Trust();
             }
 
             foreach (var node in cluster.Nodes) node.Start();
-            await cluster.WaitReadyAsync(cancellationToken).ConfigureAwait(false);
+            await cluster.WaitReadyAsync(cancellationToken);
             return cluster;
         }
         catch
         {
-            await cluster.DisposeAsync().ConfigureAwait(false);
+            await cluster.DisposeAsync();
             throw;
         }
     }
@@ -131,8 +131,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
                 try
                 {
                     if (await Readiness.MissingAsync(_http,
-                        new Uri($"{scheme}://{node.Ports.Host}:{node.Ports.Http}/readyz"), limit.Token)
-                        .ConfigureAwait(false) is not { } missing)
+                        new Uri($"{scheme}://{node.Ports.Host}:{node.Ports.Http}/readyz"),
+                        limit.Token) is not { } missing)
                         break;
                     last = missing;
                 }
@@ -145,7 +145,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
                     last = "did not answer within 2 s";
                 }
 
-                await Task.Delay(20, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(20, cancellationToken);
             }
         }
     }
@@ -168,11 +168,11 @@ internal sealed class ProcessCluster : IAsyncDisposable
         if (_disposed) return;
         _disposed = true;
         // Release the disks first, because a process that is blocked on a stalled disk cannot be killed.
-        foreach (var disk in Disks) await disk.ReleaseAsync().ConfigureAwait(false);
+        foreach (var disk in Disks) await disk.ReleaseAsync();
         foreach (var node in Nodes) node.Kill();
-        foreach (var disk in Disks) await disk.DisposeAsync().ConfigureAwait(false);
-        if (Network is not null) await Network.DisposeAsync().ConfigureAwait(false);
-        if (Packets is not null) await Packets.DisposeAsync().ConfigureAwait(false);
+        foreach (var disk in Disks) await disk.DisposeAsync();
+        if (Network is not null) await Network.DisposeAsync();
+        if (Packets is not null) await Packets.DisposeAsync();
         _guard.Dispose();
         _ports.Dispose();
         _http.Dispose();
@@ -195,11 +195,11 @@ internal sealed class ProcessCluster : IAsyncDisposable
     private NodePorts PortsOf(int n)
     {
         var first = n * 5;
-        return _options.Wiring == Wiring.Proxies
+        return _options.Wiring == NetworkMode.Proxies
             ? new NodePorts(_ports[first], _ports[first + 1], _ports[first + 2], _ports[first + 3], _ports[first + 4])
             : new NodePorts(_ports[first], _ports[first + 1], _ports[first], _ports[first + 1], _ports[first + 4])
             {
-                Host = _options.Wiring == Wiring.Packets ? PacketNetwork.AddressOf(n) : "127.0.0.1",
+                Host = _options.Wiring == NetworkMode.Packets ? PacketNetwork.AddressOf(n) : "127.0.0.1",
             };
     }
 }

@@ -11,9 +11,9 @@ internal static class Readiness
     {
         try
         {
-            using var answer = await http.GetAsync(page, cancellationToken).ConfigureAwait(false);
+            using var answer = await http.GetAsync(page, cancellationToken);
             return answer.IsSuccessStatusCode
-                ? null : (await answer.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false)).Trim();
+                ? null : (await answer.Content.ReadAsStringAsync(cancellationToken)).Trim();
         }
         // HttpClient throws an unwrapped SocketException if a connection is reset just after it is established.
         catch (Exception e) when (e is HttpRequestException or SocketException)

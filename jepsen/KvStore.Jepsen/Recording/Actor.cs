@@ -52,7 +52,7 @@ internal sealed class Actor(ActorRole role, ClusterClient client, Recorder recor
         var entry = new Entry { Client = _name, Key = key, Op = op, In = request, Call = recorder.Now };
         try
         {
-            var answer = await call(client.Current).ConfigureAwait(false);
+            var answer = await call(client.Current);
             recorder.Add(entry with { Out = answer, Outcome = Outcome.Completed, Return = recorder.Now });
             return true;
         }

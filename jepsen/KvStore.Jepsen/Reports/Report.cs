@@ -10,7 +10,7 @@ namespace KvStore.Jepsen.Reports;
 /// <summary>Writes the timeline, latency chart and results of a run to its directory, and prints a summary.</summary>
 internal static class Report
 {
-    public static void Write(RunOptions options, RunResult result, Judgement judgement, TextWriter output)
+    public static void Write(RunOptions options, RunResult result, HistoryCheckResult judgement, TextWriter output)
     {
         using (var page =
             new StreamWriter(Path.Combine(options.Directory, "timeline.html"), append: false, new UTF8Encoding(false)))

@@ -10,7 +10,7 @@ internal sealed class ActorPool : IAsyncDisposable
 {
     // The timeout is long enough for a busy machine, but keeps a single call from blocking a client for the whole run.
     private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromMilliseconds(500);
     // Every third client only reads.
     private const int ReaderOf = 3;
     private readonly List<ClusterClient> _clients = [];
@@ -26,7 +26,7 @@ internal sealed class ActorPool : IAsyncDisposable
                     () => new KvClientOptions
                     {
                         Timeout = OperationTimeout,
-                        AttemptTimeout = role == ActorRole.Reader ? OperationTimeout : Patience,
+                        AttemptTimeout = role == ActorRole.Reader ? OperationTimeout : TimeLimit,
                     });
             _clients.Add(client);
             _actors.Add(new Actor(role, client, recorder, new Random(unchecked((seed * 1_000_003) + n))));
@@ -39,11 +39,11 @@ internal sealed class ActorPool : IAsyncDisposable
     public Task RunAsync(IWorkload workload, CancellationToken stop) =>
         Task.WhenAll(_actors.Select(actor => Task.Run(async () =>
     {
-        while (!stop.IsCancellationRequested) await workload.StepAsync(actor, stop).ConfigureAwait(false);
+        while (!stop.IsCancellationRequested) await workload.StepAsync(actor, stop);
     }, CancellationToken.None)));
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var client in _clients) await client.DisposeAsync().ConfigureAwait(false);
+        foreach (var client in _clients) await client.DisposeAsync();
     }
 }

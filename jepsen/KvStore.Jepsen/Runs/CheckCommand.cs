@@ -18,7 +18,7 @@ internal static class CheckCommand
         var file = rest[0];
         var arguments = new Arguments([.. rest.Skip(1)], "workload", "timeline");
         var workload = WorkloadList.Find(arguments.Text("workload") ?? "register");
-        Judgement judgement;
+        HistoryCheckResult judgement;
         try
         {
             judgement = workload.Judge(file, cancellationToken);

@@ -57,7 +57,7 @@ internal sealed class JepsenRun
         var run = new JepsenRun(options, output);
         foreach (var (name, reason) in run._skipped) output.WriteLine($"skipped {name}: {reason}");
         Directory.CreateDirectory(options.Directory);
-        var problem = await run.LoadAsync(cancellationToken).ConfigureAwait(false);
+        var problem = await run.LoadAsync(cancellationToken);
         var result = run.Judge(problem, cancellationToken);
         output.WriteLine(result);
         return result;
@@ -68,14 +68,14 @@ internal sealed class JepsenRun
         try
         {
             await using var cluster =
-                await ProcessCluster.StartAsync(ClusterOptions(), cancellationToken).ConfigureAwait(false);
-            await using var leaders = new Leaders(cluster);
+                await ProcessCluster.StartAsync(ClusterOptions(), cancellationToken);
+            await using var leaders = new LeaderFinder(cluster);
             await using var control = new ClusterClient(cluster, cluster.Endpoints, () => new());
             await using var actors = new ActorPool(cluster, _recorder, _options.Clients, _options.Seed);
-            _groups = await GroupsAsync(cluster, cancellationToken).ConfigureAwait(false);
-            return await WorkAsync(cluster, leaders, control, actors, cancellationToken).ConfigureAwait(false)
+            _groups = await GroupsAsync(cluster, cancellationToken);
+            return await WorkAsync(cluster, leaders, control, actors, cancellationToken)
                 ?? EndedByItself(cluster)
-                ?? await ReplicaAgreement.DifferenceAsync(leaders, _options.Nodes).ConfigureAwait(false);
+                ?? await ReplicaAgreement.DifferenceAsync(leaders, _options.Nodes);
         }
         // After any failure, the history recorded so far is still worth checking. Print the cause for diagnosis.
         catch (Exception e) when (e is not UsageException && !cancellationToken.IsCancellationRequested)
@@ -86,35 +86,36 @@ internal sealed class JepsenRun
     }
 
     /// <returns>The problem that prevented the workload from finishing, or null.</returns>
-    private async Task<string?> WorkAsync(ProcessCluster cluster, Leaders leaders, ClusterClient control,
+    private async Task<string?> WorkAsync(ProcessCluster cluster, LeaderFinder leaders, ClusterClient control,
         ActorPool actors, CancellationToken cancellationToken)
     {
         try
         {
-            var site = new WorkloadSite(control, _recorder, _options.Directory, cluster.Endpoints);
-            await _workload.PrepareAsync(site, cancellationToken).ConfigureAwait(false);
-            var problem = await StormAsync(cluster, leaders, control, actors, cancellationToken).ConfigureAwait(false);
+            var site = new WorkloadContext(control, _recorder, _options.Directory, cluster.Endpoints);
+            await _workload.PrepareAsync(site, cancellationToken);
+            var problem = await RunLoadWithFaultsAsync(cluster, leaders, control, actors, cancellationToken);
             cancellationToken.ThrowIfCancellationRequested();
             if (problem is not null) return problem;
-            return await _workload.FinishAsync(actors.First).ConfigureAwait(false)
+            return await _workload.FinishAsync(actors.First)
                 ? null : "the final reads were not answered";
         }
         finally
         {
-            await _workload.CleanUpAsync().ConfigureAwait(false);
+            await _workload.CleanUpAsync();
         }
     }
 
     private async Task<GroupMap> GroupsAsync(ProcessCluster cluster, CancellationToken cancellationToken)
     {
         await using var client = await KvClient.ConnectAsync(cluster.Endpoints,
-            new KvClientOptions { ConnectTimeout = TimeSpan.FromSeconds(60) }, cancellationToken).ConfigureAwait(false);
-        return GroupMap.From(await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false),
+            new KvClientOptions { ConnectTimeout = TimeSpan.FromSeconds(60) }, cancellationToken);
+        return GroupMap.From(await client.Cluster.MapAsync(cancellationToken),
             _workload.Keyspace);
     }
 
     // Runs the load under faults, and then heals the cluster while the load continues.
-    private async Task<string?> StormAsync(ProcessCluster cluster, Leaders leaders, ClusterClient control,
+    private async Task<string?> RunLoadWithFaultsAsync(ProcessCluster cluster, LeaderFinder leaders,
+        ClusterClient control,
         ActorPool actors, CancellationToken cancellationToken)
     {
         using var storm = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -122,34 +123,34 @@ internal sealed class JepsenRun
         _recorder.Begin();
         var working = actors.RunAsync(_workload, load.Token);
         var showing = Progress.ShowAsync(_recorder, _faults, _output, load.Token);
-        var claims = new NodeClaims(_options.Nodes);
+        var claims = new NodeFaultLocks(_options.Nodes);
         var striking = Task.WhenAll(_nemeses.Select((nemesis, i) =>
-            Strikes.RunAsync(nemesis,
-                new Battlefield(cluster, leaders, control, claims, _faults,
+            NemesisRunner.RunAsync(nemesis,
+                new NemesisContext(cluster, leaders, control, claims, _faults,
                     new Random(unchecked(_options.Seed + ((i + 1) * NemesisSeedStep))), storm.Token)
                 {
                     KeepsHistory = _workload.NeedsHistory, PickCut = _workload.PickCut,
                 })));
         try
         {
-            await Task.Delay(_options.Time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(_options.Time, cancellationToken);
             // Extend the run if necessary, because a nemesis may be slow to inject its first fault on a busy machine.
             for (var extra = TimeSpan.Zero; NeedsMoreTime(extra) && !striking.IsFaulted; extra += ExtraTimeStep)
-                await Task.Delay(ExtraTimeStep, cancellationToken).ConfigureAwait(false);
-            await storm.CancelAsync().ConfigureAwait(false);
-            await striking.ConfigureAwait(false);
+                await Task.Delay(ExtraTimeStep, cancellationToken);
+            await storm.CancelAsync();
+            await striking;
             cluster.Heal();
-            await cluster.WaitReadyAsync(cancellationToken).ConfigureAwait(false);
+            await cluster.WaitReadyAsync(cancellationToken);
             return EndedByItself(cluster);
         }
         finally
         {
-            await storm.CancelAsync().ConfigureAwait(false);
-            await load.CancelAsync().ConfigureAwait(false);
+            await storm.CancelAsync();
+            await load.CancelAsync();
             // Even after a failure, no fault or operation may outlive this method.
             await striking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await working.ConfigureAwait(false);
-            await showing.ConfigureAwait(false);
+            await working;
+            await showing;
         }
     }
 
@@ -162,7 +163,7 @@ internal sealed class JepsenRun
         // Unless replicas have to move, every node is a voter, so that five nodes tolerate two failures.
         ReplicasPerGroup = _nemeses.Exists(n => n.MovesReplicas) ? 3 : 5,
         Balances = _nemeses.Exists(n => n is MoveNemesis),
-        Wiring = _nemeses.Any(n => n.Wiring == Wiring.Packets) ? Wiring.Packets : Wiring.Proxies,
+        Wiring = _nemeses.Any(n => n.Wiring == NetworkMode.Packets) ? NetworkMode.Packets : NetworkMode.Proxies,
         Regions = _options.Regions,
         Disk = _nemeses.Select(n => n.Disk).DefaultIfEmpty(DiskKind.Directory).Max(),
         Clock = _nemeses.Select(n => n.Clocks(new Random(_options.Seed))).FirstOrDefault(c => c is not null),
@@ -223,6 +224,7 @@ internal sealed class JepsenRun
     }
 
     private static string? EndedByItself(ProcessCluster cluster) =>
-        cluster.Nodes.FirstOrDefault(n => n.UnexplainedEnds.Count > 0) is { } node
-            ? $"node {node.Id} exited unexpectedly with code {node.UnexplainedEnds[0]}: see node-{node.Id}/log" : null;
+        cluster.Nodes.FirstOrDefault(n => n.UnexpectedExitCodes.Count > 0) is { } node
+            ? $"node {node.Id} exited unexpectedly with code {node.UnexpectedExitCodes[0]}: see node-{node.Id}/log"
+            : null;
 }

@@ -16,7 +16,7 @@ internal static class Progress
         {
             try
             {
-                await timer.WaitForNextTickAsync(stop).ConfigureAwait(false);
+                await timer.WaitForNextTickAsync(stop);
             }
             catch (OperationCanceledException)
             {

@@ -9,12 +9,12 @@ internal static class ReplicaAgreement
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
 
     /// <returns>The first problem, or null.</returns>
-    public static async Task<string?> DifferenceAsync(Leaders leaders, int nodes)
+    public static async Task<string?> DifferenceAsync(LeaderFinder leaders, int nodes)
     {
         var replicas = new List<(int Node, KvReplicaStatus Replica)>();
         for (var node = 0; node < nodes; node++)
         {
-            if (await leaders.StatusAsync(node, AskTimeout).ConfigureAwait(false) is not { } status) continue;
+            if (await leaders.StatusAsync(node, AskTimeout) is not { } status) continue;
             foreach (var replica in status.Replicas) replicas.Add((node + 1, replica));
         }
         return Difference(replicas);

@@ -30,8 +30,8 @@ internal static class RunCommand
                     ?? throw new UsageException(
                         "--nemesis is missing; expected one of "
                         + $"{string.Join(", ", NemesisList.All.Select(n => n.Name))}, none"));
-        if (nemeses.Any(n => n.Wiring == Wiring.Packets)
-            && nemeses.FirstOrDefault(n => n.Wiring == Wiring.Proxies) is { } other)
+        if (nemeses.Any(n => n.Wiring == NetworkMode.Packets)
+            && nemeses.FirstOrDefault(n => n.Wiring == NetworkMode.Proxies) is { } other)
             throw new UsageException(
                 $"--nemesis: packets cannot be combined with {other.Name}, which needs proxies between the nodes");
         if (nemeses.Any(n => n is RecoveryNemesis)) workload = LossyHistory.Adapt(workload);
@@ -68,7 +68,7 @@ internal static class RunCommand
             Plant = arguments.Text("plant"),
             Settings = ParseSettings(arguments.Text("set")),
         };
-        return (await JepsenRun.RunAsync(options, output, cancellationToken).ConfigureAwait(false)).ExitCode;
+        return (await JepsenRun.RunAsync(options, output, cancellationToken)).ExitCode;
     }
 
     private static Dictionary<string, string> ParseSettings(string? text)

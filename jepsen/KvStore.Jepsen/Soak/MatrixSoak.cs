@@ -52,7 +52,7 @@ internal static class MatrixSoak
                     Seed = seed++,
                     Directory = Path.Combine(directory, $"{workload.Name}-{nemesis.Name}"),
                     Server = arguments.Server(),
-                }, output, cancellationToken).ConfigureAwait(false);
+                }, output, cancellationToken);
                 ran++;
                 failovers.AddRange(result.Failover.Times);
                 if (result.ExitCode != 0) failed++;

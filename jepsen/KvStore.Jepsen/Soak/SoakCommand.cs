@@ -15,9 +15,9 @@ internal static class SoakCommand
         rest switch
     {
         ["kill", .. var options] =>
-            LossSoak.RunAsync(LossOptions.Read(LossKind.Kill, options), output, cancellationToken),
+            CrashSoak.RunAsync(CrashSoakOptions.Read(CrashKind.Kill, options), output, cancellationToken),
         ["power", .. var options] =>
-            LossSoak.RunAsync(LossOptions.Read(LossKind.Power, options), output, cancellationToken),
+            CrashSoak.RunAsync(CrashSoakOptions.Read(CrashKind.Power, options), output, cancellationToken),
         _ => MatrixSoak.RunAsync(rest, output, cancellationToken),
     };
 }

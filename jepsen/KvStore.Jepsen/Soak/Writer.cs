@@ -8,7 +8,7 @@ namespace KvStore.Jepsen.Soak;
 /// counter must equal the number of acknowledged increments, plus at most the number of increments with an unknown
 /// outcome.
 /// </summary>
-internal sealed class Writer(int number, KvClient client, AckClock acks)
+internal sealed class Writer(int number, KvClient client, AckTracker acks)
 {
     private readonly List<string> _acknowledged = [];
     private int _next;
@@ -25,13 +25,12 @@ internal sealed class Writer(int number, KvClient client, AckClock acks)
             var key = Key(_next++);
             if (await TryAsync(key,
                 async () =>
-                    await client.PutAsync(key, Value(key), cancellationToken: CancellationToken.None)
-                        .ConfigureAwait(false)).ConfigureAwait(false) == Outcome.Acknowledged)
+                    await client.PutAsync(key, Value(key),
+                        cancellationToken: CancellationToken.None)) == Outcome.Acknowledged)
                 _acknowledged.Add(key);
             switch (await TryAsync(Counter,
                 async () =>
-                    await client.IncrementAsync(Counter, cancellationToken: CancellationToken.None)
-                        .ConfigureAwait(false)).ConfigureAwait(false))
+                    await client.IncrementAsync(Counter, cancellationToken: CancellationToken.None)))
             {
                 case Outcome.Acknowledged: _incremented++; break;
                 case Outcome.Unknown: _incrementsUnknown++; break;
@@ -48,14 +47,14 @@ internal sealed class Writer(int number, KvClient client, AckClock acks)
             var reads = chunk.Select(key => client.GetAsync(key).AsTask()).ToList();
             for (var i = 0; i < chunk.Length; i++)
             {
-                var entry = await reads[i].ConfigureAwait(false);
+                var entry = await reads[i];
                 if (entry is null) wrong.Add($"{chunk[i]}: acknowledged but missing");
                 else if (entry.Value.ValueText != Value(chunk[i]))
                     wrong.Add($"{chunk[i]}: holds '{entry.Value.ValueText}'");
             }
         }
 
-        var counter = await client.GetAsync(Counter).ConfigureAwait(false) is { } found
+        var counter = await client.GetAsync(Counter) is { } found
             ? long.Parse(found.ValueText, CultureInfo.InvariantCulture) : 0;
         if (counter < _incremented || counter > _incremented + _incrementsUnknown)
             wrong.Add(
@@ -74,7 +73,7 @@ internal sealed class Writer(int number, KvClient client, AckClock acks)
     {
         try
         {
-            await write().ConfigureAwait(false);
+            await write();
             acks.Acknowledged(key);
             return Outcome.Acknowledged;
         }

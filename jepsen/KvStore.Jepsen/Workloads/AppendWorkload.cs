@@ -11,7 +11,7 @@ internal sealed class AppendWorkload : IWorkload
 {
     private const int Lists = 3;
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15);
-    private readonly KeyRing _units = new("append", 4, TimeSpan.FromSeconds(6));
+    private readonly RotatingKeys _units = new("append", 4, TimeSpan.FromSeconds(6));
     private int _elements;
 
     public string PickCut(Random random) => $"{_units.Pick(random)}.{random.Next(1, Lists)}";
@@ -19,18 +19,18 @@ internal sealed class AppendWorkload : IWorkload
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
         var unit = _units.Pick(actor.Random);
-        if (await ReadAsync(actor, unit).ConfigureAwait(false) is { } lists && actor.Role == ActorRole.Writer)
-            await AppendAsync(actor, unit, lists).ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        if (await ReadAsync(actor, unit) is { } lists && actor.Role == ActorRole.Writer)
+            await AppendAsync(actor, unit, lists);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public Task<bool> FinishAsync(Actor actor) =>
-        FinalReads.AllAsync(_units.Used, async unit => await ReadAsync(actor, unit).ConfigureAwait(false) is not null);
+        FinalReads.AllAsync(_units.Used, async unit => await ReadAsync(actor, unit) is not null);
 
     private static async Task<IReadOnlyList<string?>?> ReadAsync(Actor actor, string unit) =>
         (await TransactionOperations.CallAsync(actor,
-            new Transaction([], [.. Enumerable.Range(0, Lists).Select(i => TransactionStep.Get($"{unit}.{i}"))], []))
-            .ConfigureAwait(false))?.Found;
+            new Transaction([], [.. Enumerable.Range(0, Lists).Select(i => TransactionStep.Get($"{unit}.{i}"))],
+            [])))?.Found;
 
     private Task AppendAsync(Actor actor, string unit, IReadOnlyList<string?> lists)
     {

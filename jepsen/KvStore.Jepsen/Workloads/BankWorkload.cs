@@ -14,20 +14,20 @@ internal sealed class BankWorkload : IWorkload
     private const int Accounts = 4;
     private const long Deposit = 100;
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15);
-    private readonly KeyRing _banks = new("bank", 4, TimeSpan.FromSeconds(8));
+    private readonly RotatingKeys _banks = new("bank", 4, TimeSpan.FromSeconds(8));
 
     public string PickCut(Random random) => $"{_banks.Pick(random)}.{random.Next(1, Accounts)}";
 
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
         var bank = _banks.Pick(actor.Random);
-        if (await ReadAsync(actor, bank).ConfigureAwait(false) is { } balances && actor.Role == ActorRole.Writer)
-            await TransferAsync(actor, bank, balances).ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        if (await ReadAsync(actor, bank) is { } balances && actor.Role == ActorRole.Writer)
+            await TransferAsync(actor, bank, balances);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public Task<bool> FinishAsync(Actor actor) =>
-        FinalReads.AllAsync(_banks.Used, async bank => await ReadAsync(actor, bank).ConfigureAwait(false) is not null);
+        FinalReads.AllAsync(_banks.Used, async bank => await ReadAsync(actor, bank) is not null);
 
     /// <summary>Reads all balances. If the accounts do not exist yet, the same transaction creates them.</summary>
     private static async Task<long[]?> ReadAsync(Actor actor, string bank)
@@ -37,7 +37,7 @@ internal sealed class BankWorkload : IWorkload
         var transaction =
             new Transaction([new KeyComparison(keys[0], Value.Absent)],
                 [.. keys.Select(key => TransactionStep.Put(key, Text(Deposit))), .. reads], reads);
-        if (await TransactionOperations.CallAsync(actor, transaction).ConfigureAwait(false) is not { } answer)
+        if (await TransactionOperations.CallAsync(actor, transaction) is not { } answer)
             return null;
         return [.. answer.Found.Select(text => text is null ? 0 : long.Parse(text, CultureInfo.InvariantCulture))];
     }

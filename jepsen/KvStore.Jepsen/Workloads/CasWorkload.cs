@@ -10,7 +10,7 @@ namespace KvStore.Jepsen.Workloads;
 internal sealed class CasWorkload : IWorkload
 {
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(10);
-    private readonly KeyRing _keys = new("cas", 4, TimeSpan.FromSeconds(10));
+    private readonly RotatingKeys _keys = new("cas", 4, TimeSpan.FromSeconds(10));
     // The last value that any client has seen for each key. It may be outdated.
     private readonly ConcurrentDictionary<string, string> _guesses = new();
     private int _values;
@@ -19,10 +19,10 @@ internal sealed class CasWorkload : IWorkload
     {
         var key = _keys.Pick(actor.Random);
         var dice = actor.Role == ActorRole.Reader ? 0 : actor.Random.Next(100);
-        if (dice < 30) await RegisterOperations.GetAsync(actor, key).ConfigureAwait(false);
-        else if (dice < 90) await SwapAsync(actor, key).ConfigureAwait(false);
-        else await PutAsync(actor, key).ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        if (dice < 30) await RegisterOperations.GetAsync(actor, key);
+        else if (dice < 90) await SwapAsync(actor, key);
+        else await PutAsync(actor, key);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public Task<bool> FinishAsync(Actor actor) =>
@@ -44,6 +44,6 @@ internal sealed class CasWorkload : IWorkload
     private async Task PutAsync(Actor actor, string key)
     {
         var value = NewValue();
-        if (await RegisterOperations.PutAsync(actor, key, value).ConfigureAwait(false)) _guesses[key] = value;
+        if (await RegisterOperations.PutAsync(actor, key, value)) _guesses[key] = value;
     }
 }

@@ -18,12 +18,12 @@ internal static class CounterHistory
     public const string Get = "get";
 
     /// <exception cref="UsageException">A line is malformed.</exception>
-    public static Judgement Judge(string file, CancellationToken cancellationToken)
+    public static HistoryCheckResult Judge(string file, CancellationToken cancellationToken)
     {
         var operations = new List<Operation>();
         foreach (var key in HistoryFile.Read(file).GroupBy(e => e.Key, StringComparer.Ordinal))
             AsSwaps(file, [.. key], operations);
-        return Judgement.Of(History.Of(operations), cancellationToken);
+        return HistoryCheckResult.Of(History.Of(operations), cancellationToken);
     }
 
     private static void AsSwaps(string file, IReadOnlyList<Entry> entries, List<Operation> operations)

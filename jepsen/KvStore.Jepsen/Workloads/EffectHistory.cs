@@ -24,13 +24,13 @@ internal static class EffectHistory
     public static async Task<JsonObject> ReadCountsAsync(KvClient client, string prefix)
     {
         var counts = new JsonObject();
-        await foreach (var entry in client.ScanAsync(prefix).ConfigureAwait(false))
+        await foreach (var entry in client.ScanAsync(prefix))
             counts[entry.KeyText[prefix.Length..]] = long.Parse(entry.ValueText, CultureInfo.InvariantCulture);
         return counts;
     }
 
     /// <exception cref="UsageException">A line is malformed.</exception>
-    public static Judgement Judge(string file, CancellationToken cancellationToken)
+    public static HistoryCheckResult Judge(string file, CancellationToken cancellationToken)
     {
         var entries = HistoryFile.Read(file);
         var submitted = entries.Where(entry => entry.Op == Submit).DistinctBy(entry => entry.Key)
@@ -40,7 +40,7 @@ internal static class EffectHistory
                 JsonObject counts ? (Verdict.Unknown, "the history has no final count")
             : Violations(submitted, counts).FirstOrDefault() is { } violation ? (Verdict.NotLinearizable, violation)
             : (Verdict.Linearizable, $"{counts.Count} effects happened exactly once");
-        return new Judgement(verdict, $"{verdict}: {text}",
+        return new HistoryCheckResult(verdict, $"{verdict}: {text}",
             LinearizabilityChecker.Check(History.Of([]), cancellation: cancellationToken));
     }
 

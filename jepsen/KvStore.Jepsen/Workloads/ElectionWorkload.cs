@@ -19,9 +19,9 @@ internal sealed class ElectionWorkload : IWorkload
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
         var election = Elections[actor.Random.Next(Elections.Length)];
-        if (actor.Role == ActorRole.Reader) await LeaderAsync(actor, election).ConfigureAwait(false);
-        else await LeadAsync(actor, election).ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        if (actor.Role == ActorRole.Reader) await LeaderAsync(actor, election);
+        else await LeadAsync(actor, election);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public Task<bool> FinishAsync(Actor actor) =>
@@ -38,24 +38,24 @@ internal sealed class ElectionWorkload : IWorkload
         var value = NewValue();
         await actor.WriteAsync(election, ElectionHistory.Campaign, value, async client =>
         {
-            leadership = await client.Elections.CampaignAsync(election, value, options).ConfigureAwait(false);
+            leadership = await client.Elections.CampaignAsync(election, value, options);
             return leadership.FencingToken;
-        }).ConfigureAwait(false);
+        });
         if (leadership is null) return;
         await using (leadership)
         {
-            await LeaderAsync(actor, election).ConfigureAwait(false);
+            await LeaderAsync(actor, election);
             if (actor.Random.Next(2) == 0)
-                await Task.Delay(TimeToLive * 2 * actor.Random.NextDouble()).ConfigureAwait(false);
+                await Task.Delay(TimeToLive * 2 * actor.Random.NextDouble());
             var next = NewValue();
             await actor.WriteAsync(election, ElectionHistory.Proclaim, new JsonObject
             {
                 ["token"] = leadership.FencingToken, ["value"] = next,
             }, async _ =>
             {
-                await leadership.ProclaimAsync(next).ConfigureAwait(false);
+                await leadership.ProclaimAsync(next);
                 return null;
-            }).ConfigureAwait(false);
+            });
         }
     }
 
@@ -63,6 +63,6 @@ internal sealed class ElectionWorkload : IWorkload
 
     private static Task<bool> LeaderAsync(Actor actor, string election) =>
         actor.ReadAsync(election, ElectionHistory.Leader, async client =>
-        await client.Elections.LeaderAsync(election).ConfigureAwait(false) is { } leader
+        await client.Elections.LeaderAsync(election) is { } leader
             ? new JsonObject { ["token"] = leader.FencingToken, ["value"] = leader.Value.ToString() } : null);
 }

@@ -9,14 +9,14 @@ internal static class FinalReads
     public static async Task<bool> RepeatAsync(Func<Task<bool>> read)
     {
         for (var i = 0; i < AttemptsMax; i++)
-            if (await read().ConfigureAwait(false)) return true;
+            if (await read()) return true;
         return false;
     }
 
     public static async Task<bool> AllAsync(IEnumerable<string> keys, Func<string, Task<bool>> read)
     {
         foreach (var key in keys)
-            if (!await RepeatAsync(() => read(key)).ConfigureAwait(false)) return false;
+            if (!await RepeatAsync(() => read(key))) return false;
         return true;
     }
 }

@@ -21,7 +21,7 @@ internal interface IWorkload
     string? PickCut(Random random) => null;
 
     /// <summary>Writes the initial data before the load and the faults begin. These writes are not recorded.</summary>
-    Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken) => Task.CompletedTask;
+    Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>
     /// Executes the next operation of one sequential client, including any pause. It is called repeatedly until the

@@ -33,7 +33,7 @@ internal static class LeaseHistory
     private const double Certain = 0.95;
 
     /// <exception cref="UsageException">A line is malformed.</exception>
-    public static Judgement Judge(string file, CancellationToken cancellationToken)
+    public static HistoryCheckResult Judge(string file, CancellationToken cancellationToken)
     {
         var (leases, renewals, reads) = (0, 0, 0);
         foreach (var entries in HistoryFile.Read(file).GroupBy(entry => entry.Key, StringComparer.Ordinal))
@@ -54,7 +54,7 @@ internal static class LeaseHistory
     }
 
     /// <summary>Creates a result with an empty timeline.</summary>
-    private static Judgement Of(Verdict verdict, string text, CancellationToken cancellationToken) =>
+    private static HistoryCheckResult Of(Verdict verdict, string text, CancellationToken cancellationToken) =>
         new(verdict, text, LinearizabilityChecker.Check(History.Of([]), cancellation: cancellationToken));
 
     private static string? FirstWrong(string file, List<Entry> entries)

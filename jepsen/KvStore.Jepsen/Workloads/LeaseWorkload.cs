@@ -18,11 +18,11 @@ internal sealed class LeaseWorkload : IWorkload
     private static readonly TimeSpan EndMax = TimeSpan.FromSeconds(5);
     private static readonly string[] Prefixes = ["a", "h", "p", "u"];
 
-    private readonly ConcurrentDictionary<Actor, Held> _held = new();
+    private readonly ConcurrentDictionary<Actor, HeldLeaseState> _held = new();
     private readonly ConcurrentDictionary<string, bool> _keys = new();
     private int _numbers;
 
-    private sealed record Held(KvLeaseId Lease, string Key)
+    private sealed record HeldLeaseState(KvLeaseId Lease, string Key)
     {
         public bool HasKey { get; set; }
         public int StepsLeft { get; set; }
@@ -30,17 +30,17 @@ internal sealed class LeaseWorkload : IWorkload
 
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
-        if (!_held.TryGetValue(actor, out var held)) await GrantAsync(actor).ConfigureAwait(false);
-        else if (!await GoOnAsync(actor, held).ConfigureAwait(false)) _held.TryRemove(actor, out _);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        if (!_held.TryGetValue(actor, out var held)) await GrantAsync(actor);
+        else if (!await GoOnAsync(actor, held)) _held.TryRemove(actor, out _);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public async Task<bool> FinishAsync(Actor actor)
     {
         // Wait for the longest TTL, because another client may have just renewed its lease.
-        await Task.Delay(TimeToLiveMax + EndMax).ConfigureAwait(false);
+        await Task.Delay(TimeToLiveMax + EndMax);
         return await FinalReads.AllAsync(_keys.Keys.Order(StringComparer.Ordinal),
-            key => ReadAsync(actor, key, LeaseHistory.FinalRead)).ConfigureAwait(false);
+            key => ReadAsync(actor, key, LeaseHistory.FinalRead));
     }
 
     private async Task GrantAsync(Actor actor)
@@ -53,20 +53,19 @@ internal sealed class LeaseWorkload : IWorkload
         await actor.WriteAsync(key, LeaseHistory.Grant, (int)timeToLive, async client =>
         {
             var lease =
-                await client.Leases.GrantUnattendedAsync(TimeSpan.FromMilliseconds((int)timeToLive))
-                    .ConfigureAwait(false);
+                await client.Leases.GrantUnattendedAsync(TimeSpan.FromMilliseconds((int)timeToLive));
             _keys[key] = true;
-            _held[actor] = new Held(lease, key) { StepsLeft = actor.Random.Next(40) };
+            _held[actor] = new HeldLeaseState(lease, key) { StepsLeft = actor.Random.Next(40) };
             return lease.ToString();
-        }).ConfigureAwait(false);
+        });
     }
 
     /// <returns>Whether the client keeps using the lease.</returns>
-    private static async Task<bool> GoOnAsync(Actor actor, Held held)
+    private static async Task<bool> GoOnAsync(Actor actor, HeldLeaseState held)
     {
         if (held.StepsLeft-- == 0)
         {
-            if (actor.Random.Next(3) == 0) await RevokeAsync(actor, held).ConfigureAwait(false);
+            if (actor.Random.Next(3) == 0) await RevokeAsync(actor, held);
             return false;
         }
 
@@ -74,36 +73,34 @@ internal sealed class LeaseWorkload : IWorkload
         {
             held.HasKey =
                 await actor.WriteAsync(held.Key, LeaseHistory.Put, null, async client => await FoundAsync(async () =>
-                await client.PutAsync(held.Key, "held", new KvWriteOptions { Lease = held.Lease })
-                    .ConfigureAwait(false)).ConfigureAwait(false)).ConfigureAwait(false);
+                await client.PutAsync(held.Key, "held", new KvWriteOptions { Lease = held.Lease })));
         }
         else if (actor.Random.Next(3) == 0)
         {
             await actor.WriteAsync(held.Key, LeaseHistory.Renew, null,
-                async client => await FoundAsync(() => client.Leases.KeepAliveAsync(held.Lease)).ConfigureAwait(false))
-                .ConfigureAwait(false);
+                async client => await FoundAsync(() => client.Leases.KeepAliveAsync(held.Lease)));
         }
         else
         {
-            await ReadAsync(actor, held.Key, LeaseHistory.Read).ConfigureAwait(false);
+            await ReadAsync(actor, held.Key, LeaseHistory.Read);
         }
 
         return true;
     }
 
-    private static Task<bool> RevokeAsync(Actor actor, Held held) =>
+    private static Task<bool> RevokeAsync(Actor actor, HeldLeaseState held) =>
         actor.WriteAsync(held.Key, LeaseHistory.Revoke, null, async client =>
-        await FoundAsync(() => client.Leases.RevokeAsync(held.Lease)).ConfigureAwait(false));
+        await FoundAsync(() => client.Leases.RevokeAsync(held.Lease)));
 
     private static Task<bool> ReadAsync(Actor actor, string key, string op) =>
-        actor.ReadAsync(key, op, async client => await client.GetAsync(key).ConfigureAwait(false) is not null);
+        actor.ReadAsync(key, op, async client => await client.GetAsync(key) is not null);
 
     /// <summary>Executes the call and returns whether the lease existed.</summary>
     private static async Task<bool> FoundAsync(Func<Task> call)
     {
         try
         {
-            await call().ConfigureAwait(false);
+            await call();
             return true;
         }
         catch (KvLeaseNotFoundException)

@@ -23,27 +23,29 @@ internal static class LockHistory
         string.Create(CultureInfo.InvariantCulture, $"{(found is null ? 1 : NumberOf(found) + 1)} by {token}");
 
     /// <exception cref="UsageException">A line is malformed.</exception>
-    public static Judgement Judge(string file, CancellationToken cancellationToken)
+    public static HistoryCheckResult Judge(string file, CancellationToken cancellationToken)
     {
         var entries = HistoryFile.Read(file);
         var acquisitions =
             entries.Where(e => e is { Op: Acquire, Outcome: Outcome.Completed })
                 .Select(e => new Acquisition(e.Key, Number(file, e, e.Out), e)).ToList();
         var writes =
-            entries.Where(e => e is { Op: Write, Outcome: Outcome.Completed }).Select(e => SectionWrite.Of(file, e))
+            entries.Where(e => e is { Op: Write, Outcome: Outcome.Completed }).Select(e =>
+                CriticalSectionWrite.Of(file, e))
                 .ToList();
-        var wrong = TokensThatDoNotGrow(acquisitions) ?? OldTokensAccepted(acquisitions, writes) ?? WrongOrder(writes);
+        var wrong = FindNonIncreasingToken(acquisitions) ?? OldTokensAccepted(acquisitions, writes)
+            ?? WrongOrder(writes);
         if (wrong is not null)
-            return new Judgement(Verdict.NotLinearizable, $"{Verdict.NotLinearizable}: {wrong.Reason}",
-                Judgement.Of(Registers(entries.Where(e => e.Key == wrong.Key)), cancellationToken).Drawn);
+            return new HistoryCheckResult(Verdict.NotLinearizable, $"{Verdict.NotLinearizable}: {wrong.Reason}",
+                HistoryCheckResult.Of(Registers(entries.Where(e => e.Key == wrong.Key)), cancellationToken).Drawn);
         // Reads must observe the accepted writes in order, and must never observe a rejected write.
-        var read = Judgement.Of(Registers(entries), cancellationToken);
+        var read = HistoryCheckResult.Of(Registers(entries), cancellationToken);
         if (read.Verdict != Verdict.Linearizable) return read;
         var refused = entries.Count(e => e is { Op: Write, Outcome: Outcome.Failed });
         var summary =
             string.Create(CultureInfo.InvariantCulture,
                 $"{Verdict.Linearizable}: {acquisitions.Count} critical sections, {writes.Count} writes accepted, {refused} refused");
-        return new Judgement(Verdict.Linearizable, summary, read.Drawn);
+        return new HistoryCheckResult(Verdict.Linearizable, summary, read.Drawn);
     }
 
     public static ulong Number(string file, Entry entry, JsonNode? node) =>
@@ -55,7 +57,7 @@ internal static class LockHistory
     /// Finds an acquisition whose token is not greater than that of an acquisition that completed before it started.
     /// Returns null if there is none.
     /// </summary>
-    public static HistoryFault? TokensThatDoNotGrow(IEnumerable<Acquisition> acquisitions)
+    public static HistoryViolation? FindNonIncreasingToken(IEnumerable<Acquisition> acquisitions)
     {
         foreach (var of in acquisitions.GroupBy(a => a.Lock, StringComparer.Ordinal))
         {
@@ -66,7 +68,7 @@ internal static class LockHistory
                 for (; next < returned.Count && returned[next].Entry.Return < acquisition.Entry.Call; next++)
                     if (newest is null || returned[next].Token > newest.Token) newest = returned[next];
                 if (newest is null || acquisition.Token > newest.Token) continue;
-                return new HistoryFault(of.Key,
+                return new HistoryViolation(of.Key,
                     $"{of.Key} was acquired with token {acquisition.Token} (line {acquisition.Entry.Line}) after it "
                     + $"had been acquired with {newest.Token} (line {newest.Entry.Line})");
             }
@@ -75,8 +77,8 @@ internal static class LockHistory
         return null;
     }
 
-    public static HistoryFault? OldTokensAccepted(IReadOnlyList<Acquisition> acquisitions,
-        IEnumerable<SectionWrite> writes)
+    public static HistoryViolation? OldTokensAccepted(IReadOnlyList<Acquisition> acquisitions,
+        IEnumerable<CriticalSectionWrite> writes)
     {
         var byLock = acquisitions.ToLookup(a => a.Lock, StringComparer.Ordinal);
         foreach (var write in writes)
@@ -84,7 +86,7 @@ internal static class LockHistory
             if (byLock[write.Lock].FirstOrDefault(
                 a => a.Token > write.Token && a.Entry.Return < write.Entry.Call) is not { } newer)
                 continue;
-            return new HistoryFault(write.Entry.Key,
+            return new HistoryViolation(write.Entry.Key,
                 $"{write.Entry.Key} was written with token {write.Token} (line {write.Entry.Line}), called after "
                 + $"{write.Lock} had been acquired with token {newer.Token} (line {newer.Entry.Line})");
         }
@@ -92,7 +94,7 @@ internal static class LockHistory
         return null;
     }
 
-    private static HistoryFault? WrongOrder(IEnumerable<SectionWrite> writes)
+    private static HistoryViolation? WrongOrder(IEnumerable<CriticalSectionWrite> writes)
     {
         foreach (var of in writes.GroupBy(w => w.Entry.Key, StringComparer.Ordinal))
         {
@@ -100,13 +102,13 @@ internal static class LockHistory
             for (var i = 1; i < applied.Count; i++)
             {
                 if (applied[i].Token < applied[i - 1].Token)
-                    return new HistoryFault(of.Key,
+                    return new HistoryViolation(of.Key,
                         $"{of.Key} was written with token {applied[i].Token} (line {applied[i].Entry.Line}) after a "
                         + $"write with token {applied[i - 1].Token} (line {applied[i - 1].Entry.Line})");
             }
 
             if (applied.GroupBy(w => NumberOf(w.Value)).FirstOrDefault(same => same.Count() > 1) is { } lost)
-                return new HistoryFault(of.Key,
+                return new HistoryViolation(of.Key,
                     $"{of.Key} was set to {lost.Key} twice (lines "
                     + $"{string.Join(" and ", lost.Select(w => w.Entry.Line))}): an update was lost");
         }
@@ -146,18 +148,18 @@ internal static class LockHistory
 internal sealed record Acquisition(string Lock, ulong Token, Entry Entry);
 
 /// <summary>A violation in a history, with the affected key.</summary>
-internal sealed record HistoryFault(string Key, string Reason);
+internal sealed record HistoryViolation(string Key, string Reason);
 
 /// <summary>An accepted write of a critical section.</summary>
-internal sealed record SectionWrite(string Lock, ulong Token, string Value, ulong Revision, Entry Entry)
+internal sealed record CriticalSectionWrite(string Lock, ulong Token, string Value, ulong Revision, Entry Entry)
 {
     /// <exception cref="UsageException">The line is malformed.</exception>
-    public static SectionWrite Of(string file, Entry entry)
+    public static CriticalSectionWrite Of(string file, Entry entry)
     {
         if (entry.In is not JsonObject request || request["lock"] is not JsonValue name
             || request["value"] is not JsonValue value)
             throw new UsageException($"{file}:{entry.Line}: \"in\" of a write needs lock, token and value");
-        return new SectionWrite(name.GetValue<string>(), LockHistory.Number(file, entry, request["token"]),
+        return new CriticalSectionWrite(name.GetValue<string>(), LockHistory.Number(file, entry, request["token"]),
             value.GetValue<string>(), LockHistory.Number(file, entry, entry.Out), entry);
     }
 }

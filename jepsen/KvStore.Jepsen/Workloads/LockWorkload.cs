@@ -15,14 +15,14 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
 {
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(10);
-    private readonly KeyRing _keys = new("lock", 4, TimeSpan.FromSeconds(20));
+    private readonly RotatingKeys _keys = new("lock", 4, TimeSpan.FromSeconds(20));
 
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
         var key = _keys.Pick(actor.Random);
-        if (actor.Role == ActorRole.Reader) await GetAsync(actor, key, _ => { }).ConfigureAwait(false);
-        else await SectionAsync(actor, key).ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        if (actor.Role == ActorRole.Reader) await GetAsync(actor, key, _ => { });
+        else await SectionAsync(actor, key);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     /// <summary>
@@ -30,8 +30,8 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
     /// then reads every key.
     /// </summary>
     public async Task<bool> FinishAsync(Actor actor) =>
-        await FinalReads.AllAsync(_keys.Used, key => TakeAsync(actor, key)).ConfigureAwait(false)
-            && await FinalReads.AllAsync(_keys.Used, key => GetAsync(actor, key, _ => { })).ConfigureAwait(false);
+        await FinalReads.AllAsync(_keys.Used, key => TakeAsync(actor, key))
+            && await FinalReads.AllAsync(_keys.Used, key => GetAsync(actor, key, _ => { }));
 
     private static async Task<bool> TakeAsync(Actor actor, string key)
     {
@@ -39,11 +39,11 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
         await actor.WriteAsync(LockOf(key), LockHistory.Acquire, null, async client =>
         {
             held = await client.Locks.AcquireAsync(LockOf(key),
-                new KvLockOptions { TimeToLive = TimeToLive, Wait = TimeSpan.FromSeconds(4) }).ConfigureAwait(false);
+                new KvLockOptions { TimeToLive = TimeToLive, Wait = TimeSpan.FromSeconds(4) });
             return held.FencingToken;
-        }).ConfigureAwait(false);
+        });
         if (held is null) return false;
-        await held.DisposeAsync().ConfigureAwait(false);
+        await held.DisposeAsync();
         return true;
     }
 
@@ -58,16 +58,16 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
         KvLock? held = null;
         await actor.WriteAsync(LockOf(key), LockHistory.Acquire, null, async client =>
         {
-            held = await client.Locks.AcquireAsync(LockOf(key), options).ConfigureAwait(false);
+            held = await client.Locks.AcquireAsync(LockOf(key), options);
             return held.FencingToken;
-        }).ConfigureAwait(false);
+        });
         if (held is null) return;
         await using (held)
         {
             string? found = null;
-            if (!await GetAsync(actor, key, text => found = text).ConfigureAwait(false)) return;
-            if (pauses) await Task.Delay(TimeToLive * (1.1 + actor.Random.NextDouble())).ConfigureAwait(false);
-            await WriteAsync(actor, key, found, held.Fence).ConfigureAwait(false);
+            if (!await GetAsync(actor, key, text => found = text)) return;
+            if (pauses) await Task.Delay(TimeToLive * (1.1 + actor.Random.NextDouble()));
+            await WriteAsync(actor, key, found, held.Fence);
         }
     }
 
@@ -76,14 +76,14 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
         var value = LockHistory.Next(found, fence.Token);
         var request = new JsonObject { ["lock"] = fence.Lock, ["token"] = fence.Token, ["value"] = value };
         await actor.WriteAsync(key, LockHistory.Write, request, async client =>
-            (await client.PutAsync(key, value, new KvWriteOptions { Fence = fencing == Fencing.On ? fence : null })
-                .ConfigureAwait(false)).Revision).ConfigureAwait(false);
+            (await client.PutAsync(key, value, new KvWriteOptions { Fence = fencing == Fencing.On ? fence : null }))
+                .Revision);
     }
 
     private static Task<bool> GetAsync(Actor actor, string key, Action<string?> found) =>
         actor.ReadAsync(key, LockHistory.Get, async client =>
     {
-        var entry = await client.GetAsync(key).ConfigureAwait(false);
+        var entry = await client.GetAsync(key);
         var text = entry is { } there ? there.ValueText : null;
         found(text);
         return text is null ? null : JsonValue.Create(text);

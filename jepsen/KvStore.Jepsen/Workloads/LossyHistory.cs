@@ -19,19 +19,19 @@ internal static class LossyHistory
         _ => throw new UsageException("--nemesis recovery loses acknowledged writes. Use --workload lock or lease"),
     };
 
-    private static Judgement JudgeLocks(string file, CancellationToken cancellationToken)
+    private static HistoryCheckResult JudgeLocks(string file, CancellationToken cancellationToken)
     {
         var answered = HistoryFile.Read(file).Where(entry => entry.Outcome == Outcome.Completed).ToList();
         var acquisitions = answered.Where(entry => entry.Op == LockHistory.Acquire)
             .Select(entry => new Acquisition(entry.Key, LockHistory.Number(file, entry, entry.Out), entry)).ToList();
         var writes = answered.Where(entry => entry.Op == LockHistory.Write)
-            .Select(entry => SectionWrite.Of(file, entry)).ToList();
-        var fault = LockHistory.TokensThatDoNotGrow(acquisitions)
+            .Select(entry => CriticalSectionWrite.Of(file, entry)).ToList();
+        var fault = LockHistory.FindNonIncreasingToken(acquisitions)
             ?? LockHistory.OldTokensAccepted(acquisitions, writes);
         return Of(fault?.Reason, $"{acquisitions.Count} critical sections, {writes.Count} writes", cancellationToken);
     }
 
-    private static Judgement JudgeLeases(string file, CancellationToken cancellationToken)
+    private static HistoryCheckResult JudgeLeases(string file, CancellationToken cancellationToken)
     {
         var reads = HistoryFile.Read(file)
             .Where(entry => entry is { Op: LeaseHistory.FinalRead, Outcome: Outcome.Completed }).ToList();
@@ -40,10 +40,10 @@ internal static class LossyHistory
             $"none of {reads.Count} leased keys is left", cancellationToken);
     }
 
-    private static Judgement Of(string? fault, FormattableString summary, CancellationToken cancellationToken)
+    private static HistoryCheckResult Of(string? fault, FormattableString summary, CancellationToken cancellationToken)
     {
         var verdict = fault is null ? Verdict.Linearizable : Verdict.NotLinearizable;
-        return new Judgement(verdict,
+        return new HistoryCheckResult(verdict,
             $"{verdict}: {fault ?? summary.ToString(CultureInfo.InvariantCulture)} (lost writes are not checked)",
             LinearizabilityChecker.Check(History.Of([]), cancellation: cancellationToken));
     }

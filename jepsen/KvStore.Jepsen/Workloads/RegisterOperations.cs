@@ -25,19 +25,19 @@ internal static class RegisterOperations
             _ => null,
         };
         return actor.ReadAsync(key, "get",
-            async client => Text(await client.GetAsync(key, options).ConfigureAwait(false)));
+            async client => Text(await client.GetAsync(key, options)));
     }
 
     public static Task<bool> PutAsync(Actor actor, string key, string value) =>
         actor.WriteAsync(key, "put", value, async client =>
     {
-        await client.PutAsync(key, value).ConfigureAwait(false);
+        await client.PutAsync(key, value);
         return null;
     });
 
     public static Task<bool> DeleteAsync(Actor actor, string key) =>
         actor.WriteAsync(key, "delete", null,
-            async client => (await client.DeleteAsync(key).ConfigureAwait(false)).Existed);
+            async client => (await client.DeleteAsync(key)).Existed);
 
     /// <param name="actor">The client that executes the swap.</param>
     /// <param name="key">The key.</param>
@@ -50,7 +50,7 @@ internal static class RegisterOperations
     {
         var answer =
             await client.CompareAndSwapAsync(key,
-                expected is null ? KvExpectation.Absent : KvExpectation.Value(expected), value).ConfigureAwait(false);
+                expected is null ? KvExpectation.Absent : KvExpectation.Value(expected), value);
         learn(answer);
         return answer.Swapped;
     });

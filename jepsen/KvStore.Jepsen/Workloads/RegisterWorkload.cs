@@ -9,19 +9,18 @@ namespace KvStore.Jepsen.Workloads;
 internal sealed class RegisterWorkload : IWorkload
 {
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(10);
-    private readonly KeyRing _keys = new("register", 4, TimeSpan.FromSeconds(10));
+    private readonly RotatingKeys _keys = new("register", 4, TimeSpan.FromSeconds(10));
     private int _values;
 
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
         var key = _keys.Pick(actor.Random);
         var dice = actor.Role == ActorRole.Reader ? 0 : actor.Random.Next(100);
-        if (dice < 40) await RegisterOperations.GetAsync(actor, key).ConfigureAwait(false);
+        if (dice < 40) await RegisterOperations.GetAsync(actor, key);
         else if (dice < 95)
-            await RegisterOperations.PutAsync(actor, key, $"v{Interlocked.Increment(ref _values)}")
-                .ConfigureAwait(false);
-        else await RegisterOperations.DeleteAsync(actor, key).ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+            await RegisterOperations.PutAsync(actor, key, $"v{Interlocked.Increment(ref _values)}");
+        else await RegisterOperations.DeleteAsync(actor, key);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public Task<bool> FinishAsync(Actor actor) =>

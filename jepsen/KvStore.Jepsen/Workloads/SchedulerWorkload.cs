@@ -31,31 +31,31 @@ internal sealed class SchedulerWorkload : IWorkload
             var job = Interlocked.Increment(ref _jobs).ToString(CultureInfo.InvariantCulture);
             await actor.WriteAsync(job, EffectHistory.Submit, null, async client =>
             {
-                await ScheduleAsync(client, job, KvSchedule.Once(DateTimeOffset.UtcNow)).ConfigureAwait(false);
+                await ScheduleAsync(client, job, KvSchedule.Once(DateTimeOffset.UtcNow));
                 return null;
-            }).ConfigureAwait(false);
+            });
         }
         await actor.WriteAsync("worker", "work", null, async client =>
         {
-            await ScheduleAsync(client, CronJob, KvSchedule.Cron("* * * * * *")).ConfigureAwait(false);
-            return await WorkAsync(client, actor.Random.Next(10)).ConfigureAwait(false);
-        }).ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+            await ScheduleAsync(client, CronJob, KvSchedule.Cron("* * * * * *"));
+            return await WorkAsync(client, actor.Random.Next(10));
+        });
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public Task<bool> FinishAsync(Actor actor) =>
         FinalReads.RepeatAsync(() => actor.ReadAsync("worker", EffectHistory.Count, async client =>
         {
-            await SchedulerOf(client).DeleteAsync(CronJob).ConfigureAwait(false);
+            await SchedulerOf(client).DeleteAsync(CronJob);
             // A job that cannot be taken for this long is reported as lost.
             var idle = Stopwatch.StartNew();
             while (idle.Elapsed < TimeSpan.FromMinutes(1)
-                && await client.CountAsync("scheduler/jobs/jobs/").ConfigureAwait(false) > 0)
+                && await client.CountAsync("scheduler/jobs/jobs/") > 0)
             {
-                if (await WorkAsync(client, luck: 9).ConfigureAwait(false)) idle.Restart();
-                else await Task.Delay(Rest).ConfigureAwait(false);
+                if (await WorkAsync(client, luck: 9)) idle.Restart();
+                else await Task.Delay(Rest);
             }
-            return await EffectHistory.ReadCountsAsync(client, Effects).ConfigureAwait(false);
+            return await EffectHistory.ReadCountsAsync(client, Effects);
         }));
 
     private static KvScheduler SchedulerOf(KvClient client) => new(client, "jobs");
@@ -71,15 +71,15 @@ internal sealed class SchedulerWorkload : IWorkload
     private static async Task<bool> WorkAsync(KvClient client, int luck)
     {
         var options = luck == 0 ? Unrenewed : Unrenewed with { Renewal = KvLockRenewal.Automatic };
-        await using var run = await SchedulerOf(client).TryTakeAsync(options).ConfigureAwait(false);
+        await using var run = await SchedulerOf(client).TryTakeAsync(options);
         if (run is null) return false;
-        if (luck == 0) await Task.Delay(Unrenewed.TimeToLive * 1.3).ConfigureAwait(false);
+        if (luck == 0) await Task.Delay(Unrenewed.TimeToLive * 1.3);
         var name = run.Job != CronJob ? run.Job
             : EffectHistory.Tick + run.ScheduledFor.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
-        if (luck == 1) await run.FailAsync("The workload fails one attempt in ten.").ConfigureAwait(false);
+        if (luck == 1) await run.FailAsync("The workload fails one attempt in ten.");
         else
             await run.CompleteAsync(async transaction =>
-                await transaction.IncrementAsync(Effects + name).ConfigureAwait(false)).ConfigureAwait(false);
+                await transaction.IncrementAsync(Effects + name));
         return true;
     }
 }

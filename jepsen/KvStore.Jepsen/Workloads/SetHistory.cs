@@ -19,7 +19,7 @@ internal static class SetHistory
     public const string Read = "read";
 
     /// <exception cref="UsageException">A line is malformed.</exception>
-    public static Judgement Judge(string file, CancellationToken cancellationToken)
+    public static HistoryCheckResult Judge(string file, CancellationToken cancellationToken)
     {
         var sets = new List<SetReads>();
         foreach (var set in HistoryFile.Read(file).GroupBy(e => e.Key, StringComparer.Ordinal))
@@ -35,20 +35,20 @@ internal static class SetHistory
         var summary =
             string.Create(CultureInfo.InvariantCulture,
                 $"{Verdict.Linearizable}: {sets.Sum(s => s.Adds.Count)} elements in {sets.Count} sets, {sets.Sum(s => s.Reads.Count)} reads");
-        return new Judgement(Verdict.Linearizable, summary,
+        return new HistoryCheckResult(Verdict.Linearizable, summary,
             LinearizabilityChecker.Check(history, cancellation: cancellationToken));
     }
 
-    private static Judgement Wrong(SetReads set, SetFault wrong, CancellationToken cancellationToken)
+    private static HistoryCheckResult Wrong(SetReads set, SetViolation wrong, CancellationToken cancellationToken)
     {
         var drawn = LinearizabilityChecker.Check(set.AsRegister(wrong.Element), cancellation: cancellationToken);
-        return new Judgement(Verdict.NotLinearizable,
+        return new HistoryCheckResult(Verdict.NotLinearizable,
             $"{Verdict.NotLinearizable}: set {set.Key}: {wrong.Reason}\n{drawn}", drawn);
     }
 }
 
 /// <summary>A violation in a set's history, with the affected element.</summary>
-internal sealed record SetFault(int Element, string Reason);
+internal sealed record SetViolation(int Element, string Reason);
 
 /// <summary>The adds and the completed reads of one set.</summary>
 internal sealed class SetReads
@@ -91,7 +91,7 @@ internal sealed class SetReads
     }
 
     /// <summary>Returns the first violation, or null if the history is linearizable.</summary>
-    public SetFault? FirstWrong() => WrongOfElements() ?? WrongOfReads();
+    public SetViolation? FirstWrong() => WrongOfElements() ?? WrongOfReads();
 
     /// <summary>Returns the history of one element as a register that is written once and read by every scan.</summary>
     public History AsRegister(int element)
@@ -114,18 +114,19 @@ internal sealed class SetReads
         return History.Of(operations);
     }
 
-    private SetFault? WrongOfElements()
+    private SetViolation? WrongOfElements()
     {
         foreach (var (entry, elements) in Reads)
         {
             foreach (var element in elements)
                 if (!Adds.TryGetValue(element, out var add) || add.Call > entry.Return)
-                    return new SetFault(element, $"a read (line {entry.Line}) found {element}, which nobody had added");
+                    return new SetViolation(element,
+                        $"a read (line {entry.Line}) found {element}, which nobody had added");
             // The read took effect after the adds of all elements that it returned had started.
             var after = elements.Count > 0 ? Math.Max(entry.Call, elements.Max(e => Adds[e].Call)) : entry.Call;
             foreach (var (element, add) in Adds)
                 if (add.Outcome == Outcome.Completed && add.Return < after && !elements.Contains(element))
-                    return new SetFault(element,
+                    return new SetViolation(element,
                         $"a read (line {entry.Line}) missed {element}, whose add (line {add.Line}) had returned before "
                         + "it or before something that it found");
         }
@@ -133,7 +134,7 @@ internal sealed class SetReads
         return null;
     }
 
-    private SetFault? WrongOfReads()
+    private SetViolation? WrongOfReads()
     {
         var ordered = Reads.OrderBy(r => r.Elements.Count).ThenBy(r => r.Entry.Call).ToList();
         for (var i = 1; i < ordered.Count; i++)
@@ -141,7 +142,7 @@ internal sealed class SetReads
             var (smaller, larger) = (ordered[i - 1], ordered[i]);
             foreach (var element in smaller.Elements)
                 if (!larger.Elements.Contains(element))
-                    return new SetFault(element,
+                    return new SetViolation(element,
                         $"two reads (lines {smaller.Entry.Line} and {larger.Entry.Line}) each miss what the other has; "
                         + $"the second misses {element}");
         }
@@ -152,7 +153,7 @@ internal sealed class SetReads
         foreach (var read in ordered)
         {
             if (read.Elements.Count > latestCall.Reads.Elements.Count && read.Entry.Return < latestCall.Item1)
-                return new SetFault(read.Elements.First(e => !latestCall.Reads.Elements.Contains(e)),
+                return new SetViolation(read.Elements.First(e => !latestCall.Reads.Elements.Contains(e)),
                     $"a read (line {latestCall.Reads.Entry.Line}) missed what an earlier one (line {read.Entry.Line}) "
                     + "had found");
             if (read.Entry.Call > latestCall.Item1) latestCall = (read.Entry.Call, read);

@@ -15,7 +15,7 @@ internal sealed class SetWorkload : IWorkload
     private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan RestOfAdder = TimeSpan.FromMilliseconds(40);
     private static readonly TimeSpan RestOfReader = TimeSpan.FromMilliseconds(120);
-    private readonly KeyRing _sets = new("set", 4, Lifetime);
+    private readonly RotatingKeys _sets = new("set", 4, Lifetime);
     private int _elements;
 
     public async Task StepAsync(Actor actor, CancellationToken stop)
@@ -23,18 +23,18 @@ internal sealed class SetWorkload : IWorkload
         var set = _sets.Pick(actor.Random);
         if (actor.Role == ActorRole.Reader)
         {
-            await ReadAsync(actor, set).ConfigureAwait(false);
-            await Pace.RestAsync(actor, RestOfReader, stop).ConfigureAwait(false);
+            await ReadAsync(actor, set);
+            await ThinkTime.RestAsync(actor, RestOfReader, stop);
             return;
         }
 
         var element = Interlocked.Increment(ref _elements);
         await actor.WriteAsync(set, SetHistory.Add, element, async client =>
         {
-            await client.PutAsync(KeyOf(set, element), "").ConfigureAwait(false);
+            await client.PutAsync(KeyOf(set, element), "");
             return null;
-        }).ConfigureAwait(false);
-        await Pace.RestAsync(actor, RestOfAdder, stop).ConfigureAwait(false);
+        });
+        await ThinkTime.RestAsync(actor, RestOfAdder, stop);
     }
 
     public Task<bool> FinishAsync(Actor actor) => FinalReads.AllAsync(_sets.Used, set => ReadAsync(actor, set));
@@ -47,7 +47,7 @@ internal sealed class SetWorkload : IWorkload
     {
         var found = new JsonArray();
         await foreach (var entry in client.ScanAsync(KvRange.Prefix(set + "/"),
-            new KvScanOptions { Content = KvScanContent.KeysOnly }).ConfigureAwait(false))
+            new KvScanOptions { Content = KvScanContent.KeysOnly }))
             found.Add(int.Parse(entry.KeyText.AsSpan(set.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture));
         return found;
     });

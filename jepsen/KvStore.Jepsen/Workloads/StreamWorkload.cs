@@ -22,7 +22,7 @@ internal sealed class StreamWorkload : IWorkload
         if (actor.Role == ActorRole.Reader)
         {
             await actor.WriteAsync(Group, "consume", null,
-                async client => await ConsumeAsync(client).ConfigureAwait(false)).ConfigureAwait(false);
+                async client => await ConsumeAsync(client));
         }
         else
         {
@@ -31,21 +31,21 @@ internal sealed class StreamWorkload : IWorkload
             {
                 transaction.Put(Rows + id, "");
                 return StreamOf(client).AppendAsync(transaction, [id]);
-            }).ConfigureAwait(false)).ConfigureAwait(false);
+            }));
         }
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public Task<bool> FinishAsync(Actor actor) =>
         FinalReads.RepeatAsync(() => actor.ReadAsync(Group, EffectHistory.Count, async client =>
         {
             // An append with an unknown outcome can still commit, so only rows from before the last batch count.
-            var before = await client.SnapshotAsync(Rows).ConfigureAwait(false);
+            var before = await client.SnapshotAsync(Rows);
             int handled;
-            do handled = await ConsumeAsync(client).ConfigureAwait(false);
+            do handled = await ConsumeAsync(client);
             while (handled > 0);
-            var counts = await EffectHistory.ReadCountsAsync(client, Effects).ConfigureAwait(false);
-            await foreach (var row in before.ScanAsync(Rows).ConfigureAwait(false))
+            var counts = await EffectHistory.ReadCountsAsync(client, Effects);
+            await foreach (var row in before.ScanAsync(Rows))
                 counts.TryAdd(row.KeyText[Rows.Length..], 0);
             return counts;
         }));
@@ -56,8 +56,7 @@ internal sealed class StreamWorkload : IWorkload
         async (transaction, item) =>
         {
             // An event without its row is counted under a name that nobody submitted.
-            var hasRow = await transaction.GetAsync(Rows + item.Data).ConfigureAwait(false) is not null;
-            await transaction.IncrementAsync(Effects + item.Data + (hasRow ? "" : " without its row"))
-                .ConfigureAwait(false);
+            var hasRow = await transaction.GetAsync(Rows + item.Data) is not null;
+            await transaction.IncrementAsync(Effects + item.Data + (hasRow ? "" : " without its row"));
         }, batchSize: 20);
 }

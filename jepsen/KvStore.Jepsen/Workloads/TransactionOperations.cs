@@ -29,13 +29,12 @@ internal static class TransactionOperations
         await actor.WriteAsync("", Op, Request(transaction), async client =>
         {
             answer = await begin(client).When(transaction.If.Select(Compare))
-                .Then(transaction.Then.Select(Operation)).Else(transaction.Else.Select(Operation)).CommitAsync()
-                .ConfigureAwait(false);
+                .Then(transaction.Then.Select(Operation)).Else(transaction.Else.Select(Operation)).CommitAsync();
             return new JsonObject
             {
                 ["taken"] = answer.Succeeded, ["res"] = new JsonArray([.. answer.Results.Select(Result)]),
             };
-        }).ConfigureAwait(false);
+        });
         return answer is null
             ? null : (answer.Succeeded, [.. answer.Results.OfType<KvGetResult>().Select(get => get.Entry?.ValueText)]);
     }

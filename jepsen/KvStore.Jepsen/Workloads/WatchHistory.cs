@@ -19,12 +19,12 @@ internal static class WatchHistory
     public const string Whole = "whole";
 
     /// <exception cref="UsageException">A line is malformed.</exception>
-    public static Judgement Judge(string file, CancellationToken cancellationToken) =>
+    public static HistoryCheckResult Judge(string file, CancellationToken cancellationToken) =>
         Judge(file, HistoryFile.Read(file), cancellationToken);
 
     /// <summary>Checks a subset of a file's entries.</summary>
     /// <exception cref="UsageException">A line is malformed.</exception>
-    public static Judgement Judge(string file, IEnumerable<Entry> history, CancellationToken cancellationToken)
+    public static HistoryCheckResult Judge(string file, IEnumerable<Entry> history, CancellationToken cancellationToken)
     {
         var nothing = LinearizabilityChecker.Check(History.Of([]), cancellation: cancellationToken);
         var (feeds, events, stretches) = (0, 0, 0);
@@ -33,28 +33,29 @@ internal static class WatchHistory
             cancellationToken.ThrowIfCancellationRequested();
             var entries = feed.ToList();
             var watches =
-                entries.Where(e => e is { Op: Watch, Outcome: Outcome.Completed }).Select(e => Stretch.Of(file, e))
+                entries.Where(e => e is { Op: Watch, Outcome: Outcome.Completed }).Select(e => WatchSegment.Of(file, e))
                     .Where(s => s.Through is not null).ToList();
             if (entries.LastOrDefault(e => e is { Op: Whole, Outcome: Outcome.Completed }) is not { } last)
-                return new Judgement(Verdict.Unknown,
+                return new HistoryCheckResult(Verdict.Unknown,
                     $"{Verdict.Unknown}: feed {feed.Key}: its whole history was not read", nothing);
-            var whole = Stretch.Of(file, last);
+            var whole = WatchSegment.Of(file, last);
             var wrong = WrongOf(whole, entries) ?? WrongOf(watches, whole);
             if (wrong is not null)
-                return new Judgement(Verdict.NotLinearizable, $"{Verdict.NotLinearizable}: feed {feed.Key}: {wrong}",
+                return new HistoryCheckResult(Verdict.NotLinearizable,
+                    $"{Verdict.NotLinearizable}: feed {feed.Key}: {wrong}",
                     nothing);
             feeds++;
             stretches += watches.Count;
             events += watches.Sum(w => w.Events.Count);
         }
 
-        return new Judgement(Verdict.Linearizable,
+        return new HistoryCheckResult(Verdict.Linearizable,
             string.Create(CultureInfo.InvariantCulture,
                 $"{Verdict.Linearizable}: {feeds} feeds, {stretches} watch segments with {events} events, all matching "
                 + $"the whole history"), nothing);
     }
 
-    private static string? WrongOf(Stretch whole, IReadOnlyList<Entry> entries)
+    private static string? WrongOf(WatchSegment whole, IReadOnlyList<Entry> entries)
     {
         for (var i = 1; i < whole.Events.Count; i++)
             if (whole.Events[i].Revision <= whole.Events[i - 1].Revision)
@@ -85,11 +86,11 @@ internal static class WatchHistory
         return null;
     }
 
-    private static string? WrongOf(IReadOnlyList<Stretch> watches, Stretch whole)
+    private static string? WrongOf(IReadOnlyList<WatchSegment> watches, WatchSegment whole)
     {
         foreach (var watch in watches.GroupBy(w => w.Watch))
         {
-            Stretch? before = null;
+            WatchSegment? before = null;
             foreach (var stretch in watch.OrderBy(s => s.Call))
             {
                 if (before is not null && stretch.From != before.Through)
@@ -112,21 +113,23 @@ internal static class WatchHistory
     }
 
     /// <summary>A write that a watch reported. A null value means that the key was deleted.</summary>
-    private sealed record Told(ulong Revision, string Key, string? Value);
+    private sealed record ReportedWrite(ulong Revision, string Key, string? Value);
 
     /// <summary>The events that a watch reported in one uninterrupted segment.</summary>
-    private sealed record Stretch(int Watch, ulong? From, ulong? Through, IReadOnlyList<Told> Events, long Call,
+    private sealed record WatchSegment(int Watch, ulong? From, ulong? Through, IReadOnlyList<ReportedWrite> Events,
+        long Call,
         long Return, int Line)
     {
-        public static Stretch Of(string file, Entry entry)
+        public static WatchSegment Of(string file, Entry entry)
         {
             try
             {
                 var found = entry.Out!.AsObject();
-                return new Stretch(found["watch"]!.GetValue<int>(), found["from"]?.GetValue<ulong>(),
+                return new WatchSegment(found["watch"]!.GetValue<int>(), found["from"]?.GetValue<ulong>(),
                     found["through"]?.GetValue<ulong>(),
                     [.. found["events"]!.AsArray().Select(
-                        e => new Told(e![0]!.GetValue<ulong>(), e[1]!.GetValue<string>(), e[2]?.GetValue<string>()))],
+                        e => new ReportedWrite(e![0]!.GetValue<ulong>(), e[1]!.GetValue<string>(),
+                        e[2]?.GetValue<string>()))],
                         entry.Call, entry.Return, entry.Line);
             }
             catch (Exception e) when (e is InvalidOperationException or NullReferenceException or FormatException

@@ -16,8 +16,8 @@ internal sealed class WatchWorkload : IWorkload
     private const int KeysOfFeed = 6;
     private static readonly string[] Feeds = ["a-feed/", "h-feed/", "p-feed/", "u-feed/"];
     private static readonly TimeSpan RestOfWriter = TimeSpan.FromMilliseconds(25);
-    private static readonly TimeSpan FinalPatience = TimeSpan.FromSeconds(60);
-    private readonly ConcurrentDictionary<Actor, Place> _places = new();
+    private static readonly TimeSpan FinalTimeout = TimeSpan.FromSeconds(60);
+    private readonly ConcurrentDictionary<Actor, FeedPosition> _places = new();
     private int _values;
     private int _watches;
 
@@ -29,7 +29,7 @@ internal sealed class WatchWorkload : IWorkload
     public async Task<bool> FinishAsync(Actor actor)
     {
         foreach (var feed in Feeds)
-            if (!await FinalReads.RepeatAsync(() => WholeAsync(actor, feed)).ConfigureAwait(false)) return false;
+            if (!await FinalReads.RepeatAsync(() => WholeAsync(actor, feed))) return false;
         return true;
     }
 
@@ -41,18 +41,17 @@ internal sealed class WatchWorkload : IWorkload
         {
             await actor.WriteAsync(feed, WatchHistory.Delete, key, async client =>
             {
-                var deleted = await client.DeleteAsync(key).ConfigureAwait(false);
+                var deleted = await client.DeleteAsync(key);
                 return deleted.Existed ? (JsonNode)deleted.Revision : null;
-            }).ConfigureAwait(false);
+            });
         }
         else
         {
             var value = Interlocked.Increment(ref _values).ToString(CultureInfo.InvariantCulture);
             await actor.WriteAsync(feed, WatchHistory.Put, new JsonArray(key, value),
-                async client => (await client.PutAsync(key, value).ConfigureAwait(false)).Revision)
-                .ConfigureAwait(false);
+                async client => (await client.PutAsync(key, value)).Revision);
         }
-        await Pace.RestAsync(actor, RestOfWriter, stop).ConfigureAwait(false);
+        await ThinkTime.RestAsync(actor, RestOfWriter, stop);
     }
 
     /// <summary>Runs one segment of a watch for up to a few seconds. The next step resumes the watch.</summary>
@@ -60,21 +59,21 @@ internal sealed class WatchWorkload : IWorkload
     {
         var place =
             _places.GetOrAdd(actor,
-                _ => new Place(Feeds[actor.Random.Next(Feeds.Length)], Interlocked.Increment(ref _watches), null,
+                _ => new FeedPosition(Feeds[actor.Random.Next(Feeds.Length)], Interlocked.Increment(ref _watches), null,
                     null));
         // Occasionally start a new watch instead of resuming.
         if (actor.Random.Next(12) == 0)
-            place = new Place(Feeds[actor.Random.Next(Feeds.Length)], Interlocked.Increment(ref _watches), null, null);
+            place = new FeedPosition(Feeds[actor.Random.Next(Feeds.Length)], Interlocked.Increment(ref _watches), null,
+                null);
         using var leave = CancellationTokenSource.CreateLinkedTokenSource(stop);
         leave.CancelAfter(TimeSpan.FromMilliseconds(200 + actor.Random.Next(4000)));
         await actor.ReadAsync(place.Feed, WatchHistory.Watch, async client =>
         {
-            var stretch = new Stretch(place);
+            var stretch = new WatchSegmentRecorder(place);
             try
             {
                 await foreach (var batch in client.WatchAsync(KvRange.Prefix(place.Feed),
-                    new KvWatchOptions { ResumeFrom = place.Token, Bookmarks = KvWatchBookmarks.Deliver }, leave.Token)
-                    .ConfigureAwait(false))
+                    new KvWatchOptions { ResumeFrom = place.Token, Bookmarks = KvWatchBookmarks.Deliver }, leave.Token))
                     stretch.Add(batch);
             }
             catch (OperationCanceledException) when (leave.IsCancellationRequested)
@@ -88,7 +87,7 @@ internal sealed class WatchWorkload : IWorkload
                 place = stretch.End;
             }
             return stretch.ToJson();
-        }).ConfigureAwait(false);
+        });
         _places[actor] = place;
     }
 
@@ -97,49 +96,48 @@ internal sealed class WatchWorkload : IWorkload
     {
         ulong last = 0;
         if (!await actor.WriteAsync(feed, WatchHistory.Put, new JsonArray(feed + "end", "end"),
-            async client => last = (await client.PutAsync(feed + "end", "end").ConfigureAwait(false)).Revision)
-            .ConfigureAwait(false))
+            async client => last = (await client.PutAsync(feed + "end", "end")).Revision))
             return false;
         var isWhole = true;
         var isAnswered = await actor.ReadAsync(feed, WatchHistory.Whole, async client =>
         {
-            using var patience = new CancellationTokenSource(FinalPatience);
-            var stretch = new Stretch(new Place(feed, 0, null, 0));
+            using var timeLimit = new CancellationTokenSource(FinalTimeout);
+            var stretch = new WatchSegmentRecorder(new FeedPosition(feed, 0, null, 0));
             try
             {
                 await foreach (var batch in client.WatchAsync(KvRange.Prefix(feed),
-                    new KvWatchOptions { FromRevision = 1 }, patience.Token).ConfigureAwait(false))
+                    new KvWatchOptions { FromRevision = 1 }, timeLimit.Token))
                 {
                     stretch.Add(batch);
                     if (batch.Revision >= last) break;
                 }
             }
-            catch (OperationCanceledException) when (patience.IsCancellationRequested)
+            catch (OperationCanceledException) when (timeLimit.IsCancellationRequested)
             {
                 // The history is incomplete, so the caller retries.
                 isWhole = false;
             }
             return stretch.ToJson();
-        }).ConfigureAwait(false);
+        });
         return isAnswered && isWhole;
     }
 
     /// <summary>The position of a watch. The revision is null until the watch has started.</summary>
-    private sealed record Place(string Feed, int Watch, KvResumeToken? Token, ulong? Revision);
+    private sealed record FeedPosition(string Feed, int Watch, KvResumeToken? Token, ulong? Revision);
 
-    private sealed class Stretch
+    private sealed class WatchSegmentRecorder
     {
         private readonly JsonArray _events = [];
         private readonly int _watch;
         private ulong? _from;
 
-        public Stretch(Place start)
+        public WatchSegmentRecorder(FeedPosition start)
         {
             (_watch, _from) = (start.Watch, start.Revision);
             End = start;
         }
 
-        public Place End { get; private set; }
+        public FeedPosition End { get; private set; }
 
         public bool HasBegun => End.Revision is not null;
 

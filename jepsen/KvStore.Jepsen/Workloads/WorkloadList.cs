@@ -9,7 +9,7 @@ namespace KvStore.Jepsen.Workloads;
 /// <param name="Begin">Creates the workload instance for one run.</param>
 /// <param name="Judge">Checks a recorded history. It reads a file, so that old histories can be checked again.</param>
 internal sealed record WorkloadKind(string Name, string Summary, Func<IWorkload> Begin,
-    Func<string, CancellationToken, Judgement> Judge)
+    Func<string, CancellationToken, HistoryCheckResult> Judge)
 {
     /// <summary>
     /// Whether calls may block on other clients, for example while waiting for a lock. Their latency then says nothing
@@ -26,17 +26,19 @@ internal static class WorkloadList
 {
     public static IReadOnlyList<WorkloadKind> All { get; } =
     [
-        new("register", "puts, gets and deletes on a few keys", () => new RegisterWorkload(), Judgement.ByChecker),
-        new("cas", "compare-and-swaps, puts and gets on a few keys", () => new CasWorkload(), Judgement.ByChecker),
+        new("register", "puts, gets and deletes on a few keys", () =>
+            new RegisterWorkload(), HistoryCheckResult.ByChecker),
+        new("cas", "compare-and-swaps, puts and gets on a few keys", () =>
+            new CasWorkload(), HistoryCheckResult.ByChecker),
         new("counter", "increments and gets of a few counters", () => new CounterWorkload(), CounterHistory.Judge),
         new("bank", "transactional transfers between accounts, and atomic reads of all accounts",
-            () => new BankWorkload(), Judgement.ByChecker),
+            () => new BankWorkload(), HistoryCheckResult.ByChecker),
         new("append", "transactional appends to lists, and atomic reads of all lists",
-            () => new AppendWorkload(), Judgement.ByChecker),
+            () => new AppendWorkload(), HistoryCheckResult.ByChecker),
         new("cross-bank", "transfers across ranges, and snapshots that must have the exact total",
             () => new CrossBankWorkload(), BankHistory.Judge),
         new("cross-append", "appends to lists across ranges, mixed with snapshots and plain gets and puts",
-            () => new CrossAppendWorkload(), Judgement.ByListAppend),
+            () => new CrossAppendWorkload(), HistoryCheckResult.ByListAppend),
         new("hot-keys", "concurrent transactions of each client that increment the same two keys",
             () => new HotKeyWorkload(), HotKeyHistory.Judge),
         new("write-skew", "transactions that read flags in all ranges and change one of them",

@@ -19,35 +19,37 @@ public static class AnomalyFinder
     {
         ArgumentNullException.ThrowIfNull(operations);
         if (operations.Count > OperationsMax) return [];
-        var versions = Versions.Of(operations);
+        var versions = ValueOrigins.Of(operations);
         var graph = DependencyGraph.Of(versions);
         var lost = LostUpdate(versions);
         Anomaly?[] found =
         [
-            FirstCircle(graph, AnomalyKind.DirtyWrite, Dependency.WriteWrite, kind => kind == Dependency.WriteWrite),
+            FindCycleAnomaly(graph, AnomalyKind.DirtyWrite, Dependency.WriteWrite, kind =>
+                kind == Dependency.WriteWrite),
             DirtyRead(versions),
-            FirstCircle(graph, AnomalyKind.CircularFlow, Dependency.WriteRead, kind => kind != Dependency.ReadWrite),
+            FindCycleAnomaly(graph, AnomalyKind.CircularFlow, Dependency.WriteRead, kind =>
+                kind != Dependency.ReadWrite),
             lost,
             .. Skews(graph, lost),
         ];
         return [.. found.OfType<Anomaly>()];
     }
 
-    private static Anomaly? FirstCircle(DependencyGraph graph, AnomalyKind name, Dependency with,
+    private static Anomaly? FindCycleAnomaly(DependencyGraph graph, AnomalyKind name, Dependency with,
         Func<Dependency, bool> uses) =>
-        graph.Edges.Where(e => e.Kind == with).Select(e => graph.Circle(e, uses)).OfType<List<Edge>>()
+        graph.Edges.Where(e => e.Kind == with).Select(e => graph.FindShortestCycle(e, uses)).OfType<List<Edge>>()
             .MinBy(c => c.Count) is { } circle ? Describe(name, circle) : null;
 
-    private static Anomaly? DirtyRead(Versions versions)
+    private static Anomaly? DirtyRead(ValueOrigins versions)
     {
         foreach (var reader in versions.Committed)
         {
             foreach (var (key, value) in reader.Reads)
             {
                 if (!versions.TryFind(key, value, out var origin) || origin.Writer == reader
-                    || origin.Fate == Versions.Fate.Left)
+                    || origin.Fate == ValueOrigins.WriteStatus.Left)
                     continue;
-                var why = origin.Fate == Versions.Fate.Failed
+                var why = origin.Fate == ValueOrigins.WriteStatus.Failed
                     ? "it failed, though its value was read by"
                     : "it overwrote this value before it committed, but the value was read by";
                 return new Anomaly(AnomalyKind.DirtyRead, [origin.Writer.Operation, reader.Operation], [why]);
@@ -56,9 +58,9 @@ public static class AnomalyFinder
         return null;
     }
 
-    private static Anomaly? LostUpdate(Versions versions)
+    private static Anomaly? LostUpdate(ValueOrigins versions)
     {
-        var updates = new Dictionary<(string Key, Value Read), Footprint>();
+        var updates = new Dictionary<(string Key, Value Read), ReadWriteSet>();
         foreach (var footprint in versions.Committed)
         {
             foreach (var (key, value) in footprint.Reads)
@@ -81,11 +83,11 @@ public static class AnomalyFinder
     {
         var missed = graph.Edges.Where(e => e.Kind == Dependency.ReadWrite).ToList();
         var single =
-            missed.Select(e => graph.Circle(e, kind => kind != Dependency.ReadWrite)).OfType<List<Edge>>()
+            missed.Select(e => graph.FindShortestCycle(e, kind => kind != Dependency.ReadWrite)).OfType<List<Edge>>()
                 .Where(c => !IsOf(lost, c)).MinBy(c => c.Count);
         yield return single is null ? null : Describe(AnomalyKind.ReadSkew, single);
-        var more = missed.Where(e => graph.Circle(e, kind => kind != Dependency.ReadWrite) is null)
-            .Select(e => graph.Circle(e, _ => true)).OfType<List<Edge>>()
+        var more = missed.Where(e => graph.FindShortestCycle(e, kind => kind != Dependency.ReadWrite) is null)
+            .Select(e => graph.FindShortestCycle(e, _ => true)).OfType<List<Edge>>()
             .Where(c => !IsOf(lost, c) && c.Count(e => e.Kind == Dependency.ReadWrite) > 1).ToList();
         var write = more.Where(c => !IsPhantom(c)).MinBy(c => c.Count);
         yield return write is null ? null : Describe(AnomalyKind.WriteSkew, write);

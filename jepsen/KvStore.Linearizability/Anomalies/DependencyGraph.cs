@@ -11,7 +11,7 @@ internal enum Dependency
     ReadWrite,
 }
 
-internal readonly record struct Edge(Footprint From, Footprint To, Dependency Kind, string Key, Value Before,
+internal readonly record struct Edge(ReadWriteSet From, ReadWriteSet To, Dependency Kind, string Key, Value Before,
     Value After)
 {
     public string Reason => Kind switch
@@ -27,15 +27,15 @@ internal readonly record struct Edge(Footprint From, Footprint To, Dependency Ki
 /// <summary>The direct serialization graph of the committed operations.</summary>
 internal sealed class DependencyGraph
 {
-    private readonly Dictionary<Footprint, List<Edge>> _edges = [];
+    private readonly Dictionary<ReadWriteSet, List<Edge>> _edges = [];
 
     public IEnumerable<Edge> Edges => _edges.Values.SelectMany(e => e);
 
-    public static DependencyGraph Of(Versions versions)
+    public static DependencyGraph Of(ValueOrigins versions)
     {
         var graph = new DependencyGraph();
         var orders = new SortedDictionary<string, VersionOrder>(StringComparer.Ordinal);
-        var readers = new Dictionary<(string Key, Value Value), List<Footprint>>();
+        var readers = new Dictionary<(string Key, Value Value), List<ReadWriteSet>>();
         foreach (var footprint in versions.Committed)
         {
             foreach (var (key, value) in footprint.Reads.Where(r => versions.IsTraceable(r.Key)))
@@ -74,10 +74,10 @@ internal sealed class DependencyGraph
     /// Returns the shortest cycle that starts with the given edge and otherwise uses only the allowed kinds of edges,
     /// or null if there is none.
     /// </summary>
-    public List<Edge>? Circle(Edge edge, Func<Dependency, bool> uses)
+    public List<Edge>? FindShortestCycle(Edge edge, Func<Dependency, bool> uses)
     {
-        var came = new Dictionary<Footprint, Edge> { [edge.To] = edge };
-        var queue = new Queue<Footprint>([edge.To]);
+        var came = new Dictionary<ReadWriteSet, Edge> { [edge.To] = edge };
+        var queue = new Queue<ReadWriteSet>([edge.To]);
         while (queue.TryDequeue(out var at))
         {
             if (at == edge.From) return Trace(edge, came);
@@ -87,7 +87,7 @@ internal sealed class DependencyGraph
         return null;
     }
 
-    private static List<Edge> Trace(Edge first, Dictionary<Footprint, Edge> came)
+    private static List<Edge> Trace(Edge first, Dictionary<ReadWriteSet, Edge> came)
     {
         var circle = new List<Edge>();
         for (var at = first.From; at != first.To; at = came[at].From) circle.Add(came[at]);

@@ -9,13 +9,13 @@ namespace KvStore.Linearizability.Anomalies;
 /// </remarks>
 internal sealed class VersionOrder
 {
-    private sealed class Times
+    private sealed class AccessTimes
     {
         public long FirstReturn { get; set; } = long.MaxValue;
         public long LastCall { get; set; } = long.MinValue;
     }
 
-    private readonly Dictionary<Value, Times> _times = [];
+    private readonly Dictionary<Value, AccessTimes> _times = [];
     private readonly HashSet<(Value Before, Value After)> _pairs = [];
 
     /// <summary>
@@ -24,7 +24,7 @@ internal sealed class VersionOrder
     /// </summary>
     public void Touched(Value value, Operation by)
     {
-        if (!_times.TryGetValue(value, out var times)) _times[value] = times = new Times();
+        if (!_times.TryGetValue(value, out var times)) _times[value] = times = new AccessTimes();
         times.LastCall = Math.Max(times.LastCall, by.Call);
         if (by.Outcome == Outcome.Completed && by.Return is { } at) times.FirstReturn = Math.Min(times.FirstReturn, at);
     }

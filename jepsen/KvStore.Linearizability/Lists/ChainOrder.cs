@@ -8,7 +8,7 @@ namespace KvStore.Linearizability.Lists;
 /// called. Then the writer and the readers of A's last version precede the writer of B's first version.
 /// </remarks>
 internal sealed class ChainOrder(OperationGraph graph, IReadOnlyList<Operation> operations, VersionTable versions,
-    Observations observations)
+    ListObservations observations)
 {
     private readonly Chain?[] _chainOfVersion = new Chain?[versions.All.Count];
 

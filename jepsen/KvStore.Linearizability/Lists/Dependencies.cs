@@ -4,7 +4,7 @@ namespace KvStore.Linearizability.Lists;
 internal static class Dependencies
 {
     public static OperationGraph Build(IReadOnlyList<Operation> operations, VersionTable versions,
-        Observations observations)
+        ListObservations observations)
     {
         var graph = new OperationGraph(operations.Count);
         foreach (var version in versions.All)
@@ -26,7 +26,7 @@ internal static class Dependencies
 
     /// <summary>An operation of unknown outcome may take effect at any later time, so it precedes nothing.</summary>
     private static void AddRealTime(OperationGraph graph, IReadOnlyList<Operation> operations,
-        Observations observations)
+        ListObservations observations)
     {
         var completed = Enumerable.Range(0, operations.Count)
             .Where(index => operations[index].Outcome == Outcome.Completed).ToArray();

@@ -27,8 +27,8 @@ public static class ListAppendChecker
         var versions = new VersionTable(operations);
         if (versions.Obstacle is { } obstacle) return new ListAppendResult(history, [], obstacle);
 
-        var findings = new Findings(operations);
-        var observations = new Observations(operations, versions, findings);
+        var findings = new AnomalyCollector(operations);
+        var observations = new ListObservations(operations, versions, findings);
         observations.Collect(cancellation);
         var graph = Dependencies.Build(operations, versions, observations);
         foreach (var cycle in new CycleSearch(graph, operations, cancellation).Find())

@@ -14,11 +14,11 @@ internal sealed class CheckLimits(CheckOptions options, CancellationToken cancel
 
     /// <summary>Returns the limit that has been reached, or null. Call it before each slice of search steps.</summary>
     /// <exception cref="OperationCanceledException">The check was cancelled.</exception>
-    public UnresolvedReason? Reached()
+    public UndecidedReason? Reached()
     {
         cancellation.ThrowIfCancellationRequested();
-        if (Steps >= options.StepsMax) return UnresolvedReason.Steps;
-        return options.TimeMax is { } time && Stopwatch.GetElapsedTime(_started) >= time ? UnresolvedReason.Time : null;
+        if (Steps >= options.StepsMax) return UndecidedReason.Steps;
+        return options.TimeMax is { } time && Stopwatch.GetElapsedTime(_started) >= time ? UndecidedReason.Time : null;
     }
 
     /// <summary>Returns the requested number of steps, capped at the number that the step limit still allows.</summary>

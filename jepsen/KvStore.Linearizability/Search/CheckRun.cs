@@ -14,7 +14,7 @@ internal sealed class CheckRun
     private readonly History _history;
     private readonly CheckLimits _limits;
     private readonly MemoryBudget _budget;
-    private readonly List<Unresolved> _unresolved = [];
+    private readonly List<UndecidedKeys> _unresolved = [];
     private readonly Queue<ComponentCheck> _open;
     private readonly int _componentCount;
     private Violation? _violation;
@@ -36,7 +36,7 @@ internal sealed class CheckRun
             var limit = _limits.Reached();
             if (component.IsGivenUp) continue;
             if (component.OperationCount > ComponentPlan.OperationsMax)
-                GiveUp(component, UnresolvedReason.TooManyOperations);
+                GiveUp(component, UndecidedReason.TooManyOperations);
             else if (limit is not null) GiveUp(component, limit.Value);
             else RunSlice(component);
         }
@@ -83,7 +83,7 @@ internal sealed class CheckRun
             catch (MemoryBudgetException)
             {
                 var heaviest = _open.Append(component).Where(c => !c.IsGivenUp).MaxBy(c => c.MemoryHeld)!;
-                GiveUp(heaviest, UnresolvedReason.Memory);
+                GiveUp(heaviest, UndecidedReason.Memory);
                 if (heaviest == component) return SearchStatus.Running;
             }
             finally
@@ -93,11 +93,11 @@ internal sealed class CheckRun
         }
     }
 
-    private void GiveUp(ComponentCheck component, UnresolvedReason reason)
+    private void GiveUp(ComponentCheck component, UndecidedReason reason)
     {
         var isLarge = component.MemoryHeld > CollectedAtBytes;
         component.GiveUp();
-        _unresolved.Add(new Unresolved(component.Keys, reason));
+        _unresolved.Add(new UndecidedKeys(component.Keys, reason));
         // Reclaim the abandoned component's memory before the other components allocate more.
         if (isLarge) GC.Collect();
     }

@@ -73,7 +73,7 @@ internal sealed class ComponentCheck(History history, Component component, Memor
         var failed = _search!;
         Invariant.That(failed.Furthest < plan.CompletedCount);
         string[] states = [.. failed.FurthestStates.Select(failed.Model.Describe)];
-        var (furthest, cut) = (failed.Furthest, default(UnresolvedReason?));
+        var (furthest, cut) = (failed.Furthest, default(UndecidedReason?));
         Close();
         if (failed.Model is RegisterModel { IsList: true })
         {
@@ -101,7 +101,7 @@ internal sealed class ComponentCheck(History history, Component component, Memor
     /// longest read, but that read may itself be the invalid one. This method therefore runs a binary search over
     /// prefixes of the history, each of which uses only its own reads.
     /// </summary>
-    private (int Furthest, UnresolvedReason? Cut) FurthestOfList(int reached, CheckLimits limits)
+    private (int Furthest, UndecidedReason? Cut) FurthestOfList(int reached, CheckLimits limits)
     {
         var (low, high) = (reached, _plan!.CompletedCount);
         while (high - low > 1)
@@ -120,7 +120,7 @@ internal sealed class ComponentCheck(History history, Component component, Memor
     /// Searches for a valid order of the first <paramref name="goal"/> operations to return. The returned search is
     /// null if no such order exists or a limit was reached.
     /// </summary>
-    private (ComponentSearch? Found, UnresolvedReason? Cut) Reach(int goal, CheckLimits limits)
+    private (ComponentSearch? Found, UndecidedReason? Cut) Reach(int goal, CheckLimits limits)
     {
         try
         {
@@ -136,7 +136,7 @@ internal sealed class ComponentCheck(History history, Component component, Memor
         }
         catch (MemoryBudgetException)
         {
-            return (null, UnresolvedReason.Memory);
+            return (null, UndecidedReason.Memory);
         }
     }
 
@@ -157,7 +157,7 @@ internal sealed class ComponentCheck(History history, Component component, Memor
     {
         if (component.HasTransactions) return new TransactionModel(_plan!, _memory);
         var register = new RegisterModel(_plan!, _memory);
-        if (register.IsList) register.AimAt(_plan!, goal);
+        if (register.IsList) register.PruneForGoal(_plan!, goal);
         return register;
     }
 }

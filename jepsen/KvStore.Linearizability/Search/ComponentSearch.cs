@@ -133,7 +133,7 @@ internal sealed class ComponentSearch
                     TryUnknown();
                     break;
                 default:
-                    if (!TryRetreat()) return SearchStatus.Exhausted;
+                    if (!TryBacktrack()) return SearchStatus.Exhausted;
                     break;
             }
         }
@@ -234,7 +234,7 @@ internal sealed class ComponentSearch
     /// Backtracks to the last choice and continues with the next alternative. Returns false if no choice is left to
     /// undo.
     /// </summary>
-    private bool TryRetreat()
+    private bool TryBacktrack()
     {
         while (_depth > 0)
         {

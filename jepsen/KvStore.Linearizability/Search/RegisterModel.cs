@@ -42,7 +42,7 @@ internal sealed class RegisterModel : IModel
     /// Prunes the states of a list by using the longest read among the first <paramref name="goal"/> operations to
     /// return. Those are the reads that the search must linearize.
     /// </summary>
-    public void AimAt(ComponentPlan plan, int goal)
+    public void PruneForGoal(ComponentPlan plan, int goal)
     {
         Invariant.That(IsList);
         var (longest, length) = (ValueTable.Absent, -1);

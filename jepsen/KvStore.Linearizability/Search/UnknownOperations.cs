@@ -22,7 +22,7 @@ internal sealed class UnknownOperations
         _calls = new long[_numbers.Length];
         _alikeBefore = new int[_numbers.Length];
         _used = new ulong[(_numbers.Length + 63) / 64];
-        var last = new Dictionary<int, int>(new Alike(model));
+        var last = new Dictionary<int, int>(new SameEffectComparer(model));
         for (var i = 0; i < _numbers.Length; i++)
         {
             _calls[i] = plan.Operations[_numbers[i]].Call;
@@ -48,7 +48,7 @@ internal sealed class UnknownOperations
 
     private bool IsUsed(int index) => (_used[index >> 6] & (1UL << index)) != 0;
 
-    private sealed class Alike(IModel model) : IEqualityComparer<int>
+    private sealed class SameEffectComparer(IModel model) : IEqualityComparer<int>
     {
         public bool Equals(int left, int right) => model.AreAlike(left, right);
 

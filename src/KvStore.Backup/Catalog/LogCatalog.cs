@@ -15,13 +15,13 @@ internal sealed class LogCatalog
     }
 
     /// <summary>Every log, oldest first, with its last readable segment or null.</summary>
-    public List<(LogFolder Log, LogSegment? Last)> Logs { get; } = [];
+    public List<(LogFolder Log, SegmentManifest? Last)> Logs { get; } = [];
 
     /// <summary>The recovery windows, ordered by the start of their full backups.</summary>
     public List<RecoveryWindow> Windows { get; private set; } = [];
 
     /// <summary>The log that a continuous backup would resume, or null if no log has a readable segment.</summary>
-    public (LogFolder Log, LogSegment Last)? Newest =>
+    public (LogFolder Log, SegmentManifest Last)? Newest =>
         Logs.FindLast(log => log.Last is not null) is (var folder, { } last) ? (folder, last) : null;
 
     /// <param name="storage">The backup location.</param>

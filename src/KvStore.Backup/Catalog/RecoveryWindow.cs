@@ -9,7 +9,7 @@ namespace KvStore.Backup.Catalog;
 /// <param name="First">The number of the first segment that a restore needs.</param>
 /// <param name="Last">The last segment before the end of the log or a gap.</param>
 /// <param name="From">The first recovery point, which is after all writes in the full backup.</param>
-internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long First, LogSegment Last, long From)
+internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long First, SegmentManifest Last, long From)
 {
     /// <summary>The last recovery point. It precedes <see cref="From"/> just after the full backup finishes.</summary>
     public long Until => Last.Until;
@@ -20,13 +20,14 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
             .DistinctBy(window => (window.Log.Name, window.Last.Number))];
 
     /// <summary>Whether the log, up to this segment, contains every write that the full backup contains.</summary>
-    public static bool HasReached(LogSegment segment, BackupManifest full) =>
+    public static bool HasReached(SegmentManifest segment, BackupManifest full) =>
         segment.Written >= full.Started && segment.Written >= full.Finished
         && !(segment.Definitions?.LastId < full.Definitions?.LastId)
         && Pairs(segment, full).All(pair => pair.Log.Through >= pair.Full.Revision && pair.Log.Second > 0);
 
     /// <summary>Returns null if the consecutive segments from first to last do not continue the backup.</summary>
-    public static async Task<RecoveryWindow?> FindAsync(StoredBackup backup, LogFolder log, long first, LogSegment last,
+    public static async Task<RecoveryWindow?> FindAsync(StoredBackup backup, LogFolder log, long first,
+        SegmentManifest last,
         CancellationToken cancellationToken)
     {
         var full = backup.Manifest;
@@ -46,11 +47,11 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
             || RangeLayouts.AreComparable(reached.Ranges, full.Ranges)
             ? new RecoveryWindow(backup, log, needed.Number, last, reached.Latest + 1) : null;
 
-        bool IsNeeded(LogSegment segment) =>
+        bool IsNeeded(SegmentManifest segment) =>
             segment.Written >= full.Started || segment.Definitions?.LastId > full.Definitions?.LastId
             || Pairs(segment, full).Any(pair => pair.Log.Through > pair.Full.Revision);
     }
 
-    private static IEnumerable<(LogRange Log, BackupRange Full)> Pairs(LogSegment segment, BackupManifest full) =>
+    private static IEnumerable<(LogRange Log, BackupRange Full)> Pairs(SegmentManifest segment, BackupManifest full) =>
         RangeLayouts.Overlaps(segment.Ranges, full.Ranges);
 }

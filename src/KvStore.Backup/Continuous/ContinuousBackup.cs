@@ -24,7 +24,7 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
     private (Task<StoredBackup?> Task, CancellationTokenSource Cancellation)? _fullBackup;
 
     /// <summary>The last segment of a log whose files were lost, until a new log has replaced it.</summary>
-    private LogSegment? _abandoned;
+    private SegmentManifest? _abandoned;
 
     /// <summary>
     /// Runs until it is cancelled. A failure of the first step is fatal, because it usually indicates a configuration

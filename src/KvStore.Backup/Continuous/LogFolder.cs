@@ -61,12 +61,12 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
         Files.HasAsync(ManifestName(number), cancellationToken);
 
     /// <exception cref="KvBackupException">The manifest is missing or corrupt, or the key is wrong.</exception>
-    public async Task<LogSegment> ReadAsync(long number, CancellationToken cancellationToken)
+    public async Task<SegmentManifest> ReadAsync(long number, CancellationToken cancellationToken)
     {
         try
         {
             var segment =
-                await Files.ReadSealedAsync(ManifestName(number), BackupJson.Default.LogSegment, userKey,
+                await Files.ReadSealedAsync(ManifestName(number), BackupJson.Default.SegmentManifest, userKey,
                     cancellationToken).ConfigureAwait(false);
             return segment.Number == number ? segment : throw OutOfSequence(number);
         }
@@ -79,9 +79,9 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
 
     /// <summary>Verifies the checksums of segments, and that each one continues the previous one.</summary>
     /// <exception cref="KvBackupException">A segment is missing, corrupt or out of sequence.</exception>
-    public async Task<List<LogSegment>> CheckAsync(long first, long last, CancellationToken cancellationToken)
+    public async Task<List<SegmentManifest>> CheckAsync(long first, long last, CancellationToken cancellationToken)
     {
-        var segments = new List<LogSegment>();
+        var segments = new List<SegmentManifest>();
         for (var next = first; next <= last; next += ConcurrentReads)
         {
             var reads = Enumerable.Range(0, (int)Math.Min(ConcurrentReads, last - next + 1))
@@ -94,7 +94,7 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
         }
         return segments;
 
-        async Task<LogSegment> CheckOneAsync(long number)
+        async Task<SegmentManifest> CheckOneAsync(long number)
         {
             var segment = await ReadAsync(number, cancellationToken).ConfigureAwait(false);
             await Files.ReadFileAsync(segment.File, cancellationToken).ConfigureAwait(false);
@@ -106,7 +106,8 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
     /// Finds the first segment that satisfies a condition, by binary search. The condition must hold for
     /// <paramref name="last"/> and for every segment after one that satisfies it.
     /// </summary>
-    public async Task<LogSegment> SearchAsync(long first, LogSegment last, Func<LogSegment, bool> condition,
+    public async Task<SegmentManifest> SearchAsync(long first, SegmentManifest last, Func<SegmentManifest,
+        bool> condition,
         CancellationToken cancellationToken)
     {
         while (first < last.Number)
@@ -119,9 +120,9 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
     }
 
     /// <summary>Writes the manifest of a segment, which makes the segment part of the log.</summary>
-    public Task AppendAsync(LogSegment segment, BackupKey? key, CancellationToken cancellationToken) =>
+    public Task AppendAsync(SegmentManifest segment, BackupKey? key, CancellationToken cancellationToken) =>
         storage.CreateAsync($"{Name}/{ManifestName(segment.Number)}",
-            ManifestEnvelope.Seal(segment, BackupJson.Default.LogSegment, key), cancellationToken);
+            ManifestEnvelope.Seal(segment, BackupJson.Default.SegmentManifest, key), cancellationToken);
 
     /// <summary>
     /// Deletes the segments before the given number. It starts with the oldest segment and deletes each manifest before

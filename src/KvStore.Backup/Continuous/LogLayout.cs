@@ -10,7 +10,7 @@ namespace KvStore.Backup.Continuous;
 /// <param name="Keyspaces">The keyspaces, with the drops that no segment has recorded yet.</param>
 internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
 {
-    public static LogLayout After(LogSegment stored) =>
+    public static LogLayout After(SegmentManifest stored) =>
         new(stored.Ranges, stored.Definitions is { } set ? set with { Dropped = [] } : null);
 
     /// <summary>
@@ -23,7 +23,8 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
     /// <param name="warn">Receives a warning for each dropped keyspace whose last writes are lost.</param>
     /// <returns>Null if the ranges of the map cannot continue the log.</returns>
     /// <exception cref="KvUnavailableException">The map is older than the positions.</exception>
-    public LogLayout? Follow(KvClusterMap map, IReadOnlyList<string>? selected, LogSegment last, Action<string> warn)
+    public LogLayout? Follow(KvClusterMap map, IReadOnlyList<string>? selected, SegmentManifest last,
+        Action<string> warn)
     {
         var (places, saved) = (RangeSelection.Of(map, selected), Ranges);
         var next = KeyspaceSet.Of(map, places, isComplete: selected is null);
@@ -76,7 +77,7 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
     /// <summary>
     /// Returns the drops since the previous map, including those of keyspaces that were also created since then.
     /// </summary>
-    private IEnumerable<StoredDrop> FindDrops(KvClusterMap map, List<StoredKeyspace> live, LogSegment last)
+    private IEnumerable<StoredDrop> FindDrops(KvClusterMap map, List<StoredKeyspace> live, SegmentManifest last)
     {
         var gone = Keyspaces!.Live.Where(known => !live.Exists(keyspace => keyspace.Id == known.Id))
             .Select(known => (known.Id, known.Name))

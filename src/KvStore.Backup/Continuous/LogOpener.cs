@@ -21,10 +21,10 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
     /// <exception cref="KvBackupException">
     /// The key or a keyspace is wrong, the cluster version is too low, or the location belongs to another cluster.
     /// </exception>
-    public Task<OpenedLog> OpenAsync(LogSegment? abandoned, CancellationToken cancellationToken) =>
-        CurrentMap.UseAsync(cluster, time, map => OpenAsync(map, abandoned, cancellationToken), cancellationToken);
+    public Task<OpenedLog> OpenAsync(SegmentManifest? abandoned, CancellationToken cancellationToken) =>
+        ClusterMapRetry.UseAsync(cluster, time, map => OpenAsync(map, abandoned, cancellationToken), cancellationToken);
 
-    private async Task<OpenedLog> OpenAsync(KvClusterMap map, LogSegment? abandoned,
+    private async Task<OpenedLog> OpenAsync(KvClusterMap map, SegmentManifest? abandoned,
         CancellationToken cancellationToken)
     {
         RequiredClusterVersion.Require(map, "continuous backup");
@@ -70,7 +70,7 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
     }
 
     /// <summary>Starts a log, which inherits the hold's name and the retention period from the previous log.</summary>
-    private async Task<OpenedLog> BeginAsync(KvClusterMap map, List<KvRangePlace> ranges, LogSegment? previous,
+    private async Task<OpenedLog> BeginAsync(KvClusterMap map, List<KvRangePlace> ranges, SegmentManifest? previous,
         ulong run, CancellationToken cancellationToken)
     {
         await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
@@ -89,7 +89,7 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
             });
         }
         var (now, key) = (time.GetUtcNow(), userKey is null ? null : BackupKey.Generate(userKey));
-        var origin = new LogSegment(BackupFormat.Current, map.ClusterId, hold.Name, hold.Log, now, key?.Wrapped,
+        var origin = new SegmentManifest(BackupFormat.Current, map.ClusterId, hold.Name, hold.Log, now, key?.Wrapped,
             previous?.PromisedSeconds ?? 0, Number: 0, now, starts, new BackupFile("", 0, 0, 0, ""))
         {
             Definitions = definitions,

@@ -40,7 +40,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     public LogFolder Folder => log.Folder;
 
     /// <summary>The last stored segment. The retention hold never advances beyond it.</summary>
-    public LogSegment Last { get; private set; } = log.Last;
+    public SegmentManifest Last { get; private set; } = log.Last;
 
     /// <summary>
     /// Whether the log has a full backup. Until it does, nothing is restorable, and no recovery point is reported to
@@ -144,7 +144,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         _unheld.Clear();
     }
 
-    private void Adopt(LogSegment stored)
+    private void Adopt(SegmentManifest stored)
     {
         schedule.RecordStored(Last, stored);
         (Last, _saved) = (stored, LogLayout.After(stored));

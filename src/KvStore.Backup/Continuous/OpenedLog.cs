@@ -11,7 +11,7 @@ namespace KvStore.Backup.Continuous;
 /// <param name="Key">The data key of the log.</param>
 /// <param name="Hold">Identifies the retention hold and this process to the cluster.</param>
 /// <param name="Map">The cluster map.</param>
-internal sealed record OpenedLog(LogFolder Folder, LogSegment Last, BackupKey? Key, KvHistoryHold Hold,
+internal sealed record OpenedLog(LogFolder Folder, SegmentManifest Last, BackupKey? Key, KvHistoryHold Hold,
     KvClusterMap Map)
 {
     /// <summary>The keyspaces that the user has selected, or null for all.</summary>
@@ -21,7 +21,7 @@ internal sealed record OpenedLog(LogFolder Folder, LogSegment Last, BackupKey? K
     /// Returns the retention hold to request after the given segment. A log of format 1 can follow a split only after
     /// it has stored the bounds of its ranges.
     /// </summary>
-    public KvHistoryHold HoldAfter(LogSegment last) => Hold with
+    public KvHistoryHold HoldAfter(SegmentManifest last) => Hold with
     {
         FollowsMoves = RangeLayouts.HasBounds(last.Ranges), FollowsKeyspaces = last.Definitions is { IsComplete: true },
     };

@@ -28,14 +28,14 @@ internal sealed class RestorabilityMonitor(IBackupStorage storage, TimeProvider 
     public void Adopt(StoredBackup backup) => (Base, _nextAudit) = (backup, time.GetUtcNow().AddMinutes(1));
 
     /// <summary>Looks for the first recovery point, once the log has a full backup.</summary>
-    public async Task FindFirstRecoveryPointAsync(LogSegment last, CancellationToken cancellationToken)
+    public async Task FindFirstRecoveryPointAsync(SegmentManifest last, CancellationToken cancellationToken)
     {
         if (Base is not null && RestorableFrom is null)
             await AuditAsync(last, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Returns a description of the loss if the end of the log cannot be restored any more.</summary>
-    public async Task<string?> FindLossAsync(LogFolder log, LogSegment last, CancellationToken cancellationToken)
+    public async Task<string?> FindLossAsync(LogFolder log, SegmentManifest last, CancellationToken cancellationToken)
     {
         if (last.Number > 0 && !await log.HasAsync(last.Number, cancellationToken).ConfigureAwait(false))
             return $"{log.Files.PathOf(LogFolder.ManifestName(last.Number))} has disappeared";
@@ -49,7 +49,7 @@ internal sealed class RestorabilityMonitor(IBackupStorage storage, TimeProvider 
 
     /// <summary>Looks for full backups with all their files that the log continues up to its last segment.</summary>
     /// <returns>Whether there is such a backup. The newest one becomes <see cref="Base"/>.</returns>
-    public async Task<bool> AuditAsync(LogSegment last, CancellationToken cancellationToken)
+    public async Task<bool> AuditAsync(SegmentManifest last, CancellationToken cancellationToken)
     {
         var backups = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
         var logs = await LogCatalog.ReadAsync(storage, backups.Finished, cancellationToken).ConfigureAwait(false);

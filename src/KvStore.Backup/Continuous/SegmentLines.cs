@@ -49,7 +49,8 @@ internal sealed class SegmentLines
     /// before the given second.
     /// </summary>
     /// <exception cref="KvBackupException">The content is invalid.</exception>
-    public static SegmentLines Read(BackupFileContent content, BackupKey? key, LogSegment segment, BackupManifest full,
+    public static SegmentLines Read(BackupFileContent content, BackupKey? key, SegmentManifest segment,
+        BackupManifest full,
         Func<LogRange, RecoveryCut> cutOf, long usersBefore)
     {
         var bases = RangeLayouts.Overlaps(segment.Ranges, full.Ranges).ToLookup(pair => pair.One, pair => pair.Other);

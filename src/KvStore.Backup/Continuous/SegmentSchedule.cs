@@ -26,11 +26,11 @@ internal sealed class SegmentSchedule(TimeSpan idleInterval, TimeProvider time)
     public void Request() => _isRequested = true;
 
     /// <summary>Whether <paramref name="next"/> must be stored although it has no changes.</summary>
-    public bool IsDue(LogSegment last, LogSegment next) =>
+    public bool IsDue(SegmentManifest last, SegmentManifest next) =>
         _isRequested || time.GetElapsedTime(_lastStored) >= idleInterval
         || (last.Until < _wantedRecoveryPoint && next.Until > last.Until);
 
-    public void RecordStored(LogSegment previous, LogSegment stored)
+    public void RecordStored(SegmentManifest previous, SegmentManifest stored)
     {
         var hasWrites = stored.File.Keys > 0;
         // A recovery window can begin only after a segment in which every range has a timestamp.

@@ -9,5 +9,5 @@ namespace KvStore.Backup.Files;
 [JsonSerializable(typeof(BackupManifest))]
 [JsonSerializable(typeof(BackupLease))]
 [JsonSerializable(typeof(KeyspaceSet))]
-[JsonSerializable(typeof(LogSegment))]
+[JsonSerializable(typeof(SegmentManifest))]
 internal sealed partial class BackupJson : JsonSerializerContext;

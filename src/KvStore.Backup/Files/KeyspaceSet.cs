@@ -41,6 +41,6 @@ internal sealed record KeyspaceSet(bool IsComplete, ulong LastId, List<StoredKey
             || Live.Exists(keyspace => keyspace.Id == range.Keyspace && keyspace.FirstRevision == range.After));
 
     public bool IsWellFormed() => Live.TrueForAll(keyspace => keyspace is not null && keyspace.IsWellFormed())
-        && Dropped.TrueForAll(drop => drop is { SavedSecond: >= 0, Second: <= Continuous.LogSegment.SecondMax }
+        && Dropped.TrueForAll(drop => drop is { SavedSecond: >= 0, Second: <= Continuous.SegmentManifest.SecondMax }
             && drop.SavedSecond <= drop.Second);
 }

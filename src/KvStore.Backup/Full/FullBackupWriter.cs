@@ -70,7 +70,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     }
 
     private async Task<bool> AreKeyspacesLiveAsync(CancellationToken cancellationToken) => _created.Count == 0
-        || CurrentMap.LiveIds(await cluster.MapAsync(cancellationToken).ConfigureAwait(false)).IsSupersetOf(_created);
+        || ClusterMapRetry.LiveIds(await cluster.MapAsync(cancellationToken).ConfigureAwait(false))
+        .IsSupersetOf(_created);
 
     private async Task<StoredBackup> TryCreateAsync(CancellationToken cancellationToken)
     {
@@ -96,7 +97,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     }
 
     private Task<(KvClusterMap Map, ClusterSurvey Survey)> SurveyAsync(CancellationToken cancellationToken) =>
-        CurrentMap.UseAsync(cluster, time, async current =>
+        ClusterMapRetry.UseAsync(cluster, time, async current =>
         {
             // Other nodes are asked too, because a partitioned node returns an outdated map, and the backup would then
             // silently lack the newer keyspaces.

@@ -17,8 +17,8 @@ internal sealed class EntryBatcher(Func<List<BackupEntry>, string, CancellationT
     /// <summary>A smaller entry counts as this size, which bounds the number of puts in flight.</summary>
     private const int EntryBytesMin = 512;
 
-    private readonly FlightWindow _window = new(BatchesMin);
-    private readonly Queue<(Flight Flight, int Entries, Task<TimeSpan> Latency)> _inFlight = new();
+    private readonly TransferWindow _window = new(BatchesMin);
+    private readonly Queue<(InFlightPiece Flight, int Entries, Task<TimeSpan> Latency)> _inFlight = new();
     private List<BackupEntry> _batch = [];
     private long _batchBytes;
 

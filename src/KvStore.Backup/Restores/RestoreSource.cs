@@ -21,7 +21,7 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     public BackupKey? LogKey { get; init; }
 
     /// <summary>The segments to apply, oldest first.</summary>
-    public List<LogSegment> Segments { get; private init; } = [];
+    public List<SegmentManifest> Segments { get; private init; } = [];
 
     /// <summary>The keyspaces that exist at the recovery point. It is empty if the backup has no definitions.</summary>
     public List<RestoredKeyspace> Keyspaces { get; private init; } = RestoredKeyspace.At(null, Full, []);
@@ -47,7 +47,7 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     /// <summary>
     /// Reads the changes in a segment that are newer than the full backup and precede the recovery point.
     /// </summary>
-    public async Task<SegmentLines> ReadAsync(LogSegment segment, CancellationToken cancellationToken)
+    public async Task<SegmentLines> ReadAsync(SegmentManifest segment, CancellationToken cancellationToken)
     {
         var cut = Cut;
         return SegmentLines.Read(await Log!.Files.ReadFileAsync(segment.File, cancellationToken).ConfigureAwait(false),
@@ -61,7 +61,7 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     public bool Restores(IStoredRange range) => range.KeyspaceId == 0 || Find(range) is not null;
 
     /// <summary>Returns the source with the log's segments up to a recovery point.</summary>
-    public RestoreSource Through(List<LogSegment> segments, long? at) =>
+    public RestoreSource Through(List<SegmentManifest> segments, long? at) =>
         this with { Segments = segments, At = at, Keyspaces = RestoredKeyspace.At(at, Full, segments) };
 
     /// <summary>Reads the users and roles as of the recovery point. The result is empty if there were none.</summary>

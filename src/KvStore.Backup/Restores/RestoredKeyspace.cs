@@ -14,7 +14,7 @@ internal sealed record RestoredKeyspace(StoredKeyspace Definition, IReadOnlyList
     /// <summary>
     /// Returns the keyspaces that exist at the given second, or at the end of the segments if the second is null.
     /// </summary>
-    public static List<RestoredKeyspace> At(long? second, BackupManifest full, List<LogSegment> segments)
+    public static List<RestoredKeyspace> At(long? second, BackupManifest full, List<SegmentManifest> segments)
     {
         var first = full.Definitions ?? new KeyspaceSet(IsComplete: false, LastId: 0, [], []);
         var before = second ?? long.MaxValue;

@@ -22,7 +22,7 @@ internal sealed record DebugBundle(DateTimeOffset Time, KvInspection Inspection,
         var inspection = diagnostics.InspectAsync(cancellationToken);
         var events = diagnostics.ListEventsAsync(null, cancellationToken);
         var slow = diagnostics.SlowAsync(null, cancellationToken);
-        await Task.WhenAll(inspection, events, slow).ConfigureAwait(false);
+        await Task.WhenAll(inspection, events, slow);
         return new DebugBundle(time, inspection.Result, events.Result, slow.Result);
     }
 
@@ -36,11 +36,11 @@ internal sealed record DebugBundle(DateTimeOffset Time, KvInspection Inspection,
         foreach (var node in Inspection.Nodes)
         {
             var folder = $"node-{node.Status.NodeId}";
-            yield return ($"{folder}/status.json", Print(KeylessViews.Of(node.Status)));
-            if (node.Map is { } map) yield return ($"{folder}/map.json", Print(KeylessViews.Of(map)));
+            yield return ($"{folder}/status.json", Print(RedactedViews.Of(node.Status)));
+            if (node.Map is { } map) yield return ($"{folder}/map.json", Print(RedactedViews.Of(map)));
             if (node.Settings is { } settings)
                 yield return ($"{folder}/settings.json",
-                    Print(CommandResult.One([.. settings.Select(each => (each.Key, (object?)each.Value))])));
+                    Print(CommandOutput.One([.. settings.Select(each => (each.Key, (object?)each.Value))])));
             if (node.Metrics is { } metrics) yield return ($"{folder}/metrics.txt", Encoding.UTF8.GetBytes(metrics));
             if (node.Log is { } log)
                 yield return ($"{folder}/log.txt", Encoding.UTF8.GetBytes(
@@ -48,22 +48,22 @@ internal sealed record DebugBundle(DateTimeOffset Time, KvInspection Inspection,
         }
     }
 
-    private CommandResult Summary() => CommandResult.One(
+    private CommandOutput Summary() => CommandOutput.One(
         ("time", EventTable.TimeOf(Time)),
         ("kvctl_release", typeof(DebugBundle).Assembly.GetName().Version!.ToString(3)),
-        ("nodes", CommandResult.List(["node", "release", "ready", "clock_ahead_ms"],
+        ("nodes", CommandOutput.List(["node", "release", "ready", "clock_ahead_ms"],
             Inspection.Nodes.Select(node => new object?[]
             {
                 node.Status.NodeId, node.Status.Version, node.Status.Ready, (long?)node.ClockAhead?.TotalMilliseconds,
             }))),
         ("missing", MissingNodes.Fields(Inspection.Missing)),
-        ("omissions", CommandResult.List(["node", "omission"],
+        ("omissions", CommandOutput.List(["node", "omission"],
             Omissions.Select(each => new object?[] { each.Node, each.Omission }))));
 
     private static IEnumerable<string> Explain(string part, IEnumerable<KvMissingNode> missing, ulong node) =>
         missing.Where(each => each.Node == node).Select(each => $"{part}: {each.Detail}");
 
-    private static byte[] Print(CommandResult result, OutputFormat format = OutputFormat.Json)
+    private static byte[] Print(CommandOutput result, OutputFormat format = OutputFormat.Json)
     {
         var content = new MemoryStream();
         using (var console = new CliConsole(content, TextWriter.Null, Stream.Null, _ => null))

@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace KvStore.Cli.Certificates;
 
 /// <summary>Selects the certificates that <c>cert renew</c> replaces, before any file is written.</summary>
-internal sealed class Renewals(Authority authority, string directory)
+internal sealed class Renewals(OfflineCertificateAuthority authority, string directory)
 {
     /// <summary>The named certificates. They may come from another CA, but none may be a CA itself.</summary>
     /// <exception cref="CommandException">A certificate is missing, unreadable or a CA.</exception>
@@ -13,7 +13,7 @@ internal sealed class Renewals(Authority authority, string directory)
         foreach (var files in chosen)
         {
             using var certificate = files.ReadWithoutKey();
-            if (files.Name == Authority.Name || IsAuthority(certificate))
+            if (files.Name == OfflineCertificateAuthority.Name || IsAuthority(certificate))
                 throw new CommandException(ExitCode.Usage, $"{files.Certificate} is a CA certificate, which is not "
                     + "renewed but replaced: create another CA in a directory of its own");
         }
@@ -25,7 +25,8 @@ internal sealed class Renewals(Authority authority, string directory)
     public List<CertificateFiles> All(TextWriter notices)
     {
         var all = Directory.EnumerateFiles(directory, "*" + CertificateFiles.CertificateEnding)
-            .Select(file => Path.GetFileNameWithoutExtension(file)).Where(name => name != Authority.Name)
+            .Select(file => Path.GetFileNameWithoutExtension(file)).Where(name =>
+            name != OfflineCertificateAuthority.Name)
             .Order(StringComparer.Ordinal).Select(name => new CertificateFiles(directory, name)).ToList();
         List<CertificateFiles> chosen = [];
         foreach (var files in all)

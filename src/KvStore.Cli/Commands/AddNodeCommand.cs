@@ -30,10 +30,10 @@ internal static class AddNodeCommand
     private static async Task<ExitCode> RunAsync(string clients, string peers, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        var node = await client.Cluster.AddNodeAsync(clients, peers, cancellationToken).ConfigureAwait(false);
-        context.Print(CommandResult.List(["node", "client_address", "peer_address"], [[node, clients, peers]]));
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var map = await client.Cluster.MapAsync(cancellationToken);
+        var node = await client.Cluster.AddNodeAsync(clients, peers, cancellationToken);
+        context.Print(CommandOutput.List(["node", "client_address", "peer_address"], [[node, clients, peers]]));
         var others = string.Join(',', map.Nodes.Where(each => each.Id != node).Select(each => each.ClientAddress));
         context.Console.Error.WriteLine($"kvctl: node {node} can now join; start it with: KvStore.Server --join "
             + $"{others} --ClientAddress {clients} --PeerAddress {peers}");

@@ -26,7 +26,7 @@ internal static class BackupCommand
         command.Add(
             Inspect(builder, "verify",
                 "Reads all files of a full backup and of the continuous backup, and reports the first corrupt one.",
-                async (store, token) => Describe(await store.VerifyAsync(token).ConfigureAwait(false))));
+                async (store, token) => Describe(await store.VerifyAsync(token))));
         command.Add(Prune(builder));
         return command;
     }
@@ -64,12 +64,12 @@ internal static class BackupCommand
         command.Add(keyFile);
         return builder.Runs(command, async (parsed, context, token) =>
         {
-            Waiting.Silenced = true;
+            SlowCommandNotice.Silenced = true;
             using var reporter = new BackupReporter(context.Console);
             var options = full.Read(parsed, reporter);
             using var store = Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context, reporter);
-            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
-            var backup = await store.CreateBackupAsync(client, options, token).ConfigureAwait(false);
+            await using var client = await context.ConnectAsync(token);
+            var backup = await store.CreateBackupAsync(client, options, token);
             reporter.ClearBar();
             context.Print(Describe(backup));
             return ExitCode.Ok;
@@ -88,8 +88,8 @@ internal static class BackupCommand
             using var reporter = new BackupReporter(context.Console);
             using var store = Open(parsed.GetValue(location)!, null, context, reporter);
             context.Print(
-                CommandResult.List(["backup", "state", "started", "finished", "keys", "bytes", "keyspaces", "cluster"],
-                    (await store.ListBackupsAsync(token).ConfigureAwait(false)).Select(Row)));
+                CommandOutput.List(["backup", "state", "started", "finished", "keys", "bytes", "keyspaces", "cluster"],
+                    (await store.ListBackupsAsync(token)).Select(Row)));
             return ExitCode.Ok;
         });
     }
@@ -126,9 +126,9 @@ internal static class BackupCommand
             };
             using var reporter = new BackupReporter(context.Console);
             using var store = Open(parsed.GetValue(location)!, null, context, reporter);
-            var removed = await store.PruneAsync(options, token).ConfigureAwait(false);
+            var removed = await store.PruneAsync(options, token);
             if (options.DryRun) context.Console.Error.WriteLine("kvctl: this is a dry run; nothing was deleted");
-            context.Print(new CommandResult
+            context.Print(new CommandOutput
             {
                 Columns = ["removed"], Rows = [.. removed.Select(name => new object?[] { name })], IsList = true,
                 Text = Encoding.UTF8.GetBytes(string.Concat(removed.Select(name => name + "\n"))),
@@ -138,7 +138,7 @@ internal static class BackupCommand
     }
 
     private static Command Inspect(CommandBuilder builder, string name, string description,
-        Func<KvBackupStore, CancellationToken, Task<CommandResult>> inspect)
+        Func<KvBackupStore, CancellationToken, Task<CommandOutput>> inspect)
     {
         var location = new Argument<string>("DIR") { Description = BackupHelp };
         var keyFile = KeyFile();
@@ -150,28 +150,28 @@ internal static class BackupCommand
         {
             using var reporter = new BackupReporter(context.Console);
             using var store = Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context, reporter);
-            context.Print(await inspect(store, token).ConfigureAwait(false));
+            context.Print(await inspect(store, token));
             return ExitCode.Ok;
         });
     }
 
-    private static async Task<CommandResult> ShowAsync(KvBackupStore store, CancellationToken cancellationToken)
+    private static async Task<CommandOutput> ShowAsync(KvBackupStore store, CancellationToken cancellationToken)
     {
-        var newest = await store.GetNewestBackupAsync(cancellationToken).ConfigureAwait(false);
-        var windows = await store.ListRecoveryWindowsAsync(cancellationToken).ConfigureAwait(false);
+        var newest = await store.GetNewestBackupAsync(cancellationToken);
+        var windows = await store.ListRecoveryWindowsAsync(cancellationToken);
         if (windows.Count > 0)
-            return CommandResult.List(["from", "until", "keyspaces", "name"], windows.Select(window => new object?[]
+            return CommandOutput.List(["from", "until", "keyspaces", "name"], windows.Select(window => new object?[]
             {
                 Format(window.From), Format(window.Until), string.Join(',', window.Keyspaces), window.Name,
             }));
-        return CommandResult.List(["keyspace", "range", "at", "revision", "keys", "bytes"],
+        return CommandOutput.List(["keyspace", "range", "at", "revision", "keys", "bytes"],
             newest.Ranges.Select(range => new object?[]
         {
             range.Keyspace, range.Id, Format(range.Time), range.Revision, range.Keys, range.Bytes,
         }));
     }
 
-    private static CommandResult Describe(KvBackupInfo backup) => new()
+    private static CommandOutput Describe(KvBackupInfo backup) => new()
     {
         Columns = ["backup", "keys", "bytes"], Rows = [[backup.Path, backup.Keys, backup.Bytes]], IsList = false,
         Text = Encoding.UTF8.GetBytes(backup.Path + "\n"),

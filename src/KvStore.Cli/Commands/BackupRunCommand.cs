@@ -26,7 +26,7 @@ internal static class BackupRunCommand
         command.Add(keyFile);
         return builder.Runs(command, async (parsed, context, token) =>
         {
-            Waiting.Silenced = true;
+            SlowCommandNotice.Silenced = true;
             using var reporter = new BackupReporter(context.Console);
             var options = new KvContinuousBackupOptions
             {
@@ -41,10 +41,10 @@ internal static class BackupRunCommand
             };
             using var store =
                 BackupCommand.Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context, reporter);
-            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            await using var client = await context.ConnectAsync(token);
             try
             {
-                await store.RunContinuousBackupAsync(client, options, token).ConfigureAwait(false);
+                await store.RunContinuousBackupAsync(client, options, token);
             }
             catch (OperationCanceledException) when (token.IsCancellationRequested)
             {
@@ -78,7 +78,7 @@ internal static class BackupRunCommand
     private static Option<string?> Time(string name, string description) =>
         new(name) { Description = description, HelpName = "TIME" };
 
-    private static CommandResult FirstRecoveryPoint(string from) => new()
+    private static CommandOutput FirstRecoveryPoint(string from) => new()
     {
         Columns = ["from"], Rows = [[from]], IsList = false, Text = Encoding.UTF8.GetBytes(from + "\n"),
     };
@@ -92,7 +92,6 @@ internal static class BackupRunCommand
         using var store = location is null ? null : BackupCommand.Open(location, null, context, reporter);
         return await context.WithClientAsync(
             client => store?.StopContinuousBackupAsync(client, cancellationToken)
-                ?? KvBackupStore.ReleaseRetentionHoldAsync(client, name!, cancellationToken), cancellationToken)
-            .ConfigureAwait(false);
+                ?? KvBackupStore.ReleaseRetentionHoldAsync(client, name!, cancellationToken), cancellationToken);
     }
 }

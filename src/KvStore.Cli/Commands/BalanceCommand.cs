@@ -34,14 +34,14 @@ internal static class BalanceCommand
                 throw new CommandException(ExitCode.Usage, "give only one of --enable, --pause and --resume");
             if (parsed.GetValue(pause) && parsed.GetValue(wait))
                 throw new CommandException(ExitCode.Usage, "--wait cannot be combined with --pause");
-            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            await using var client = await context.ConnectAsync(token);
             var cluster = client.Cluster;
-            if (parsed.GetValue(enable)) await cluster.EnableBalancingAsync(token).ConfigureAwait(false);
-            if (parsed.GetValue(pause)) await cluster.PauseBalancingAsync(token).ConfigureAwait(false);
-            if (parsed.GetValue(resume)) await cluster.ResumeBalancingAsync(token).ConfigureAwait(false);
+            if (parsed.GetValue(enable)) await cluster.EnableBalancingAsync(token);
+            if (parsed.GetValue(pause)) await cluster.PauseBalancingAsync(token);
+            if (parsed.GetValue(resume)) await cluster.ResumeBalancingAsync(token);
             var balance = await (parsed.GetValue(wait)
                 ? WaitAsync(cluster, context.Console.Error, token)
-                : cluster.GetBalanceAsync(token)).ConfigureAwait(false);
+                : cluster.GetBalanceAsync(token));
             foreach (var result in BalanceTables.Of(balance, context.Format)) context.Print(result);
             if (!parsed.GetValue(wait) || balance is { Mode: KvBalancingMode.On, State: KvBalanceState.Balanced })
                 return ExitCode.Ok;
@@ -61,13 +61,13 @@ internal static class BalanceCommand
         (KvBalanceState, ulong)? reported = null;
         while (true)
         {
-            var balance = await cluster.GetBalanceAsync(cancellationToken).ConfigureAwait(false);
+            var balance = await cluster.GetBalanceAsync(cancellationToken);
             if (balance.Mode != KvBalancingMode.On || balance.State is KvBalanceState.Balanced or KvBalanceState.Stuck)
                 return balance;
             var stage = (balance.State, balance.Recent.Count > 0 ? balance.Recent[^1].Id : 0);
             if (stage != reported) progress.WriteLine($"kvctl: {BalanceTables.Name(balance.State)}: {balance.Summary}");
             reported = stage;
-            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(PollInterval, cancellationToken);
         }
     }
 }

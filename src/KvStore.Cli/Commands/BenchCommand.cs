@@ -75,14 +75,14 @@ internal static class BenchCommand
         CancellationToken cancellationToken)
     {
         var keys = Enumerable.Range(0, options.Keys).Select(i => Key(options, i)).ToArray();
-        await using var client = await context.ConnectAsync(cancellationToken, options.Transport).ConfigureAwait(false);
-        if (options.Load == Load.Get) await FillAsync(client, keys, options, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken, options.Transport);
+        if (options.Load == Load.Get) await FillAsync(client, keys, options, cancellationToken);
         var latencies = new long[options.Operations];
         var next = -1;
         var started = Stopwatch.GetTimestamp();
         try
         {
-            await Task.WhenAll(Enumerable.Range(0, options.Callers).Select(_ => CallAsync())).ConfigureAwait(false);
+            await Task.WhenAll(Enumerable.Range(0, options.Callers).Select(_ => CallAsync()));
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -102,23 +102,21 @@ internal static class BenchCommand
             {
                 if (options.Rate > 0 && TimeSpan.FromSeconds((double)i / options.Rate)
                     - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } early)
-                    await Task.Delay(early, cancellationToken).ConfigureAwait(false);
+                    await Task.Delay(early, cancellationToken);
                 var begin = Stopwatch.GetTimestamp();
                 if (options.Load == Load.Put)
-                    await client.PutAsync(keys[i % keys.Length], value, cancellationToken: cancellationToken)
-                        .ConfigureAwait(false);
+                    await client.PutAsync(keys[i % keys.Length], value, cancellationToken: cancellationToken);
                 else
-                    await client.GetAsync(keys[i % keys.Length], cancellationToken: cancellationToken)
-                        .ConfigureAwait(false);
+                    await client.GetAsync(keys[i % keys.Length], cancellationToken: cancellationToken);
                 latencies[i] = Stopwatch.GetTimestamp() - begin;
             }
         }
     }
 
-    internal static CommandResult Describe(Options options, long[] latencies, TimeSpan elapsed)
+    internal static CommandOutput Describe(Options options, long[] latencies, TimeSpan elapsed)
     {
         Array.Sort(latencies);
-        return CommandResult.List(
+        return CommandOutput.List(
             ["load", "operations", "callers", "seconds", "operations_per_second", "p50_us", "p99_us", "max_us"],
         [
             [
@@ -138,8 +136,7 @@ internal static class BenchCommand
         var value = new byte[options.ValueBytes];
         foreach (var chunk in keys.Take(options.Operations).Chunk(1024))
             await Task.WhenAll(
-                chunk.Select(key => client.PutAsync(key, value, cancellationToken: cancellationToken).AsTask()))
-                .ConfigureAwait(false);
+                chunk.Select(key => client.PutAsync(key, value, cancellationToken: cancellationToken).AsTask()));
     }
 
     /// <summary>

@@ -50,8 +50,8 @@ internal static class CertificateCommand
         return builder.Runs(command, (parsed, context, _) =>
         {
             var into = parsed.GetValue(directory)!;
-            using var made = Authority.Create(into, parsed.GetValue(cluster)!, parsed.GetValue(days));
-            return Print(context, [(new CertificateFiles(into, Authority.Name), made.NotAfter)]);
+            using var made = OfflineCertificateAuthority.Create(into, parsed.GetValue(cluster)!, parsed.GetValue(days));
+            return Print(context, [(new CertificateFiles(into, OfflineCertificateAuthority.Name), made.NotAfter)]);
         });
     }
 
@@ -93,7 +93,7 @@ internal static class CertificateCommand
 
     private static Command Signed(CommandBuilder builder, Option<string> directory, Command command, Symbol[] symbols,
         Func<ParseResult, string> nameOf,
-        Func<Authority, CertificateFiles, int, ParseResult, X509Certificate2> issue)
+        Func<OfflineCertificateAuthority, CertificateFiles, int, ParseResult, X509Certificate2> issue)
     {
         var cluster = new Option<string?>("--cluster")
         {
@@ -111,7 +111,7 @@ internal static class CertificateCommand
         return builder.Runs(command, (parsed, context, _) =>
         {
             var into = parsed.GetValue(directory)!;
-            using var authority = Authority.Open(into, parsed.GetValue(cluster));
+            using var authority = OfflineCertificateAuthority.Open(into, parsed.GetValue(cluster));
             var files = new CertificateFiles(into, nameOf(parsed));
             using var made = issue(authority, files, parsed.GetValue(days), parsed);
             return Print(context, [(files, made.NotAfter)]);
@@ -135,7 +135,7 @@ internal static class CertificateCommand
         return builder.Runs(command, (parsed, context, _) =>
         {
             var into = parsed.GetValue(directory)!;
-            using var authority = Authority.Open(into);
+            using var authority = OfflineCertificateAuthority.Open(into);
             var renewals = new Renewals(authority, into);
             var chosen = parsed.GetValue(names) is { Length: > 0 } given
                 ? renewals.Named(given) : renewals.All(context.Console.Error);
@@ -168,7 +168,7 @@ internal static class CertificateCommand
         IEnumerable<(CertificateFiles Files, DateTime End)> made)
     {
         context.Print(
-            CommandResult.List(["certificate", "key", "ends"],
+            CommandOutput.List(["certificate", "key", "ends"],
                 made.Select(one => new object?[]
                 {
                     one.Files.Certificate, one.Files.Key,

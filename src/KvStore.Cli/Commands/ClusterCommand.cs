@@ -31,34 +31,33 @@ internal static class ClusterCommand
     /// <summary>Prints the status of every node, and returns exit code 5 if any node is not ready.</summary>
     internal static async Task<ExitCode> StatusAsync(CommandContext context, CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var map = await client.Cluster.MapAsync(cancellationToken);
+        var states = await NodeStates.AskAsync(client, map, cancellationToken);
         context.Print(
-            CommandResult.List(
+            CommandOutput.List(
                 ["node", "address", "state", "leads", "replicas", "keys", "wal_bytes", "uptime_s", "release",
                     "newest_cluster_version"],
                 states.Select(s => s.Row)));
         foreach (var (index, recovery) in map.Recoveries.Index())
             context.Console.Error.WriteLine($"kvctl: epoch {index + 1} began at {recovery.Time:u}, with the recovery "
                 + $"from the loss of nodes {string.Join(", ", recovery.LostNodes)}");
-        await PlaceCommand.WarnOfViolationsAsync(client, map, context.Console.Error, cancellationToken)
-            .ConfigureAwait(false);
+        await PlaceCommand.WarnOfViolationsAsync(client, map, context.Console.Error, cancellationToken);
         return states.All(s => s.Serves) ? ExitCode.Ok : ExitCode.Unavailable;
     }
 
     internal static async Task<ExitCode> MapAsync(CommandContext context, CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var map = await NodeStates.MapAsync(client, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var map = await NodeStates.MapAsync(client, cancellationToken);
         context.Print(Describe(map, context.Keys));
         return ExitCode.Ok;
     }
 
-    internal static CommandResult Describe(KvClusterMap map, KeyEncoding keys)
+    internal static CommandOutput Describe(KvClusterMap map, KeyEncoding keys)
     {
         var leaders = map.Groups.ToDictionary(g => g.Id, g => g.Leader);
-        return CommandResult.List(["keyspace", "range", "epoch", "start", "end", "group", "leader"],
+        return CommandOutput.List(["keyspace", "range", "epoch", "start", "end", "group", "leader"],
             map.Ranges.Select(r => new object?[]
         {
             r.Keyspace, r.Id, r.Epoch, keys.Write(r.Keys.Start), keys.Write(r.Keys.End), r.Group,

@@ -26,11 +26,12 @@ internal sealed class CommandBuilder(GlobalOptions globals, CliConsole console)
     /// <summary>
     /// Like <see cref="Runs"/>, but for a command that runs until it is interrupted or its output is closed.
     /// </summary>
-    public Command RunsOn(Command command, Func<ParseResult, CommandContext, CancellationToken, Task<ExitCode>> run) =>
+    public Command RunsUntilInterrupted(Command command, Func<ParseResult, CommandContext, CancellationToken,
+        Task<ExitCode>> run) =>
         Runs(command, async (parsed, context, token) =>
     {
         using var reader = context.Console.WatchReader(token);
-        return await run(parsed, context, reader.Token).ConfigureAwait(false);
+        return await run(parsed, context, reader.Token);
     });
 
     /// <summary>Sets the handler of a command. <paramref name="run"/> receives the parsed options.</summary>

@@ -32,21 +32,21 @@ internal static class CompactCommand
     private static async Task<ExitCode> RunAsync(ulong? revision, KvBytes? key, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         if (key is null)
-            await RequireSingleRangeAsync(client, context.Keyspace, cancellationToken).ConfigureAwait(false);
+            await RequireSingleRangeAsync(client, context.Keyspace, cancellationToken);
         if (revision is { } oldest)
-            await client.CompactAsync(oldest, key ?? default(KvBytes), cancellationToken).ConfigureAwait(false);
+            await client.CompactAsync(oldest, key ?? default(KvBytes), cancellationToken);
         var bounds =
-            await client.GetRevisionBoundsAsync(key ?? default(KvBytes), cancellationToken).ConfigureAwait(false);
-        context.Print(CommandResult.One(("oldest_revision", bounds.Oldest), ("newest_revision", bounds.Newest)));
+            await client.GetRevisionBoundsAsync(key ?? default(KvBytes), cancellationToken);
+        context.Print(CommandOutput.One(("oldest_revision", bounds.Oldest), ("newest_revision", bounds.Newest)));
         return ExitCode.Ok;
     }
 
     private static async Task RequireSingleRangeAsync(IKvClient client, string keyspace,
         CancellationToken cancellationToken)
     {
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await client.Cluster.MapAsync(cancellationToken);
         if (map.Ranges.Count(range => range.Keyspace == keyspace) > 1)
             throw new CommandException(ExitCode.Usage,
                 "the keyspace has several ranges, each with its own revisions; select one with --range-of");

@@ -37,8 +37,7 @@ internal static class DebugCommand
         if (Path.Exists(path))
             throw new CommandException(ExitCode.Error, $"{path} already exists. Delete it, or choose another name.");
         var bundle = await context
-            .DiagnoseAsync(diagnostics => DebugBundle.CollectAsync(diagnostics, now, cancellationToken))
-            .ConfigureAwait(false);
+            .DiagnoseAsync(diagnostics => DebugBundle.CollectAsync(diagnostics, now, cancellationToken));
         var (nodes, missing) = bundle.Inspection;
         MissingNodes.Report(context, missing);
         if (nodes.Count == 0)
@@ -46,7 +45,7 @@ internal static class DebugCommand
         foreach (var (node, omission) in bundle.Omissions)
             context.Console.Error.WriteLine($"kvctl: the bundle lacks a part of node {node}: {omission}");
         BundleArchive.Write(path, name, bundle.Files());
-        context.Print(CommandResult.One(("file", path), ("nodes", nodes.Count), ("missing_nodes", missing.Count)));
+        context.Print(CommandOutput.One(("file", path), ("nodes", nodes.Count), ("missing_nodes", missing.Count)));
         return ExitCode.Ok;
     }
 }

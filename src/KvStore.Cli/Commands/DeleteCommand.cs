@@ -67,8 +67,8 @@ internal static class DeleteCommand
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var result = await client.DeleteAsync(options.Key, options.Write, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var result = await client.DeleteAsync(options.Key, options.Write, cancellationToken);
         if (!result.Existed)
         {
             context.Console.Error.WriteLine($"kvctl: key '{context.Show(options.Key)}' does not exist");
@@ -81,11 +81,11 @@ internal static class DeleteCommand
     internal static async Task<ExitCode> DeleteAllAsync(KvRange range, KvWriteOptions write, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var deleted = await TryDeleteAtomicallyAsync(client, range, write, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var deleted = await TryDeleteAtomicallyAsync(client, range, write, cancellationToken);
         try
         {
-            deleted ??= await client.DeleteAsync(range, write, cancellationToken).ConfigureAwait(false);
+            deleted ??= await client.DeleteAsync(range, write, cancellationToken);
         }
         catch (Exception e) when (e is KvException or OperationCanceledException)
         {
@@ -93,7 +93,7 @@ internal static class DeleteCommand
             throw;
         }
         context.Print(
-            new CommandResult
+            new CommandOutput
             {
                 Columns = ["deleted"], Rows = [[deleted.Value]], IsList = false,
                 Text = Encoding.UTF8.GetBytes($"{deleted}\n"),
@@ -109,8 +109,8 @@ internal static class DeleteCommand
         if (range.Start.Length == 0) range = range with { Start = new byte[] { 0 } };
         try
         {
-            return (await client.Transaction().Then(KvOperation.Delete(range)).CommitAsync(write, cancellationToken)
-                .ConfigureAwait(false)).Delete(0).Deleted;
+            return (await client.Transaction().Then(KvOperation.Delete(range)).CommitAsync(write, cancellationToken))
+                .Delete(0).Deleted;
         }
         // An invalid interval remains an error. For a valid interval, the exception can mean that it has too many keys.
         catch (KvException e) when (e is KvNotColocatedException || (e is KvInvalidArgumentException

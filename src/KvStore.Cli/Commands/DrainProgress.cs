@@ -38,7 +38,7 @@ internal sealed class DrainProgress(ulong node)
     /// <summary>
     /// Returns the reason why a drained node cannot leave the cluster yet, or null if it is about to leave.
     /// </summary>
-    public string? WhyItStays(KvClusterMap map, IReadOnlyList<NodeState> states)
+    public string? RemovalBlocker(KvClusterMap map, IReadOnlyList<NodeState> states)
     {
         var voters = map.Groups.Where(group => group.Id == MetaGroup).SelectMany(group => group.Replicas)
             .Where(replica => replica.Kind == KvReplicaKind.Voter);

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text;
-using KvStore.Cli.Held;
+using KvStore.Cli.LockedCommands;
 using KvStore.Cli.Output;
 using KvStore.Client.Elections;
 using KvStore.Client.Locks;
@@ -27,7 +27,7 @@ internal static class ElectCommand
         command.Add(value);
         var held = CommandBuilder.HeldCommand("this candidate leads");
         command.Add(held);
-        var claim = ClaimOptions.On(command);
+        var claim = LockAcquireOptions.On(command);
         command.Add(Leader(builder));
         command.Add(Observe(builder));
         return builder.Runs(command,
@@ -56,7 +56,7 @@ internal static class ElectCommand
                 "Prints the leader's value now and after each change, until interrupted. An empty line means that "
                 + "there is no leader.", "kvctl elect observe scheduler");
         command.Add(name);
-        return builder.RunsOn(command,
+        return builder.RunsUntilInterrupted(command,
             (parsed, context, token) => ObserveAsync(parsed.GetValue(name)!, context, token));
     }
 
@@ -70,26 +70,24 @@ internal static class ElectCommand
         var what = $"the leadership of '{options.Name}'";
         using var limit = new WaitLimit(options.Lock.Wait, what, TimeProvider.System);
         await using var client =
-            await limit.RunAsync(token => context.ConnectAsync(token), cancellationToken).ConfigureAwait(false);
+            await limit.RunAsync(token => context.ConnectAsync(token), cancellationToken);
         await using var leadership =
             await limit.RunAsync(
                 token => client.Elections.CampaignAsync(options.Name, ByteText.Bytes(options.Value), options.Lock,
-                    token), cancellationToken).ConfigureAwait(false);
-        Waiting.Silenced = true;
+                    token), cancellationToken);
+        SlowCommandNotice.Silenced = true;
         if (options.Command.Count > 0)
-            return await UnderLock.RunAsync(options.Command, what, leadership.Fence,
-                Tenure.Of(leadership, options.Lock.TimeToLive), context.Console, cancellationToken)
-                .ConfigureAwait(false);
-        context.Print(CommandResult.One(("election", leadership.Name), ("token", leadership.FencingToken)));
-        return await UnderLock.HoldAsync(what, leadership.Lost, context.Console, cancellationToken)
-            .ConfigureAwait(false);
+            return await LockHolderActions.RunAsync(options.Command, what, leadership.Fence,
+                LeaseValidity.Of(leadership, options.Lock.TimeToLive), context.Console, cancellationToken);
+        context.Print(CommandOutput.One(("election", leadership.Name), ("token", leadership.FencingToken)));
+        return await LockHolderActions.HoldAsync(what, leadership.Lost, context.Console, cancellationToken);
     }
 
     internal static async Task<ExitCode> LeaderAsync(string name, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        if (await client.Elections.LeaderAsync(name, cancellationToken).ConfigureAwait(false) is not { } leader)
+        await using var client = await context.ConnectAsync(cancellationToken);
+        if (await client.Elections.LeaderAsync(name, cancellationToken) is not { } leader)
         {
             context.Console.Error.WriteLine($"kvctl: election '{name}' has no leader");
             return ExitCode.NotFound;
@@ -101,11 +99,11 @@ internal static class ElectCommand
     internal static async Task<ExitCode> ObserveAsync(string name, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        Waiting.Silenced = true;
+        await using var client = await context.ConnectAsync(cancellationToken);
+        SlowCommandNotice.Silenced = true;
         try
         {
-            await foreach (var leader in client.Elections.ObserveAsync(name, cancellationToken).ConfigureAwait(false))
+            await foreach (var leader in client.Elections.ObserveAsync(name, cancellationToken))
                 context.Print(Show(leader, new TerminalText(context.Console)));
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -115,12 +113,12 @@ internal static class ElectCommand
         return ExitCode.Ok;
     }
 
-    private static CommandResult Show(KvLeader? leader, TerminalText shown)
+    private static CommandOutput Show(KvLeader? leader, TerminalText shown)
     {
         var fields =
-            CommandResult.One(("value", leader?.Value.Memory), ("token", leader?.FencingToken),
+            CommandOutput.One(("value", leader?.Value.Memory), ("token", leader?.FencingToken),
                 ("lease", leader?.Lease.ToString()));
-        return new CommandResult
+        return new CommandOutput
         {
             Columns = fields.Columns, Rows = fields.Rows, IsList = false,
             Text = Encoding.UTF8.GetBytes(shown.Field(Printers.Show(leader?.Value.Memory)) + "\n"),

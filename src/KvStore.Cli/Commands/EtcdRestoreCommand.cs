@@ -34,7 +34,7 @@ internal static class EtcdRestoreCommand
     private static async Task<ExitCode> RunAsync(string path, string keyspace, bool skipsUsers, CommandContext context,
         CancellationToken token)
     {
-        Waiting.Silenced = true;
+        SlowCommandNotice.Silenced = true;
         using var reporter = new MigrationReporter(context.Console);
         await using var stream = Open(path);
         try
@@ -42,15 +42,14 @@ internal static class EtcdRestoreCommand
             var file = new SnapshotFile(stream, token);
             if (!file.HasChecksum)
                 reporter.WriteLine($"warning: '{path}' has no checksum, so only its structure was verified");
-            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            await using var client = await context.ConnectAsync(token);
             var saved = file.Content.Accounts;
             var loaded = skipsUsers ? SnapshotAccounts.None : saved;
-            var status = await new SnapshotRestore(file, loaded, client, reporter).RunAsync(keyspace, token)
-                .ConfigureAwait(false);
+            var status = await new SnapshotRestore(file, loaded, client, reporter).RunAsync(keyspace, token);
             if (skipsUsers && !saved.IsEmpty)
                 reporter.WriteLine($"warning: the snapshot's {saved.Users.Count} users and {saved.Roles.Count} roles "
                     + "were not loaded, so their permissions do not protect the keyspace");
-            context.Print(CommandResult.One(("keyspace", keyspace), ("revision", status.Revision),
+            context.Print(CommandOutput.One(("keyspace", keyspace), ("revision", status.Revision),
                 ("keys", status.Keys), ("leases", (long)file.Content.Leases.Count),
                 ("users", (long)loaded.Users.Count), ("roles", (long)loaded.Roles.Count)));
             return ExitCode.Ok;

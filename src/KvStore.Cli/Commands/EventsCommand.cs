@@ -59,8 +59,7 @@ internal static class EventsCommand
     private static async Task<ExitCode> RunAsync(KvEventFilter filter, CommandContext context,
         CancellationToken cancellationToken)
     {
-        var list = await context.DiagnoseAsync(diagnostics => diagnostics.ListEventsAsync(filter, cancellationToken))
-            .ConfigureAwait(false);
+        var list = await context.DiagnoseAsync(diagnostics => diagnostics.ListEventsAsync(filter, cancellationToken));
         context.Print(EventTable.Of(list, context.Format));
         if (list.Omitted > 0)
             context.Console.Error.WriteLine($"kvctl: --limit omits {list.Omitted} older "

@@ -11,16 +11,16 @@ internal static class ExistingUsers
     {
         try
         {
-            await create().ConfigureAwait(false);
+            await create();
         }
         catch (KvPreconditionFailedException refusal) when (refusal.Reason == KvErrorReason.AlreadyExists)
         {
-            var users = await client.Users.ListAsync(cancellationToken).ConfigureAwait(false);
+            var users = await client.Users.ListAsync(cancellationToken);
             if (!users.Any(user => user.Name == name && user.HasPassword == (password is not null)
                 && user.Roles.ToHashSet().SetEquals(roles)))
                 throw;
             if (password is not null
-                && !await CanSignInAsync(name, password, context, cancellationToken).ConfigureAwait(false))
+                && !await CanSignInAsync(name, password, context, cancellationToken))
                 throw;
             context.Console.Error.WriteLine($"kvctl: user {name} already exists as requested");
         }
@@ -33,8 +33,8 @@ internal static class ExistingUsers
         var asUser = context with { Credentials = context.Credentials with { User = user } };
         try
         {
-            await using var client = await asUser.ConnectAsync(cancellationToken).ConfigureAwait(false);
-            return (await client.Users.WhoAmIAsync(cancellationToken).ConfigureAwait(false))?.Name == name;
+            await using var client = await asUser.ConnectAsync(cancellationToken);
+            return (await client.Users.WhoAmIAsync(cancellationToken))?.Name == name;
         }
         catch (KvPermissionDeniedException)
         {

@@ -54,7 +54,7 @@ internal static class ExportCommand
         await using var file = PrivateFiles.CreateNew(path);
         try
         {
-            return await RunAsync(range, keyspaces, file, context, cancellationToken).ConfigureAwait(false);
+            return await RunAsync(range, keyspaces, file, context, cancellationToken);
         }
         catch
         {
@@ -66,16 +66,15 @@ internal static class ExportCommand
     private static async Task<ExitCode> RunAsync(KvRange range, Keyspaces keyspaces, Stream destination,
         CommandContext context, CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         var output = new BufferedStream(destination, 1 << 16);
         using var lines = new EntryLineWriter(output, context.Keys);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await client.Cluster.MapAsync(cancellationToken);
         var scope = new KvSnapshotScope(keyspaces == Keyspaces.One
             ? [context.Keyspace] : [.. map.Ranges.Select(place => place.Keyspace).Distinct()], range);
         await new ExportReader(client, context.Console.Error).ReadAsync(scope, map,
-            (name, entry) => lines.Write(keyspaces == Keyspaces.One ? null : name, entry), cancellationToken)
-            .ConfigureAwait(false);
-        await output.FlushAsync(cancellationToken).ConfigureAwait(false);
+            (name, entry) => lines.Write(keyspaces == Keyspaces.One ? null : name, entry), cancellationToken);
+        await output.FlushAsync(cancellationToken);
         return ExitCode.Ok;
     }
 }

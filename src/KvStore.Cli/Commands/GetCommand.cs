@@ -47,8 +47,8 @@ internal static class GetCommand
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        if (await client.GetAsync(options.Key, options.Read, cancellationToken).ConfigureAwait(false) is not { } entry)
+        await using var client = await context.ConnectAsync(cancellationToken);
+        if (await client.GetAsync(options.Key, options.Read, cancellationToken) is not { } entry)
         {
             context.Console.Error.WriteLine($"kvctl: key '{context.Show(options.Key)}' does not exist");
             return ExitCode.NotFound;
@@ -57,14 +57,14 @@ internal static class GetCommand
         return ExitCode.Ok;
     }
 
-    internal static CommandResult Describe(KvEntry entry, ValueEnding ending, KeyEncoding keys)
+    internal static CommandOutput Describe(KvEntry entry, ValueEnding ending, KeyEncoding keys)
     {
         var result =
-            CommandResult.One(("key", keys.Write(entry.Key)), ("value", entry.Value.Memory),
+            CommandOutput.One(("key", keys.Write(entry.Key)), ("value", entry.Value.Memory),
                 ("create_revision", entry.CreateRevision), ("mod_revision", entry.ModRevision),
                 ("version", entry.Version));
         byte[] text = ending == ValueEnding.NewLine
             ? [.. entry.Value.Memory.Span, (byte)'\n'] : entry.Value.Memory.ToArray();
-        return new CommandResult { Columns = result.Columns, Rows = result.Rows, IsList = false, Text = text };
+        return new CommandOutput { Columns = result.Columns, Rows = result.Rows, IsList = false, Text = text };
     }
 }

@@ -20,18 +20,17 @@ internal static class GroupCommand
 
     internal static async Task<ExitCode> ListAsync(CommandContext context, CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var map = await client.Cluster.MapAsync(cancellationToken);
+        var states = await NodeStates.AskAsync(client, map, cancellationToken);
         var healthy = await HealthyReplicas.FindAsync(
-                states, node => NodeStates.AskAsync(client, node, cancellationToken), cancellationToken)
-            .ConfigureAwait(false);
+                states, node => NodeStates.AskAsync(client, node, cancellationToken), cancellationToken);
         context.Print(Describe(NodeStates.WithLeaders(map, states), healthy));
         return ExitCode.Ok;
     }
 
-    private static CommandResult Describe(KvClusterMap map, HashSet<(ulong Group, ulong Id)> healthy) =>
-        CommandResult.List(["group", "leader", "term", "nodes", "ranges", "replicas", "healthy"],
+    private static CommandOutput Describe(KvClusterMap map, HashSet<(ulong Group, ulong Id)> healthy) =>
+        CommandOutput.List(["group", "leader", "term", "nodes", "ranges", "replicas", "healthy"],
             map.Groups.Select(g => new object?[]
         {
             g.Id,

@@ -24,8 +24,8 @@ internal static class HealthyReplicas
                 states.SelectMany(Following).Where(HasCaughtUp).Select(replica => (replica.Group, replica.Id)));
             var behind = states.Where(state => !Following(state).All(HasCaughtUp)).ToList();
             if (behind.Count == 0 || repeats == RepeatsMax) return healthy;
-            await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
-            states = await Task.WhenAll(behind.Select(state => askAgain(state.Node))).ConfigureAwait(false);
+            await Task.Delay(Pause, cancellationToken);
+            states = await Task.WhenAll(behind.Select(state => askAgain(state.Node)));
         }
 
         bool HasCaughtUp(KvReplicaStatus replica) => replica.AppliedIndex >= committed.GetValueOrDefault(replica.Group);

@@ -21,25 +21,24 @@ internal static class ImportCommand
     internal static async Task<ExitCode> RunAsync(CommandContext context, CancellationToken cancellationToken)
     {
         var reader = new EntryReader(context.Console.Input, context.Keys);
-        await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Bulk)
-            .ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Bulk);
         var writer = new EntryWriter(async (entry, token) =>
         {
             IKvOperations keys = entry.Keyspace is { } name ? client.Keyspace(name) : client;
             var options = entry.TimeToLive is { } ttl ? new KvWriteOptions { TimeToLive = ttl } : null;
-            await keys.PutAsync(entry.Key, entry.Value, options, token).ConfigureAwait(false);
+            await keys.PutAsync(entry.Key, entry.Value, options, token);
         });
         try
         {
             try
             {
-                await foreach (var entry in reader.ReadAsync(cancellationToken).ConfigureAwait(false))
-                    await writer.AddAsync(entry, cancellationToken).ConfigureAwait(false);
+                await foreach (var entry in reader.ReadAsync(cancellationToken))
+                    await writer.AddAsync(entry, cancellationToken);
             }
             finally
             {
                 // Entries that precede an invalid line are still written.
-                await writer.FlushAsync(cancellationToken).ConfigureAwait(false);
+                await writer.FlushAsync(cancellationToken);
             }
         }
         catch (Exception e) when (e is CommandException or IOException or OperationCanceledException)
@@ -48,7 +47,7 @@ internal static class ImportCommand
             throw;
         }
         context.Print(
-            new CommandResult
+            new CommandOutput
             {
                 Columns = ["imported"], Rows = [[writer.Written]], IsList = false,
                 Text = Encoding.UTF8.GetBytes($"{writer.Written}\n"),

@@ -33,13 +33,12 @@ internal static class IncrementCommand
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         var result =
-            await client.IncrementAsync(options.Key, options.Delta, options.Write, cancellationToken)
-                .ConfigureAwait(false);
-        var fields = CommandResult.One(("value", result.Value), ("revision", result.Revision));
+            await client.IncrementAsync(options.Key, options.Delta, options.Write, cancellationToken);
+        var fields = CommandOutput.One(("value", result.Value), ("revision", result.Revision));
         context.Print(
-            new CommandResult
+            new CommandOutput
             {
                 Columns = fields.Columns, Rows = fields.Rows, IsList = false,
                 Text = Encoding.UTF8.GetBytes($"{result.Value}\n"),

@@ -65,9 +65,9 @@ internal static class KeyspaceCommand
                 QuotaBytes = ParseQuota(parsed.GetValue(quota) ?? NoQuota, quota.Name),
                 IfNotExists = parsed.GetValue(ifNotExists), IsEtcd = parsed.GetValue(etcd),
             };
-            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            await using var client = await context.ConnectAsync(token);
             context.Print(Describe(
-                await client.Keyspaces.CreateAsync(parsed.GetValue(name)!, options, token).ConfigureAwait(false)));
+                await client.Keyspaces.CreateAsync(parsed.GetValue(name)!, options, token)));
             return ExitCode.Ok;
         });
     }
@@ -78,9 +78,9 @@ internal static class KeyspaceCommand
             + "and values in one replica.", "kvctl keyspace list"),
         async (_, context, token) =>
         {
-            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
-            var keyspaces = await client.Keyspaces.ListAsync(token).ConfigureAwait(false);
-            context.Print(CommandResult.List(
+            await using var client = await context.ConnectAsync(token);
+            var keyspaces = await client.Keyspaces.ListAsync(token);
+            context.Print(CommandOutput.List(
                 ["keyspace", "sharding", "ranges", "keys", "bytes", "quota", "state", "api", "placement"],
                 keyspaces.Select(status => (object?[])
                 [
@@ -105,9 +105,9 @@ internal static class KeyspaceCommand
         return builder.Runs(command, async (parsed, context, token) =>
         {
             var bytes = ParseQuota(parsed.GetValue(size)!, size.Name);
-            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            await using var client = await context.ConnectAsync(token);
             context.Print(Describe(
-                await client.Keyspaces.SetQuotaAsync(parsed.GetValue(name)!, bytes, token).ConfigureAwait(false)));
+                await client.Keyspaces.SetQuotaAsync(parsed.GetValue(name)!, bytes, token)));
             return ExitCode.Ok;
         });
     }
@@ -123,14 +123,13 @@ internal static class KeyspaceCommand
         command.Add(yes);
         return builder.Runs(command, async (parsed, context, token) =>
         {
-            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            await using var client = await context.ConnectAsync(token);
             var wanted = parsed.GetValue(name)!;
-            if (parsed.GetValue(yes)) await client.Keyspaces.DropAsync(wanted, token).ConfigureAwait(false);
+            if (parsed.GetValue(yes)) await client.Keyspaces.DropAsync(wanted, token);
             else
                 await client.Keyspaces
-                    .DropAsync(await ConfirmAsync(client, wanted, context.Console, token).ConfigureAwait(false), token)
-                    .ConfigureAwait(false);
-            context.Print(CommandResult.One(("keyspace", wanted), ("state", "dropped")));
+                    .DropAsync(await ConfirmAsync(client, wanted, context.Console, token), token);
+            context.Print(CommandOutput.One(("keyspace", wanted), ("state", "dropped")));
             return ExitCode.Ok;
         });
     }
@@ -142,19 +141,19 @@ internal static class KeyspaceCommand
     private static async Task<KvKeyspaceInfo> ConfirmAsync(KvClient client, string name, CliConsole console,
         CancellationToken cancellationToken)
     {
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await client.Cluster.MapAsync(cancellationToken);
         var keyspace = map.Keyspaces.FirstOrDefault(each => each.Name == name)
             ?? throw new CommandException(ExitCode.NotFound, $"there is no keyspace '{name}'");
         if (keyspace.Created is null)
             throw new CommandException(ExitCode.Error, $"the keyspace '{name}' is built in and cannot be dropped");
         return keyspace.IsDropping || await console
-            .ConfirmsAsync($"Delete the keyspace '{name}' with all its keys?", cancellationToken).ConfigureAwait(false)
+            .ConfirmsAsync($"Delete the keyspace '{name}' with all its keys?", cancellationToken)
             ? keyspace
             : throw new CommandException(ExitCode.Error,
                 "nothing has changed; pass --yes to drop the keyspace without confirmation");
     }
 
-    private static CommandResult Describe(KvKeyspaceInfo keyspace) => CommandResult.One(
+    private static CommandOutput Describe(KvKeyspaceInfo keyspace) => CommandOutput.One(
         ("keyspace", keyspace.Name), ("sharding", NameOf(keyspace.Sharding)), ("quota", keyspace.QuotaBytes));
 
     private static string NameOf(KvSharding mode) => Modes.First(each => each.Mode == mode).Name;

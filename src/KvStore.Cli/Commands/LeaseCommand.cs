@@ -75,7 +75,7 @@ internal static class LeaseCommand
                 "kvctl lease keep-alive $(kvctl lease grant 30s) --once");
         command.Add(lease);
         command.Add(once);
-        return builder.RunsOn(command,
+        return builder.RunsUntilInterrupted(command,
             (parsed, context, token) =>
                 KeepAliveAsync(LeaseIds.Parse(parsed.GetValue(lease)!),
                     parsed.GetValue(once) ? Renewals.One : Renewals.UntilInterrupted, context, token));
@@ -101,13 +101,13 @@ internal static class LeaseCommand
     internal static async Task<ExitCode> GrantAsync(TimeSpan timeToLive, KvBytes near, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         var lease =
             await client.Leases.GrantUnattendedAsync(timeToLive, new KvLeaseOptions { NearKey = near },
-                cancellationToken).ConfigureAwait(false);
-        var fields = CommandResult.One(("lease", lease.ToString()), ("ttl_ms", (long)timeToLive.TotalMilliseconds));
+                cancellationToken);
+        var fields = CommandOutput.One(("lease", lease.ToString()), ("ttl_ms", (long)timeToLive.TotalMilliseconds));
         context.Print(
-            new CommandResult
+            new CommandOutput
             {
                 Columns = fields.Columns, Rows = fields.Rows, IsList = false,
                 Text = Encoding.UTF8.GetBytes($"{lease}\n"),
@@ -118,8 +118,8 @@ internal static class LeaseCommand
     internal static async Task<ExitCode> RevokeAsync(KvLeaseId lease, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        await client.Leases.RevokeAsync(lease, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        await client.Leases.RevokeAsync(lease, cancellationToken);
         context.Console.Error.WriteLine($"kvctl: lease {lease} was revoked");
         return ExitCode.Ok;
     }
@@ -127,13 +127,12 @@ internal static class LeaseCommand
     internal static async Task<ExitCode> KeepAliveAsync(KvLeaseId lease, Renewals renewals, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         while (true)
         {
-            await client.Leases.KeepAliveAsync(lease, cancellationToken).ConfigureAwait(false);
+            await client.Leases.KeepAliveAsync(lease, cancellationToken);
             var status =
-                await client.Leases.TimeToLiveAsync(lease, KvLeaseContent.Times, cancellationToken)
-                    .ConfigureAwait(false);
+                await client.Leases.TimeToLiveAsync(lease, KvLeaseContent.Times, cancellationToken);
             context.Print(Describe(status));
             if (renewals == Renewals.One) return ExitCode.Ok;
             await Task.Delay(status.TimeToLive / 3, cancellationToken).ConfigureAwait(
@@ -146,26 +145,26 @@ internal static class LeaseCommand
     internal static async Task<ExitCode> TimeToLiveAsync(KvLeaseId lease, KvLeaseContent content,
         CommandContext context, CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var status = await client.Leases.TimeToLiveAsync(lease, content, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var status = await client.Leases.TimeToLiveAsync(lease, content, cancellationToken);
         context.Print(content == KvLeaseContent.Times
             ? Describe(status)
-            : CommandResult.List(["keyspace", "key"],
+            : CommandOutput.List(["keyspace", "key"],
                 status.Keys.Select(key => new object?[] { key.Keyspace, context.Keys.Write(key.Key) })));
         return ExitCode.Ok;
     }
 
     internal static async Task<ExitCode> ListAsync(CommandContext context, CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         var leases = new List<object?[]>();
-        await foreach (var lease in client.Leases.ListAsync(cancellationToken).ConfigureAwait(false))
+        await foreach (var lease in client.Leases.ListAsync(cancellationToken))
             leases.Add([lease.ToString()]);
-        context.Print(CommandResult.List(["lease"], leases));
+        context.Print(CommandOutput.List(["lease"], leases));
         return ExitCode.Ok;
     }
 
-    private static CommandResult Describe(KvLeaseStatus status) =>
-        CommandResult.One(("lease", status.Id.ToString()), ("ttl_ms", (long)status.TimeToLive.TotalMilliseconds),
+    private static CommandOutput Describe(KvLeaseStatus status) =>
+        CommandOutput.One(("lease", status.Id.ToString()), ("ttl_ms", (long)status.TimeToLive.TotalMilliseconds),
             ("remaining_ms", (long)status.Remaining.TotalMilliseconds));
 }

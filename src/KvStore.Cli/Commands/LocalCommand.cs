@@ -50,7 +50,8 @@ internal static class LocalCommand
     {
         var nodes = new Option<int>("--nodes")
         {
-            Description = "The number of nodes", HelpName = "N", DefaultValueFactory = _ => LocalCluster.NodesAtFirst,
+            Description = "The number of nodes", HelpName = "N", DefaultValueFactory = _ =>
+                LocalCluster.DefaultNodeCount,
         };
         var basePort = new Option<int>("--base-port")
         {
@@ -119,12 +120,12 @@ internal static class LocalCommand
         command.Add(wipe);
         return builder.Runs(command,
             (p, c, t) =>
-                Cluster(p, c, directory).DownAsync(p.GetValue(wipe) ? DataAfterwards.Wiped : DataAfterwards.Kept, t));
+                Cluster(p, c, directory).DownAsync(p.GetValue(wipe) ? DataCleanup.Wiped : DataCleanup.Kept, t));
     }
 
     private static LocalCluster Cluster(ParseResult parsed, CommandContext context, Option<string> directory)
     {
-        Waiting.Silenced = true;
+        SlowCommandNotice.Silenced = true;
         return new LocalCluster(Path.GetFullPath(parsed.GetValue(directory)!), parsed.GetValue(directory)!, context);
     }
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using KvStore.Cli.Held;
+using KvStore.Cli.LockedCommands;
 using KvStore.Cli.Output;
 using KvStore.Client.Locks;
 
@@ -21,7 +21,7 @@ internal static class LockCommand
             "kvctl lock backup -- sh -c 'kvctl put backup/last \"$(date)\" --fence backup:$KVCTL_FENCING_TOKEN'");
         command.Add(name);
         command.Add(held);
-        var claim = ClaimOptions.On(command);
+        var claim = LockAcquireOptions.On(command);
         command.Add(Describe(builder));
         return builder.Runs(command,
             (parsed, context, token) =>
@@ -49,25 +49,26 @@ internal static class LockCommand
         var what = $"lock '{options.Name}'";
         using var limit = new WaitLimit(options.Lock.Wait, what, TimeProvider.System);
         await using var client =
-            await limit.RunAsync(token => context.ConnectAsync(token), cancellationToken).ConfigureAwait(false);
+            await limit.RunAsync(token => context.ConnectAsync(token), cancellationToken);
         await using var held =
             await limit.RunAsync(token => client.Locks.AcquireAsync(options.Name, options.Lock, token),
-                cancellationToken).ConfigureAwait(false);
-        Waiting.Silenced = true;
+                cancellationToken);
+        SlowCommandNotice.Silenced = true;
         if (options.Command.Count > 0)
-            return await UnderLock.RunAsync(options.Command, what, held.Fence, Tenure.Of(held, options.Lock.TimeToLive),
-                context.Console, cancellationToken).ConfigureAwait(false);
-        context.Print(CommandResult.One(("lock", held.Name), ("token", held.FencingToken)));
-        return await UnderLock.HoldAsync(what, held.Lost, context.Console, cancellationToken).ConfigureAwait(false);
+            return await LockHolderActions.RunAsync(options.Command, what, held.Fence,
+                LeaseValidity.Of(held, options.Lock.TimeToLive),
+                context.Console, cancellationToken);
+        context.Print(CommandOutput.One(("lock", held.Name), ("token", held.FencingToken)));
+        return await LockHolderActions.HoldAsync(what, held.Lost, context.Console, cancellationToken);
     }
 
     internal static async Task<ExitCode> DescribeAsync(string name, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         var description =
-            await client.Locks.DescribeAsync(name, cancellationToken: cancellationToken).ConfigureAwait(false);
-        context.Print(CommandResult.One(
+            await client.Locks.DescribeAsync(name, cancellationToken: cancellationToken);
+        context.Print(CommandOutput.One(
             ("lock", name),
             ("holder", description.Holder?.Lease.ToString()),
             ("value", description.Holder?.Value.Memory),

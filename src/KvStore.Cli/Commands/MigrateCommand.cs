@@ -2,7 +2,7 @@ using System.CommandLine;
 using KvStore.Cli.Etcd;
 using KvStore.Client;
 using KvStore.Client.Migration;
-using CommandResult = KvStore.Cli.Output.CommandResult;
+using KvStore.Cli.Output;
 
 namespace KvStore.Cli.Commands;
 
@@ -64,20 +64,19 @@ internal sealed class MigrateCommand
         var quietPeriod = Durations.Parse(parsed.GetValue(_quietFor) ?? "10s", _quietFor.Name, TimeSpan.FromHours(1));
         var keyspace = EtcdCommand.KeyspaceOf(parsed, context);
         using var source = parsed.GetValue(_status) || parsed.GetValue(_abandon) ? null : _source.Open(parsed, context);
-        await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(token);
         var migrations = client.Cluster.Migrations;
         KvMigrationStatus status;
         if (source is null)
         {
-            status = await migrations.DescribeAsync(keyspace, token).ConfigureAwait(false);
-            if (parsed.GetValue(_abandon)) status = await migrations.AbandonAsync(status, token).ConfigureAwait(false);
+            status = await migrations.DescribeAsync(keyspace, token);
+            if (parsed.GetValue(_abandon)) status = await migrations.AbandonAsync(status, token);
         }
         else
         {
-            status = await MigrateAsync(parsed, context, source, client.Cluster, keyspace, quietPeriod, token)
-                .ConfigureAwait(false);
+            status = await MigrateAsync(parsed, context, source, client.Cluster, keyspace, quietPeriod, token);
         }
-        context.Print(CommandResult.One(("keyspace", keyspace), ("state", StateOf(status)),
+        context.Print(CommandOutput.One(("keyspace", keyspace), ("state", StateOf(status)),
             ("source", status.Id == 0 ? null : status.Source), ("revision", status.Id == 0 ? null : status.Revision),
             ("keys", status.Keys)));
         return ExitCode.Ok;
@@ -86,13 +85,13 @@ internal sealed class MigrateCommand
     private async Task<KvMigrationStatus> MigrateAsync(ParseResult parsed, CommandContext context, EtcdSource source,
         KvCluster cluster, string keyspace, TimeSpan quietPeriod, CancellationToken token)
     {
-        Waiting.Silenced = true;
+        SlowCommandNotice.Silenced = true;
         using var reporter = new MigrationReporter(context.Console);
         var replication = new Replication(source, cluster.Migrations, reporter);
         var verification = new Verification(source, cluster, reporter, context.Show);
         var history = parsed.GetValue(_skipHistory) ? HistoryToCopy.None
             : parsed.GetValue(_fullHistory) ? HistoryToCopy.All : HistoryToCopy.AllIfShort;
-        var status = await replication.BeginOrResumeAsync(keyspace, history, token).ConfigureAwait(false);
+        var status = await replication.BeginOrResumeAsync(keyspace, history, token);
         if (status.IsCompleted)
         {
             var done = $"the migration was already completed at revision {status.Revision}";
@@ -107,11 +106,11 @@ internal sealed class MigrateCommand
                 return await new CutOver(source, cluster.Migrations, replication, reporter, quietPeriod, context.Show)
                     .RunAsync(status,
                         parsed.GetValue(_skipVerify) ? verification.CompareCountsAsync : verification.CompareAllAsync,
-                        token).ConfigureAwait(false);
+                        token);
             if (!parsed.GetValue(_once) && !parsed.GetValue(_verify))
-                return await replication.FollowAsync(status, token).ConfigureAwait(false);
-            status = await replication.CatchUpAsync(status, token).ConfigureAwait(false);
-            if (parsed.GetValue(_verify)) await verification.CompareAllAsync(status, token).ConfigureAwait(false);
+                return await replication.FollowAsync(status, token);
+            status = await replication.CatchUpAsync(status, token);
+            if (parsed.GetValue(_verify)) await verification.CompareAllAsync(status, token);
             return status;
         }
         catch (SourceCompactedException)

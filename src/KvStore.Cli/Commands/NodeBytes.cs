@@ -19,7 +19,7 @@ internal static class NodeBytes
         limit.CancelAfter(Timeout);
         try
         {
-            return Sum(map, await client.Cluster.ListRangesAsync(null, limit.Token).ConfigureAwait(false));
+            return Sum(map, await client.Cluster.ListRangesAsync(null, limit.Token));
         }
         catch (Exception e) when (e is KvException
             || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))

@@ -48,17 +48,17 @@ internal static class NodeCommand
 
     internal static async Task<ExitCode> ListAsync(CommandContext context, CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var map = await client.Cluster.MapAsync(cancellationToken);
         var asking = NodeStates.AskEachAsync(client, map, cancellationToken);
-        var bytes = await NodeBytes.ReadAsync(client, map, cancellationToken).ConfigureAwait(false);
-        var states = await asking.ConfigureAwait(false);
+        var bytes = await NodeBytes.ReadAsync(client, map, cancellationToken);
+        var states = await asking;
         context.Print(Describe(NodeStates.WithLeaders(map, states).Groups, states, bytes, context.Format));
         return ExitCode.Ok;
     }
 
-    internal static CommandResult Describe(IReadOnlyList<KvGroup> groups, IEnumerable<NodeState> states,
-        IReadOnlyDictionary<ulong, long> bytes, OutputFormat format) => CommandResult.List(
+    internal static CommandOutput Describe(IReadOnlyList<KvGroup> groups, IEnumerable<NodeState> states,
+        IReadOnlyDictionary<ulong, long> bytes, OutputFormat format) => CommandOutput.List(
         [
             "node", "client_address", "peer_address", "zone", "state", "replicas", "leaders", "bytes", "region",
             "round_trips", "memory",
@@ -83,7 +83,7 @@ internal static class NodeCommand
         var peers = status.RoundTrips.OrderBy(peer => peer.Key)
             .Select(peer => (Node: peer.Key, Time: peer.Value.TotalMilliseconds));
         return format == OutputFormat.Json
-            ? CommandResult.List(["peer", "milliseconds"], peers.Select(peer => new object?[] { peer.Node, peer.Time }))
+            ? CommandOutput.List(["peer", "milliseconds"], peers.Select(peer => new object?[] { peer.Node, peer.Time }))
             : string.Join(',', peers.Select(peer => FormattableString.Invariant($"{peer.Node}={peer.Time:0.0}ms")));
     }
 
@@ -95,9 +95,9 @@ internal static class NodeCommand
         var level = JsonNamingPolicy.SnakeCaseLower.ConvertName(memory.Level.ToString());
         var uses = memory.BytesByUse.OrderByDescending(use => use.Value).ToList();
         if (format == OutputFormat.Json)
-            return CommandResult.One(("used_bytes", memory.UsedBytes), ("limit_bytes", memory.LimitBytes),
+            return CommandOutput.One(("used_bytes", memory.UsedBytes), ("limit_bytes", memory.LimitBytes),
                 ("level", level),
-                ("bytes_by_use", CommandResult.One([.. uses.Select(use => (use.Key, (object?)use.Value))])));
+                ("bytes_by_use", CommandOutput.One([.. uses.Select(use => (use.Key, (object?)use.Value))])));
         var large = uses.Where(use => use.Value >> 20 > 0).Select(use => $"{use.Key}={use.Value >> 20}");
         return $"{memory.UsedBytes >> 20}/{memory.LimitBytes >> 20}MiB {string.Join(',', large)}"
             + (memory.Level == KvMemoryLevel.Normal ? "" : $" {level}");
@@ -127,12 +127,12 @@ internal static class NodeCommand
     private static async Task<ExitCode> DrainAsync(ulong node, bool waits, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        await client.Cluster.DrainNodeAsync(node, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        await client.Cluster.DrainNodeAsync(node, cancellationToken);
         if (!waits) return ExitCode.Ok;
         try
         {
-            return await new Departure(client, context, node).DrainedAsync(cancellationToken).ConfigureAwait(false);
+            return await new NodeRemovalWait(client, context, node).DrainedAsync(cancellationToken);
         }
         catch (OperationCanceledException)
         {
@@ -145,47 +145,47 @@ internal static class NodeCommand
     private static async Task<ExitCode> UndrainAsync(ulong node, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        await client.Cluster.UndrainNodeAsync(node, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        await client.Cluster.UndrainNodeAsync(node, cancellationToken);
         return ExitCode.Ok;
     }
 
     private static async Task<ExitCode> ReplaceAsync(ulong node, bool waits, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         try
         {
-            await client.Cluster.ReplaceNodeAsync(node, cancellationToken).ConfigureAwait(false);
+            await client.Cluster.ReplaceNodeAsync(node, cancellationToken);
         }
         catch (KvPreconditionFailedException)
         {
             // A server of an earlier release refuses to repeat a replacement.
-            if (!await Refill.IsUnderWayAsync(client, node, cancellationToken).ConfigureAwait(false)) throw;
+            if (!await NodeReplacementWait.IsUnderWayAsync(client, node, cancellationToken)) throw;
         }
 
         if (waits)
-            await Refill.WaitAsync(client, node, context.Console.Error, TimeProvider.System, cancellationToken)
-                .ConfigureAwait(false);
+            await NodeReplacementWait.WaitAsync(client, node, context.Console.Error, TimeProvider.System,
+                cancellationToken);
         return ExitCode.Ok;
     }
 
     private static async Task<ExitCode> RemoveAsync(ulong node, bool waits, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         try
         {
-            await client.Cluster.RemoveNodeAsync(node, cancellationToken).ConfigureAwait(false);
+            await client.Cluster.RemoveNodeAsync(node, cancellationToken);
         }
         catch (KvNotFoundException) when (node > 0)
         {
             // Node ids are assigned in order, so a missing id below an existing one belonged to a removed node.
-            var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+            var map = await client.Cluster.MapAsync(cancellationToken);
             if (map.Nodes.All(each => each.Id <= node)) throw;
         }
 
-        return waits ? await new Departure(client, context, node).GoneAsync(cancellationToken).ConfigureAwait(false)
+        return waits ? await new NodeRemovalWait(client, context, node).GoneAsync(cancellationToken)
             : ExitCode.Ok;
     }
 }

@@ -34,9 +34,9 @@ internal static class NodeStates
     /// </summary>
     public static async Task<KvClusterMap> MapAsync(KvClient client, CancellationToken cancellationToken)
     {
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await client.Cluster.MapAsync(cancellationToken);
         return map.Groups.All(group => group.Leader != 0) ? map
-            : WithLeaders(map, await AskEachAsync(client, map, cancellationToken).ConfigureAwait(false));
+            : WithLeaders(map, await AskEachAsync(client, map, cancellationToken));
     }
 
     public static KvClusterMap WithLeaders(KvClusterMap map, IReadOnlyList<NodeState> states) => map with
@@ -58,7 +58,7 @@ internal static class NodeStates
     public static async Task<NodeState[]> AskAsync(KvClient client, KvClusterMap map,
         CancellationToken cancellationToken)
     {
-        var states = await AskEachAsync(client, map, cancellationToken).ConfigureAwait(false);
+        var states = await AskEachAsync(client, map, cancellationToken);
         return states.All(state => state.Status is null) && states.FirstOrDefault(state => state.Denial is not null)
             is { Denial: { } denial } ? throw denial : states;
     }
@@ -67,7 +67,7 @@ internal static class NodeStates
     /// <exception cref="KvPermissionDeniedException">The node refused the caller.</exception>
     public static async Task<NodeState> AskAsync(KvClient client, KvNode node, CancellationToken cancellationToken)
     {
-        var state = await AskOneAsync(client, node, cancellationToken).ConfigureAwait(false);
+        var state = await AskOneAsync(client, node, cancellationToken);
         return state.Denial is { } denial ? throw denial : state;
     }
 
@@ -83,7 +83,7 @@ internal static class NodeStates
         try
         {
             return new NodeState(node,
-                await client.Cluster.StatusAsync(node.ClientAddress, limit.Token).ConfigureAwait(false));
+                await client.Cluster.StatusAsync(node.ClientAddress, limit.Token));
         }
         catch (Exception e) when (e is KvException
             || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))

@@ -4,6 +4,6 @@ namespace KvStore.Cli.Commands;
 /// A condition that blocks the operation for which a command is waiting, until an operator resolves it.
 /// </summary>
 /// <param name="Message">A description of the problem and its remedy.</param>
-/// <param name="Patience">How long the command waits before it fails, because a restarting node has the same
+/// <param name="TimeLimit">How long the command waits before it fails, because a restarting node has the same
 /// symptoms.</param>
-internal sealed record Obstacle(string Message, TimeSpan Patience);
+internal sealed record Obstacle(string Message, TimeSpan TimeLimit);

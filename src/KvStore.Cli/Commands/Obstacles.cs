@@ -6,8 +6,8 @@ namespace KvStore.Cli.Commands;
 internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> states)
 {
     private const ulong MetaGroup = 0;
-    private static readonly TimeSpan ElectionPatience = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan RestartPatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Returns the obstacle to replacing the node, or null if there is none.</summary>
     public Obstacle? ToReplace(ulong node)
@@ -15,11 +15,11 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
         var groups = map.Groups.Where(group => Involves(group, node)).ToList();
         if ((FirstWithoutQuorum(groups) ?? FirstWithoutIntactReplica(groups)) is { } lost) return lost;
         if (StatusOf(node) is not { } status)
-            return new Obstacle($"node {node} does not respond. Check its log and start it", RestartPatience);
+            return new Obstacle($"node {node} does not respond. Check its log and start it", RestartTimeout);
         return AwaitsReplacement(status) ? new Obstacle(
-            $"node {node} still waits to be admitted: {status.NotReadyReason}", RestartPatience)
+            $"node {node} still waits to be admitted: {status.NotReadyReason}", RestartTimeout)
             : status.NotReadyCause == KvErrorReason.DiskFull
-                ? new Obstacle($"the disk of node {node} is nearly full. Free some space", RestartPatience) : null;
+                ? new Obstacle($"the disk of node {node} is nearly full. Free some space", RestartTimeout) : null;
     }
 
     /// <summary>Returns the obstacle to moving the node's replicas away, or null if there is none.</summary>
@@ -35,8 +35,8 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
 
     /// <summary>Returns the obstacle to removing the drained node, or null if there is none.</summary>
     public Obstacle? ToRemove(ulong node) => FirstWithoutQuorum(map.Groups.Where(group => group.Id == MetaGroup))
-        ?? (new DrainProgress(node).WhyItStays(map, states) is { } reason
-            ? new Obstacle(reason, RestartPatience) : null);
+        ?? (new DrainProgress(node).RemovalBlocker(map, states) is { } reason
+            ? new Obstacle(reason, RestartTimeout) : null);
 
     /// <summary>
     /// Returns an obstacle if any group lacks a quorum, which blocks the reconciliation after a recovery.
@@ -54,7 +54,7 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
             replica => replica.Kind == KvReplicaKind.Voter && StatusOf(replica.Node) is null) is { } absent)
             return new Obstacle($"group {group.Id} keeps its replica on node {node} while node {absent.Node} does not "
                 + $"respond. Start node {absent.Node}, or replace it with `kvctl node replace {absent.Node}`",
-                RestartPatience);
+                RestartTimeout);
         // A read replica needs no replacement, and can itself replace a voter.
         var voters = group.Replicas.Where(replica => !replica.IsReadReplica).Select(replica => replica.Node).ToList();
         var hasTarget = group.Wanted.Count > 0 || !voters.Contains(node)
@@ -62,7 +62,7 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
             || states.Any(state =>
                 state is { Status: not null, Node.State: KvNodeState.Active } && !voters.Contains(state.Node.Id));
         return hasTarget ? null : new Obstacle($"no running node can take the replica of group {group.Id}. Start or "
-            + $"add a node, or cancel the drain with `kvctl node undrain {node}`", RestartPatience);
+            + $"add a node, or cancel the drain with `kvctl node undrain {node}`", RestartTimeout);
     }
 
     private Obstacle? FirstWithoutQuorum(IEnumerable<KvGroup> groups)
@@ -78,7 +78,7 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
             if (hasLeader || voters.Count - faults.Count > voters.Count / 2) continue;
             return new Obstacle($"group {group.Id} has lost its quorum: {string.Join("; ", faults)}. Start the nodes "
                 + "that are down. If their replicas are lost for good, run `kvctl cluster recover`, or restore a "
-                + "backup if no intact replica is left (docs/operating/corruption.md)", ElectionPatience);
+                + "backup if no intact replica is left (docs/operating/corruption.md)", ElectionTimeout);
         }
 
         return null;
@@ -94,7 +94,7 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
             if (voters.ToList() is [var first, ..] all && all.TrueForAll(voter => voter.Corruption != ""))
                 return new Obstacle($"every running replica of group {group.Id} has a corrupt record "
                     + $"({first.Corruption}). Start the nodes that are down, or restore a backup "
-                    + "(docs/operating/corruption.md)", RestartPatience);
+                    + "(docs/operating/corruption.md)", RestartTimeout);
         }
 
         return null;

@@ -58,18 +58,17 @@ internal static class PlaceCommand
                 ReadRegions = ParseRegions(parsed.GetValue(readers)),
             };
             var isGiven = placement != new KvPlacement();
-            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            await using var client = await context.ConnectAsync(token);
             if (isGiven || parsed.GetValue(clear))
             {
-                var placed = await client.Keyspaces.PlaceAsync(keyspace, isGiven ? placement : null, token)
-                    .ConfigureAwait(false);
+                var placed = await client.Keyspaces.PlaceAsync(keyspace, isGiven ? placement : null, token);
                 // Return without querying the placement state, which needs the metrics permission. Changing the policy
                 // does not.
                 if (!parsed.GetValue(wait)) return Print(context, placed, isGiven ? "accepted" : "none", null);
             }
             var status = parsed.GetValue(wait)
-                ? await WaitAsync(client, keyspace, context.Console.Error, token).ConfigureAwait(false)
-                : await StatusAsync(client, keyspace, token).ConfigureAwait(false);
+                ? await WaitAsync(client, keyspace, context.Console.Error, token)
+                : await StatusAsync(client, keyspace, token);
             return Print(context, status.Keyspace, StateOf(status), status.PlacementViolation);
         });
     }
@@ -84,7 +83,7 @@ internal static class PlaceCommand
         if (map.Keyspaces.All(keyspace => keyspace.Placement is null)) return;
         try
         {
-            foreach (var status in await client.Keyspaces.ListAsync(cancellationToken).ConfigureAwait(false))
+            foreach (var status in await client.Keyspaces.ListAsync(cancellationToken))
                 if (status.PlacementViolation is { } violation)
                     error.WriteLine($"kvctl: the placement policy of '{status.Keyspace.Name}' is not met: {violation}");
         }
@@ -97,11 +96,11 @@ internal static class PlaceCommand
     private static async Task<KvKeyspaceStatus> WaitAsync(KvClient client, string name, TextWriter progress,
         CancellationToken cancellationToken)
     {
-        Waiting.Silenced = true;
+        SlowCommandNotice.Silenced = true;
         var time = TimeProvider.System;
-        for (long? reportedAt = null; ; await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false))
+        for (long? reportedAt = null; ; await Task.Delay(PollInterval, cancellationToken))
         {
-            var status = await StatusAsync(client, name, cancellationToken).ConfigureAwait(false);
+            var status = await StatusAsync(client, name, cancellationToken);
             if (status.PlacementViolation is not { } violation) return status;
             if (reportedAt is { } at && time.GetElapsedTime(at) < ReportInterval) continue;
             progress.WriteLine($"kvctl: waiting, because {violation}");
@@ -111,14 +110,14 @@ internal static class PlaceCommand
 
     private static async Task<KvKeyspaceStatus> StatusAsync(KvClient client, string name,
         CancellationToken cancellationToken) =>
-        (await client.Keyspaces.ListAsync(cancellationToken).ConfigureAwait(false))
+        (await client.Keyspaces.ListAsync(cancellationToken))
             .FirstOrDefault(status => status.Keyspace.Name == name)
         ?? throw new CommandException(ExitCode.NotFound, $"there is no keyspace '{name}'");
 
     private static ExitCode Print(CommandContext context, KvKeyspaceInfo keyspace, string state, string? violation)
     {
         var placement = keyspace.Placement ?? new KvPlacement();
-        context.Print(CommandResult.One(("keyspace", keyspace.Name), ("leader_regions", Join(placement.LeaderRegions)),
+        context.Print(CommandOutput.One(("keyspace", keyspace.Name), ("leader_regions", Join(placement.LeaderRegions)),
             ("survive", placement.Survive.ToString().ToLowerInvariant()), ("replicas", placement.Replicas),
             ("read_regions", Join(placement.ReadRegions)), ("placement", state), ("violation", violation)));
         return ExitCode.Ok;

@@ -45,10 +45,9 @@ internal static class PutCommand
     {
         KvBytes value = options.Value == "-"
             ? await StandardInput.ReadAsync(context.Console, InputLimits.ValueBytesMax, cancellationToken)
-                .ConfigureAwait(false)
             : ByteText.Bytes(options.Value);
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var result = await client.PutAsync(options.Key, value, options.Write, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var result = await client.PutAsync(options.Key, value, options.Write, cancellationToken);
         context.Print(WriteResults.Revision(result.Revision));
         return ExitCode.Ok;
     }

@@ -26,8 +26,8 @@ internal static class RangeCommand
             + "merge that is running. An empty bound is the start or the end of the keyspace.", "kvctl range list"),
         async (_, context, token) =>
         {
-            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
-            var ranges = await client.Cluster.ListRangesAsync(null, token).ConfigureAwait(false);
+            await using var client = await context.ConnectAsync(token);
+            var ranges = await client.Cluster.ListRangesAsync(null, token);
             context.Print(RangeTables.Statuses(ranges, context.Keys, context.Format));
             return ExitCode.Ok;
         });
@@ -73,7 +73,7 @@ internal static class RangeCommand
         command.Add(range);
         command.Add(group);
         return builder.Runs(command, (parsed, context, token) => RunAsync(context, async cluster =>
-            [await cluster.MoveRangeAsync(parsed.GetValue(range), parsed.GetValue(group), token).ConfigureAwait(false)],
+            [await cluster.MoveRangeAsync(parsed.GetValue(range), parsed.GetValue(group), token)],
             token));
     }
 
@@ -96,7 +96,7 @@ internal static class RangeCommand
             var (first, second) = (parsed.GetValue(range), parsed.GetValue(other));
             var mode = parsed.GetValue(now) ? KvMergeMode.DiscardHistory : KvMergeMode.OnlyWithoutHistory;
             return RunAsync(context,
-                async cluster => [await cluster.MergeRangesAsync(first, second, mode, token).ConfigureAwait(false)],
+                async cluster => [await cluster.MergeRangesAsync(first, second, mode, token)],
                 token);
         });
     }
@@ -104,8 +104,8 @@ internal static class RangeCommand
     private static async Task<ExitCode> RunAsync(CommandContext context,
         Func<IKvCluster, Task<IReadOnlyList<KvRangePlace>>> handOff, CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        context.Print(RangeTables.Places(await handOff(client.Cluster).ConfigureAwait(false), context.Keys));
+        await using var client = await context.ConnectAsync(cancellationToken);
+        context.Print(RangeTables.Places(await handOff(client.Cluster), context.Keys));
         return ExitCode.Ok;
     }
 }

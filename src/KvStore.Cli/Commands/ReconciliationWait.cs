@@ -22,19 +22,19 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
     private const int PollsPerReport = 50;
     private const string NoLeader = "has no leader";
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan StepPatience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(5);
     /// <summary>
     /// The timeout of a step while its group's log advances. Client writes also advance the log, and must not hide a
     /// stuck step forever.
     /// </summary>
-    private static readonly TimeSpan BusyStepPatience = TimeSpan.FromHours(1);
+    private static readonly TimeSpan BusyStepTimeout = TimeSpan.FromHours(1);
 
-    private readonly ObstacleWatch _obstacles = new($"cluster recover --lost {string.Join(',', lost)}", time);
+    private readonly ObstacleTimeout _obstacles = new($"cluster recover --lost {string.Join(',', lost)}", time);
     /// <summary>
     /// Detects a stalled step. It is reset whenever the leader of an unfinished group applies an entry.
     /// </summary>
-    private readonly ObstacleWatch _idleSteps = new($"cluster recover --lost {string.Join(',', lost)}", time);
+    private readonly ObstacleTimeout _idleSteps = new($"cluster recover --lost {string.Join(',', lost)}", time);
     private readonly Dictionary<ulong, ulong> _applied = [];
 
     /// <summary>
@@ -49,13 +49,13 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
     {
         for (var (polls, quiet) = (1, 0); quiet < QuietPollsMin; polls++)
         {
-            await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
-            var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+            await Task.Delay(Pause, cancellationToken);
+            var map = await client.Cluster.MapAsync(cancellationToken);
             var survivors = map with
             {
                 Nodes = [.. map.Nodes.Where(node => !lost.Contains(node.Id) && node.State != KvNodeState.Expected)],
             };
-            var states = await NodeStates.AskAsync(client, survivors, cancellationToken).ConfigureAwait(false);
+            var states = await NodeStates.AskAsync(client, survivors, cancellationToken);
             foreach (var torn in TakeTornTransactions(states)) progress.WriteLine($"kvctl: {torn}");
             var pending = Observe(map, states);
             quiet = pending.Count == 0 ? quiet + 1 : 0;
@@ -86,9 +86,9 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
         var hasAdvanced = NoteApplied(pending.SelectMany(group => leaders[group.Id]));
         _obstacles.Observe(lines.Count == 0 ? null
             : new Obstacles(map, states).ToRecover()
-            ?? (leaderless >= 0 ? Stalled(lines[leaderless], LeaderPatience)
-                : Stalled(string.Join("; ", lines), BusyStepPatience)));
-        _idleSteps.Observe(lines.Count == 0 || hasAdvanced ? null : Stalled(string.Join("; ", lines), StepPatience));
+            ?? (leaderless >= 0 ? Stalled(lines[leaderless], LeaderTimeout)
+                : Stalled(string.Join("; ", lines), BusyStepTimeout)));
+        _idleSteps.Observe(lines.Count == 0 || hasAdvanced ? null : Stalled(string.Join("; ", lines), StepTimeout));
         return lines;
     }
 
@@ -106,9 +106,9 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
         return hasAdvanced;
     }
 
-    private static Obstacle Stalled(string work, TimeSpan patience) => new(
+    private static Obstacle Stalled(string work, TimeSpan timeLimit) => new(
         $"{work}. Check with `kvctl cluster status` that the remaining nodes run, reach each other and have free "
-        + "disk space", patience);
+        + "disk space", timeLimit);
 
     private string WorkOf(KvReplicaStatus? leader)
     {

@@ -12,8 +12,8 @@ namespace KvStore.Cli.Commands;
 internal static class RecoverCommand
 {
     private const ulong MetaGroup = 0;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan ElectionPatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -56,10 +56,10 @@ internal static class RecoverCommand
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         var askedAt = TimeProvider.System.GetUtcNow();
         var (map, survivors, held) =
-            await Survivors.AskAsync(client, options.Lost, cancellationToken).ConfigureAwait(false);
+            await Survivors.AskAsync(client, options.Lost, cancellationToken);
         var plan = RecoveryPlan.Of(map, options.Lost, survivors);
         // No group can be taken over until the meta group has recorded the recovery.
         if (plan.Obstacle is not null
@@ -71,11 +71,11 @@ internal static class RecoverCommand
                 "every group has a quorum, so no recovery is needed; use kvctl node replace or kvctl node drain, which "
                 + "lose no data. Nothing has changed");
         context.Print(plan.Describe(askedAt));
-        Waiting.Silenced = true;
+        SlowCommandNotice.Silenced = true;
         var reconciliation = new ReconciliationWait(options.Lost, TimeProvider.System);
         if (!plan.TakeOvers.Any())
         {
-            await reconciliation.RunAsync(client, error, cancellationToken).ConfigureAwait(false);
+            await reconciliation.RunAsync(client, error, cancellationToken);
             error.WriteLine("kvctl: the cluster has already been recovered without these nodes");
             return ExitCode.Ok;
         }
@@ -86,8 +86,7 @@ internal static class RecoverCommand
         if (map.ClusterVersion < ReconciliationWait.ClusterVersion)
             error.WriteLine("kvctl: below cluster version 3, old fencing tokens can be accepted again and keys of "
                 + "expired leases can remain. Stop all lock holders first, and run kvctl cluster upgrade afterwards");
-        if (!options.Yes && !await context.Console.ConfirmsAsync("Continue without the lost nodes?", cancellationToken)
-            .ConfigureAwait(false))
+        if (!options.Yes && !await context.Console.ConfirmsAsync("Continue without the lost nodes?", cancellationToken))
         {
             error.WriteLine("kvctl: nothing has changed; pass --yes to recover without confirmation");
             return ExitCode.Ok;
@@ -97,16 +96,15 @@ internal static class RecoverCommand
             var address = map.Nodes.Single(node => node.Id == step.Node).ClientAddress;
             // A replica follows a lost leader, or keeps leading without a quorum, until its election timeout expires.
             if (step.Replica is not null)
-                await UntilAsync(client, address, step.Group, replica => replica.Leader == 0, Patience,
-                    cancellationToken).ConfigureAwait(false);
-            await TakeOverAsync(client, address, step.Group, options.Lost, error, cancellationToken)
-                .ConfigureAwait(false);
+                await UntilAsync(client, address, step.Group, replica => replica.Leader == 0, TimeLimit,
+                    cancellationToken);
+            await TakeOverAsync(client, address, step.Group, options.Lost, error, cancellationToken);
             error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} has a leader"));
         }
         if (plan.Obstacle is { } obstacle)
             throw new CommandException(ExitCode.Error, map.ClusterVersion < ReconciliationWait.ClusterVersion
                 ? obstacle : $"{obstacle}. The recovered groups grant no locks until every group has a quorum");
-        await reconciliation.RunAsync(client, error, cancellationToken).ConfigureAwait(false);
+        await reconciliation.RunAsync(client, error, cancellationToken);
         foreach (var step in plan.TakeOvers)
             error.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"kvctl: group {step.Group} is available again"));
@@ -125,19 +123,17 @@ internal static class RecoverCommand
     {
         try
         {
-            await RequestAsync().ConfigureAwait(false);
+            await RequestAsync();
         }
         catch (KvPreconditionFailedException)
         {
             // An interrupted run may have taken the group over before the cluster map showed its new members.
-            if (await UntilAsync(client, address, group, IsLedBySurvivor, Patience, cancellationToken)
-                    .ConfigureAwait(false)
-                && AreGivenUp(await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false), lost))
+            if (await UntilAsync(client, address, group, IsLedBySurvivor, TimeLimit, cancellationToken)
+                && AreGivenUp(await client.Cluster.MapAsync(cancellationToken), lost))
                 return;
             throw;
         }
-        if (!await UntilAsync(client, address, group, IsLedBySurvivor, ElectionPatience, cancellationToken)
-            .ConfigureAwait(false))
+        if (!await UntilAsync(client, address, group, IsLedBySurvivor, ElectionTimeout, cancellationToken))
             throw new CommandException(ExitCode.Unavailable, $"group {group} was taken over, but its remaining "
                 + "replicas have not elected a leader. Check with `kvctl cluster status` that their nodes run and "
                 + "reach each other, then repeat this command");
@@ -152,14 +148,13 @@ internal static class RecoverCommand
             {
                 try
                 {
-                    await client.Cluster.TakeOverAsync(address, group, lost, cancellationToken).ConfigureAwait(false);
+                    await client.Cluster.TakeOverAsync(address, group, lost, cancellationToken);
                     return;
                 }
-                catch (KvUnavailableException e) when (TimeProvider.System.GetElapsedTime(began) < ElectionPatience)
+                catch (KvUnavailableException e) when (TimeProvider.System.GetElapsedTime(began) < ElectionTimeout)
                 {
                     // If the group has a leader now, the takeover succeeded and a later step has failed.
-                    if (await UntilAsync(client, address, group, IsLedBySurvivor, RetryPause, cancellationToken)
-                        .ConfigureAwait(false))
+                    if (await UntilAsync(client, address, group, IsLedBySurvivor, RetryPause, cancellationToken))
                         throw;
                     progress.WriteLine($"kvctl: retrying: {e.Message}");
                 }
@@ -169,14 +164,14 @@ internal static class RecoverCommand
 
     /// <returns>False if the condition did not hold in time.</returns>
     private static async Task<bool> UntilAsync(KvClient client, string address, ulong group,
-        Func<KvReplicaStatus, bool> condition, TimeSpan patience, CancellationToken cancellationToken)
+        Func<KvReplicaStatus, bool> condition, TimeSpan timeLimit, CancellationToken cancellationToken)
     {
         var began = TimeProvider.System.GetTimestamp();
-        while (TimeProvider.System.GetElapsedTime(began) < patience)
+        while (TimeProvider.System.GetElapsedTime(began) < timeLimit)
         {
-            var status = await client.Cluster.StatusAsync(address, cancellationToken).ConfigureAwait(false);
+            var status = await client.Cluster.StatusAsync(address, cancellationToken);
             if (status.Replicas.Any(replica => replica.Group == group && condition(replica))) return true;
-            await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(Pause, cancellationToken);
         }
         return false;
     }

@@ -54,7 +54,7 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     /// based on the last heartbeat that the survivor processed and the highest write rate that it observed.
     /// </summary>
     /// <param name="askedAt">A time before the survivors were asked for their status.</param>
-    public CommandResult Describe(DateTimeOffset askedAt) => CommandResult.List(
+    public CommandOutput Describe(DateTimeOffset askedAt) => CommandOutput.List(
         [
             "group", "does", "keys", "committed", "log_end", "whole_until", "lost_at_most", "whole_until_estimate",
             "lost_estimate",

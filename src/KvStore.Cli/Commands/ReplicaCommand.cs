@@ -28,8 +28,8 @@ internal static class ReplicaCommand
     private static async Task<ExitCode> ReseedAsync(ulong node, ulong group, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var replica = await client.Cluster.ReseedReplicaAsync(node, group, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var replica = await client.Cluster.ReseedReplicaAsync(node, group, cancellationToken);
         context.Console.Error.WriteLine($"kvctl: node {node} is copying group {group} again, as replica {replica}");
         return ExitCode.Ok;
     }

@@ -72,15 +72,13 @@ internal static class RestoreCommand
     private static async Task<ExitCode> RunAsync(string location, string? keyFile, KvRestoreOptions options,
         CommandContext context, CancellationToken cancellationToken)
     {
-        Waiting.Silenced = true;
+        SlowCommandNotice.Silenced = true;
         using var reporter = new BackupReporter(context.Console);
         using var store = BackupCommand.Open(location, keyFile, context, reporter);
-        await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Bulk)
-            .ConfigureAwait(false);
-        var result = await store.RestoreAsync(client, options with { Progress = reporter }, cancellationToken)
-            .ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Bulk);
+        var result = await store.RestoreAsync(client, options with { Progress = reporter }, cancellationToken);
         reporter.ClearBar();
-        context.Print(new CommandResult
+        context.Print(new CommandOutput
         {
             Columns = ["restored"], Rows = [[result.Keys]], IsList = false,
             Text = Encoding.UTF8.GetBytes($"{result.Keys}\n"),

@@ -33,11 +33,11 @@ internal static class RoleCommand
     {
         try
         {
-            await roles.AddAsync(name, cancellationToken).ConfigureAwait(false);
+            await roles.AddAsync(name, cancellationToken);
         }
         catch (KvPreconditionFailedException)
         {
-            var existing = await roles.ListAsync(cancellationToken).ConfigureAwait(false);
+            var existing = await roles.ListAsync(cancellationToken);
             if (!existing.Any(role => role.Name == name && role is { Admin: 0, Permissions.Count: 0 })) throw;
         }
     }
@@ -53,9 +53,9 @@ internal static class RoleCommand
     }
 
     private static Command OfRight(CommandBuilder builder, string verb, string does,
-        Func<KvRoles, string, RightArguments.Right, CancellationToken, Task> change)
+        Func<KvRoles, string, PermissionArguments.ParsedPermission, CancellationToken, Task> change)
     {
-        var (name, arguments) = (Name(), new RightArguments());
+        var (name, arguments) = (Name(), new PermissionArguments());
         var command = CommandBuilder.New(verb, does, $"kvctl role {verb} app readwrite --prefix app/");
         command.Add(name);
         arguments.AddTo(command);
@@ -68,8 +68,8 @@ internal static class RoleCommand
 
     private static async Task ListAsync(KvClient client, CommandContext context, CancellationToken cancellationToken)
     {
-        var roles = await client.Roles.ListAsync(cancellationToken).ConfigureAwait(false);
-        context.Print(CommandResult.List(["role", "right", "on", "start", "end"],
+        var roles = await client.Roles.ListAsync(cancellationToken);
+        context.Print(CommandOutput.List(["role", "right", "on", "start", "end"],
             roles.SelectMany(role => RowsOf(role, context.Keys).DefaultIfEmpty([role.Name, null, null, null, null]))));
     }
 
@@ -78,7 +78,7 @@ internal static class RoleCommand
         foreach (var (access, keys, keyspace) in role.Permissions)
             yield return [role.Name, WordOf(access), keyspace, encoding.Write(keys.Start), encoding.Write(keys.End)];
         foreach (var admin in Enum.GetValues<KvAdmin>().Where(each => (role.Admin & each) != 0))
-            yield return [role.Name, RightArguments.Admin, WordOf(admin), null, null];
+            yield return [role.Name, PermissionArguments.Admin, WordOf(admin), null, null];
     }
 
     private static string WordOf(Enum right) => right.ToString().ToLowerInvariant();

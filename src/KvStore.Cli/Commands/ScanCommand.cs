@@ -91,21 +91,21 @@ internal static class ScanCommand
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         var snapshot = options.FromSnapshot
-            ? await client.SnapshotAsync(options.Range, cancellationToken).ConfigureAwait(false) : null;
+            ? await client.SnapshotAsync(options.Range, cancellationToken) : null;
         var found = options.Query is not { } query ? null
             : await client.QueryAsync(options.Range, query with { CountOnly = options.Output == ScanOutput.Count },
-                cancellationToken).ConfigureAwait(false);
+                cancellationToken);
         if (options.ReportsTotal)
             context.Console.Error.WriteLine(
                 $"kvctl: {found!.Count} of {found.TotalCount} keys at revision {found.Revision}");
         if (options.Output == ScanOutput.Count)
         {
             var count = found?.Count ?? await (snapshot?.CountAsync(options.Range, cancellationToken)
-                ?? client.CountAsync(options.Range, options.Scan, cancellationToken)).ConfigureAwait(false);
+                ?? client.CountAsync(options.Range, options.Scan, cancellationToken));
             context.Print(
-                new CommandResult
+                new CommandOutput
                 {
                     Columns = ["count"], Rows = [[count]], IsList = false, Text = Encoding.UTF8.GetBytes($"{count}\n"),
                 });
@@ -115,8 +115,8 @@ internal static class ScanCommand
             ?? snapshot?.ScanAsync(options.Range, options.Scan, cancellationToken)
             ?? client.ScanAsync(options.Range, options.Scan, cancellationToken);
         if (context.Format == OutputFormat.Text)
-            await StreamAsync(entries, options.Scan.Content, context).ConfigureAwait(false);
-        else context.Print(await CollectAsync(entries, options.Scan.Content, context.Keys).ConfigureAwait(false));
+            await StreamAsync(entries, options.Scan.Content, context);
+        else context.Print(await CollectAsync(entries, options.Scan.Content, context.Keys));
         return ExitCode.Ok;
     }
 
@@ -125,7 +125,7 @@ internal static class ScanCommand
     {
         var buffered = new BufferedStream(context.Console.Output, 1 << 16);
         var shown = new TerminalText(context.Console);
-        await foreach (var entry in entries.ConfigureAwait(false))
+        await foreach (var entry in entries)
         {
             buffered.Write(shown.Field(context.Keys.Write(entry.Key).Span));
             if (content == KvScanContent.KeysAndValues)
@@ -135,18 +135,18 @@ internal static class ScanCommand
             }
             buffered.WriteByte((byte)'\n');
         }
-        await buffered.FlushAsync().ConfigureAwait(false);
+        await buffered.FlushAsync();
     }
 
-    private static async Task<CommandResult> CollectAsync(IAsyncEnumerable<KvEntry> entries, KvScanContent content,
+    private static async Task<CommandOutput> CollectAsync(IAsyncEnumerable<KvEntry> entries, KvScanContent content,
         KeyEncoding keys)
     {
         var rows = new List<object?[]>();
-        await foreach (var entry in entries.ConfigureAwait(false))
+        await foreach (var entry in entries)
             rows.Add(content == KvScanContent.KeysAndValues
                 ? [keys.Write(entry.Key), entry.Value.Memory, entry.ModRevision, entry.Version]
                 : [keys.Write(entry.Key), entry.ModRevision, entry.Version]);
-        return CommandResult.List(content == KvScanContent.KeysAndValues
+        return CommandOutput.List(content == KvScanContent.KeysAndValues
             ? ["key", "value", "mod_revision", "version"] : ["key", "mod_revision", "version"], rows);
     }
 }

@@ -46,8 +46,8 @@ internal static class SlowCommand
     private static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        var report = await context.DiagnoseAsync(diagnostics => diagnostics.SlowAsync(options.Since, cancellationToken))
-            .ConfigureAwait(false);
+        var report = await context.DiagnoseAsync(diagnostics =>
+            diagnostics.SlowAsync(options.Since, cancellationToken));
         var calls = report.Calls.Where(call => call.Duration >= options.Min).ToList();
         var cells = new ReportCells(context.Keys, context.Format);
         cells.Print(new SlowTables(cells).Of(report, [.. calls.TakeLast(options.Limit)]), context.Console);

@@ -29,11 +29,11 @@ internal static class SpreadCommand
         CancellationToken cancellationToken)
     {
         var bytes = context.Keys.Read(prefix);
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        await client.Cluster.SpreadPrefixAsync(bytes, null, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        await client.Cluster.SpreadPrefixAsync(bytes, null, cancellationToken);
         foreach (var line in Consequences) context.Console.Error.WriteLine($"kvctl: {line}");
         context.Print(
-            CommandResult.List(["keyspace", "spread_prefix"], [[context.Keyspace, context.Keys.Write(bytes)]]));
+            CommandOutput.List(["keyspace", "spread_prefix"], [[context.Keyspace, context.Keys.Write(bytes)]]));
         return ExitCode.Ok;
     }
 }

@@ -13,11 +13,11 @@ internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeSta
     public static async Task<Survivors> AskAsync(KvClient client, IReadOnlyCollection<ulong> lost,
         CancellationToken cancellationToken)
     {
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        var (survivors, states) = await AskAsync(client, map, cancellationToken).ConfigureAwait(false);
+        var map = await client.Cluster.MapAsync(cancellationToken);
+        var (survivors, states) = await AskAsync(client, map, cancellationToken);
         // A newer map may list other nodes.
         if (survivors.Map.Revision > map.Revision)
-            (survivors, states) = await AskAsync(client, survivors.Map, cancellationToken).ConfigureAwait(false);
+            (survivors, states) = await AskAsync(client, survivors.Map, cancellationToken);
         foreach (var node in lost)
             if (survivors.Map.Nodes.All(known => known.Id != node))
                 throw new CommandException(ExitCode.NotFound, $"there is no node {node}");
@@ -28,15 +28,14 @@ internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeSta
     private static async Task<(Survivors Survivors, NodeState[] States)> AskAsync(KvClient client, KvClusterMap map,
         CancellationToken cancellationToken)
     {
-        var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
+        var states = await NodeStates.AskAsync(client, map, cancellationToken);
         var held = new Dictionary<ulong, IReadOnlyList<KvRangePlace>>();
         foreach (var (node, status) in states)
         {
             // Only a node with a running replica of the meta group has a map.
             if (status?.Replicas.Any(replica => replica is { Group: 0, StoppedReason: "", AppliedIndex: > 0 }) != true)
                 continue;
-            var (own, ranges) = await client.Cluster.InspectSurvivorAsync(node.ClientAddress, cancellationToken)
-                .ConfigureAwait(false);
+            var (own, ranges) = await client.Cluster.InspectSurvivorAsync(node.ClientAddress, cancellationToken);
             if (own.Revision > map.Revision) map = own;
             if (ranges is not null) held[node.Id] = ranges;
         }

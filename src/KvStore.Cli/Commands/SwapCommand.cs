@@ -75,12 +75,10 @@ internal static class SwapCommand
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
         var result = options.Value is { } value
             ? await client.CompareAndSwapAsync(options.Key, options.Expected, value, options.Write, cancellationToken)
-                .ConfigureAwait(false)
-            : await client.CompareAndDeleteAsync(options.Key, options.Expected, options.Write, cancellationToken)
-                .ConfigureAwait(false);
+            : await client.CompareAndDeleteAsync(options.Key, options.Expected, options.Write, cancellationToken);
         if (result.Swapped)
         {
             context.Print(WriteResults.Revision(result.Revision, ("swapped", true)));

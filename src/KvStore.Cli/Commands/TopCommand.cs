@@ -57,7 +57,7 @@ internal static class TopCommand
             if (result.GetResult(once) is { Implicit: false } && result.GetResult(interval) is not null)
                 result.AddError("--once cannot be combined with --interval");
         });
-        return builder.RunsOn(command, (parsed, context, token) =>
+        return builder.RunsUntilInterrupted(command, (parsed, context, token) =>
         {
             var redraws = context.Console.Output is IOutputDevice { IsTerminal: true }
                 && context.Format != OutputFormat.Json && !parsed.GetValue(once);
@@ -80,16 +80,16 @@ internal static class TopCommand
     private static async Task<ExitCode> RunAsync(KvDiagnostics diagnostics, Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        var report = await diagnostics.TopAsync(options.Top, cancellationToken).ConfigureAwait(false);
+        var report = await diagnostics.TopAsync(options.Top, cancellationToken);
         var code = Show(report, options, context);
         if (options.Interval is not { } interval) return code;
-        Waiting.Silenced = true;
+        SlowCommandNotice.Silenced = true;
         try
         {
             while (true)
             {
-                await Task.Delay(interval, cancellationToken).ConfigureAwait(false);
-                await RefreshAsync(diagnostics, options, context, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(interval, cancellationToken);
+                await RefreshAsync(diagnostics, options, context, cancellationToken);
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -104,7 +104,7 @@ internal static class TopCommand
     {
         try
         {
-            Show(await diagnostics.TopAsync(options.Top, cancellationToken).ConfigureAwait(false), options, context);
+            Show(await diagnostics.TopAsync(options.Top, cancellationToken), options, context);
         }
         catch (KvException e) when (e is KvUnavailableException or KvTimeoutException)
         {

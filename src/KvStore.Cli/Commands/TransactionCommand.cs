@@ -59,11 +59,11 @@ internal static class TransactionCommand
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        var script = await ReadAsync(options, context, cancellationToken).ConfigureAwait(false);
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        var script = await ReadAsync(options, context, cancellationToken);
+        await using var client = await context.ConnectAsync(cancellationToken);
         var transaction = client.Transaction().When(script.Compares).Then(script.Then).Else(script.Else);
         if (options.AcrossRanges) transaction.AcrossRanges();
-        var result = await transaction.CommitAsync(options.Write, cancellationToken).ConfigureAwait(false);
+        var result = await transaction.CommitAsync(options.Write, cancellationToken);
         context.Print(Describe(result, context.Keys, new TerminalText(context.Console)));
         return result.Succeeded ? ExitCode.Ok : ExitCode.CompareFailed;
     }
@@ -75,7 +75,7 @@ internal static class TransactionCommand
         {
             return TransactionScript.Parse(
                 await StandardInput.ReadTextAsync(context.Console, InputLimits.ScriptBytesMax,
-                    bytes => ByteText.Of(TextDecoding.ToUtf8(bytes)), cancellationToken).ConfigureAwait(false),
+                    bytes => ByteText.Of(TextDecoding.ToUtf8(bytes)), cancellationToken),
                 context.Keys);
         }
         var script = new TransactionScript(context.Keys);
@@ -85,16 +85,16 @@ internal static class TransactionCommand
         return script;
     }
 
-    private static CommandResult Describe(KvTransactionResult result, KeyEncoding keys, TerminalText shown)
+    private static CommandOutput Describe(KvTransactionResult result, KeyEncoding keys, TerminalText shown)
     {
         var text = new StringBuilder($"{(result.Succeeded ? "then" : "else")}, revision {result.Revision}\n");
         foreach (var one in result.Results) text.Append(Text(one, keys, shown));
         var fields =
-            CommandResult.One(("succeeded", result.Succeeded), ("revision", result.Revision),
+            CommandOutput.One(("succeeded", result.Succeeded), ("revision", result.Revision),
                 ("results",
-                    CommandResult.List(["operation", "count", "entries"],
+                    CommandOutput.List(["operation", "count", "entries"],
                         result.Results.Select(one => Row(one, keys)))));
-        return new CommandResult
+        return new CommandOutput
         {
             Columns = fields.Columns, Rows = fields.Rows, IsList = false,
             Text = Encoding.UTF8.GetBytes(text.ToString()),
@@ -122,8 +122,8 @@ internal static class TransactionCommand
         string.Concat(entries.Select(e =>
             $"  {shown.Field(Printers.Show(keys.Write(e.Key)))}\t{shown.Field(Printers.Show(e.Value.Memory))}\n"));
 
-    private static CommandResult Entries(IEnumerable<KvEntry> entries, KeyEncoding keys) =>
-        CommandResult.List(["key", "value", "mod_revision", "version"],
+    private static CommandOutput Entries(IEnumerable<KvEntry> entries, KeyEncoding keys) =>
+        CommandOutput.List(["key", "value", "mod_revision", "version"],
             entries.Select(e => (object?[])[keys.Write(e.Key), e.Value.Memory, e.ModRevision, e.Version]));
 
     private static BytesOption<string[]> Lines(string name, string what, string does) =>

@@ -23,9 +23,8 @@ internal static class TransferCommand
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        await client.Cluster.TransferLeadershipAsync(options.Group, options.Node, cancellationToken)
-            .ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        await client.Cluster.TransferLeadershipAsync(options.Group, options.Node, cancellationToken);
         context.Console.Error.WriteLine(
             $"kvctl: requested a leadership transfer of group {options.Group} to node {options.Node}");
         return ExitCode.Ok;

@@ -40,8 +40,8 @@ internal static class TtlCommand
     private static async Task<ExitCode> ShowAsync(KvBytes key, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        if (await client.GetAsync(key, cancellationToken).ConfigureAwait(false) is not { } entry)
+        await using var client = await context.ConnectAsync(cancellationToken);
+        if (await client.GetAsync(key, cancellationToken) is not { } entry)
             return ReportMissing(key, context);
         ReportLease(entry, context);
         return Print(key, entry.TimeToLive, context);
@@ -50,11 +50,11 @@ internal static class TtlCommand
     private static async Task<ExitCode> SetAsync(KvBytes key, TimeSpan? timeToLive, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        if (!await client.SetTimeToLiveAsync(key, timeToLive, cancellationToken).ConfigureAwait(false))
+        await using var client = await context.ConnectAsync(cancellationToken);
+        if (!await client.SetTimeToLiveAsync(key, timeToLive, cancellationToken))
             return ReportMissing(key, context);
         // A new TTL replaces the key's lease, but clearing the TTL keeps it.
-        if (timeToLive is null && await client.GetAsync(key, cancellationToken).ConfigureAwait(false) is { } entry)
+        if (timeToLive is null && await client.GetAsync(key, cancellationToken) is { } entry)
             ReportLease(entry, context);
         return Print(key, timeToLive, context);
     }
@@ -70,10 +70,10 @@ internal static class TtlCommand
     private static ExitCode Print(KvBytes key, TimeSpan? timeToLive, CommandContext context)
     {
         long? milliseconds = timeToLive is { } ttl ? (long)Math.Ceiling(ttl.TotalMilliseconds) : null;
-        var fields = CommandResult.One(("key", context.Keys.Write(key)), ("ttl_ms", milliseconds));
+        var fields = CommandOutput.One(("key", context.Keys.Write(key)), ("ttl_ms", milliseconds));
         var text = milliseconds is null ? "none\n" : FormattableString.Invariant($"{milliseconds / 1000m:0.###}s\n");
         context.Print(
-            new CommandResult
+            new CommandOutput
             {
                 Columns = fields.Columns, Rows = fields.Rows, IsList = false, Text = Encoding.UTF8.GetBytes(text),
             });

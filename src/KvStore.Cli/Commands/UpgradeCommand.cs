@@ -28,10 +28,10 @@ internal static class UpgradeCommand
 
     private static async Task<ExitCode> RunAsync(CommandContext context, CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var version = await client.Cluster.UpgradeAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var version = await client.Cluster.UpgradeAsync(cancellationToken);
         context.Print(
-            new CommandResult
+            new CommandOutput
             {
                 Columns = ["cluster_version"], Rows = [[version]], IsList = false,
                 Text = Encoding.UTF8.GetBytes($"cluster version {version}\n"),
@@ -41,11 +41,11 @@ internal static class UpgradeCommand
 
     private static async Task<ExitCode> LookAsync(CommandContext context, CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var map = await client.Cluster.MapAsync(cancellationToken);
+        var states = await NodeStates.AskAsync(client, map, cancellationToken);
         context.Print(
-            CommandResult.List(["node", "release", "newest_cluster_version"],
+            CommandOutput.List(["node", "release", "newest_cluster_version"],
                 states.Select(s => new object?[] { s.Node.Id, s.Status?.Version, s.Status?.NewestClusterVersion })));
         var newest = states.Max(state => state.Status?.NewestClusterVersion ?? map.ClusterVersion);
         List<string> obstacles =

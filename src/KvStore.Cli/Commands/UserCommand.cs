@@ -21,7 +21,7 @@ internal static class UserCommand
         command.Add(OfRole(builder, "revoke", "Revokes a role from a user.", users => users.RevokeAsync));
         command.Add(builder.Runs(CommandBuilder.New("list", "Lists the users with their roles.", "kvctl user list"),
             (_, context, token) => context.WithClientAsync(
-                async client => context.Print(Show(await client.Users.ListAsync(token).ConfigureAwait(false))),
+                async client => context.Print(Show(await client.Users.ListAsync(token))),
                 token)));
         command.Add(builder.Runs(CommandBuilder.New("whoami",
             "Prints the authenticated user and its roles.", "kvctl user whoami"),
@@ -103,24 +103,24 @@ internal static class UserCommand
         {
             var user = parsed.GetValue(name)!;
             var password = hasPassword(parsed)
-                ? await PasswordInput.AskNewAsync(context.Console, user, token).ConfigureAwait(false) : null;
+                ? await PasswordInput.AskNewAsync(context.Console, user, token) : null;
             return await context.WithClientAsync(
                 client => rolesOfNewUser is null ? ChangeAsync(client) : ExistingUsers.CreateAsync(
                     () => ChangeAsync(client), user, password, rolesOfNewUser(parsed), client, context, token),
-                token).ConfigureAwait(false);
+                token);
 
             Task ChangeAsync(KvClient client) => change(parsed, client.Users)(user, password, token);
         });
 
     private static async Task WhoAmIAsync(KvClient client, CommandContext context, CancellationToken cancellationToken)
     {
-        var user = await client.Users.WhoAmIAsync(cancellationToken).ConfigureAwait(false)
+        var user = await client.Users.WhoAmIAsync(cancellationToken)
             ?? throw new CommandException(ExitCode.NotFound,
                 "you are not authenticated as a user: the cluster has no users, or you are using a node certificate");
         context.Print(Show([user]));
     }
 
-    private static CommandResult Show(IEnumerable<KvUser> users) => CommandResult.List(["user", "roles", "password"],
+    private static CommandOutput Show(IEnumerable<KvUser> users) => CommandOutput.List(["user", "roles", "password"],
         users.Select(user => (object?[])[user.Name, string.Join(',', user.Roles), user.HasPassword]));
 
     private static Argument<string> Name() =>

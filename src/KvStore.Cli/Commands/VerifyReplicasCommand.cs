@@ -26,14 +26,13 @@ internal static class VerifyReplicasCommand
     private static async Task<ExitCode> RunAsync(ulong? only, CommandContext context,
         CancellationToken cancellationToken)
     {
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        await using var client = await context.ConnectAsync(cancellationToken);
+        var map = await client.Cluster.MapAsync(cancellationToken);
         var nodes = map.Nodes.Where(node => only is null
             ? node.State is not (KvNodeState.Expected or KvNodeState.Lost) : node.Id == only).ToList();
         if (nodes.Count == 0) throw new CommandException(ExitCode.NotFound, $"there is no node {only}");
-        var results = await Task.WhenAll(nodes.Select(node => VerifyAsync(client, node, cancellationToken)))
-            .ConfigureAwait(false);
-        context.Print(CommandResult.List(["node", "bytes", "corrupt_files"],
+        var results = await Task.WhenAll(nodes.Select(node => VerifyAsync(client, node, cancellationToken)));
+        context.Print(CommandOutput.List(["node", "bytes", "corrupt_files"],
             results.Select(each => new object?[] { each.Node, each.Found?.Bytes, each.Found?.Corruptions.Count })));
         foreach (var (node, found, failure) in results)
         {
@@ -54,7 +53,7 @@ internal static class VerifyReplicasCommand
         try
         {
             return (node.Id,
-                await client.Cluster.VerifyAsync(node.ClientAddress, cancellationToken).ConfigureAwait(false), null);
+                await client.Cluster.VerifyAsync(node.ClientAddress, cancellationToken), null);
         }
         catch (KvException e) when (e is not KvPermissionDeniedException)
         {

@@ -64,7 +64,7 @@ internal static class WatchCommand
                 result.AddError("--from-revision cannot be combined with --resume");
             if (result.GetValue(count) < 0) result.AddError("--count must not be negative");
         });
-        return builder.RunsOn(command, (parsed, context, token) =>
+        return builder.RunsUntilInterrupted(command, (parsed, context, token) =>
         {
             var watch = new KvWatchOptions
             {
@@ -86,14 +86,13 @@ internal static class WatchCommand
         CancellationToken cancellationToken)
     {
         // Waiting for events is normal for a watch, so suppress the "still working" notice.
-        Waiting.Silenced = true;
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        SlowCommandNotice.Silenced = true;
+        await using var client = await context.ConnectAsync(cancellationToken);
         var shown = new TerminalText(context.Console);
         var left = options.Count > 0 ? options.Count : long.MaxValue;
         try
         {
-            await foreach (var batch in client.WatchAsync(options.Range, options.Watch, cancellationToken)
-                .ConfigureAwait(false))
+            await foreach (var batch in client.WatchAsync(options.Range, options.Watch, cancellationToken))
             {
                 using var lines = new MemoryStream();
                 for (var i = 0; i < batch.Events.Count && left > 0; i++, left--)
@@ -105,7 +104,7 @@ internal static class WatchCommand
                     else WatchPrinter.Text(batch.Events[i], context.Keys, options.Watch.Previous, lines, shown);
                 }
                 context.Console.Output.Write(lines.GetBuffer().AsSpan(0, (int)lines.Length));
-                await context.Console.Output.FlushAsync(cancellationToken).ConfigureAwait(false);
+                await context.Console.Output.FlushAsync(cancellationToken);
                 if (left == 0) return ExitCode.Ok;
             }
         }

@@ -6,10 +6,10 @@ namespace KvStore.Cli.Commands;
 /// <summary>Formats the common output of write commands, `revision N`.</summary>
 internal static class WriteResults
 {
-    public static CommandResult Revision(ulong revision, params (string Name, object? Value)[] more)
+    public static CommandOutput Revision(ulong revision, params (string Name, object? Value)[] more)
     {
-        var fields = CommandResult.One([.. more, ("revision", revision)]);
-        return new CommandResult
+        var fields = CommandOutput.One([.. more, ("revision", revision)]);
+        return new CommandOutput
         {
             Columns = fields.Columns, Rows = fields.Rows, IsList = false,
             Text = Encoding.UTF8.GetBytes($"revision {revision}\n"),

@@ -18,31 +18,30 @@ internal sealed class CutOver(EtcdSource source, KvMigrations migrations, Replic
     public async Task<KvMigrationStatus> RunAsync(KvMigrationStatus status,
         Func<KvMigrationStatus, CancellationToken, Task> verify, CancellationToken cancellationToken)
     {
-        status = await replication.CatchUpAsync(status, cancellationToken).ConfigureAwait(false);
+        status = await replication.CatchUpAsync(status, cancellationToken);
         var (quietSince, examined) = (Stopwatch.GetTimestamp(), status.Revision);
-        await verify(status, cancellationToken).ConfigureAwait(false);
+        await verify(status, cancellationToken);
         Dictionary<long, long>? leases = null;
         while (true)
         {
             // The final check for writes must begin after the quiet period has ended.
             if (Stopwatch.GetElapsedTime(quietSince) >= quietPeriod)
-                leases ??= await source.LeasesAsync(cancellationToken).ConfigureAwait(false);
-            var (head, write) = await FindWriteAsync(examined, cancellationToken).ConfigureAwait(false);
+                leases ??= await source.LeasesAsync(cancellationToken);
+            var (head, write) = await FindWriteAsync(examined, cancellationToken);
             if (write is not null)
                 throw new CommandException(ExitCode.Error, $"etcd is still being written to: {write}. Stop or "
                     + "disconnect all of its clients, and repeat the cut-over. The migration remains in progress.");
-            status = await replication.ReplayAsync(status, head, cancellationToken).ConfigureAwait(false);
+            status = await replication.ReplayAsync(status, head, cancellationToken);
             examined = head;
             if (leases is not null && status.Revision <= examined) break;
             reporter.Progress($"checking that nothing is written to etcd after revision {status.Revision}");
-            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(PollInterval, cancellationToken);
         }
         status = await migrations.CompleteAsync(status,
-            leases.ToDictionary(lease => new KvLeaseId((ulong)lease.Key), lease => lease.Value), cancellationToken)
-            .ConfigureAwait(false);
+            leases.ToDictionary(lease => new KvLeaseId((ulong)lease.Key), lease => lease.Value), cancellationToken);
         reporter.WriteLine($"keyspace '{status.Keyspace}' is open at revision {status.Revision} with {leases.Count} "
             + "leases; connect the clients to this cluster now");
-        if ((await FindWriteAsync(examined, cancellationToken).ConfigureAwait(false)).Write is { } late)
+        if ((await FindWriteAsync(examined, cancellationToken)).Write is { } late)
             throw new CommandException(ExitCode.Error, "the cut-over is complete, but a client has written to etcd "
                 + $"since: {late}. The keyspace lacks that write. Stop the client, and repeat its writes here.");
         return status;
@@ -53,8 +52,8 @@ internal sealed class CutOver(EtcdSource source, KvMigrations migrations, Replic
     /// </summary>
     private async Task<(ulong Head, string? Write)> FindWriteAsync(ulong after, CancellationToken cancellationToken)
     {
-        var head = (await source.HeadAsync(cancellationToken).ConfigureAwait(false)).Revision;
-        var write = await _history.FindClientWriteAsync((long)after, head, cancellationToken).ConfigureAwait(false);
+        var head = (await source.HeadAsync(cancellationToken)).Revision;
+        var write = await _history.FindClientWriteAsync((long)after, head, cancellationToken);
         return ((ulong)head, write is null
             ? null : $"the key {showKey(new KvBytes(write.Key.Memory))} changed at revision {write.ModRevision}");
     }

@@ -34,8 +34,7 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
 
     /// <summary>Returns the cluster's id and its current revision.</summary>
     public async Task<ResponseHeader> HeadAsync(CancellationToken cancellationToken) =>
-        (await RangeAsync(new RangeRequest { Key = Unbounded, CountOnly = true }, cancellationToken)
-            .ConfigureAwait(false)).Header;
+        (await RangeAsync(new RangeRequest { Key = Unbounded, CountOnly = true }, cancellationToken)).Header;
 
     /// <exception cref="SourceCompactedException">The request's revision has been compacted.</exception>
     public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
@@ -48,20 +47,20 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
     /// <exception cref="SourceCompactedException">The revision has been compacted.</exception>
     public async Task<IEnumerable<KeyValue>> GetAsync(IEnumerable<ByteString> keys, long revision,
         CancellationToken cancellationToken) =>
-        (await Task.WhenAll(keys.Select(key => RangeAsync(new() { Key = key, Revision = revision }, cancellationToken)))
-            .ConfigureAwait(false)).SelectMany(response => response.Kvs);
+        (await Task.WhenAll(keys.Select(key => RangeAsync(new() { Key = key, Revision = revision },
+            cancellationToken)))).SelectMany(response => response.Kvs);
 
     /// <summary>Returns the granted TTL of each lease in seconds.</summary>
     public async Task<Dictionary<long, long>> LeasesAsync(CancellationToken cancellationToken)
     {
         var listed = await CallAsync((channel, options) =>
-            new Lease.LeaseClient(channel).LeaseLeasesAsync(new(), options), cancellationToken).ConfigureAwait(false);
+            new Lease.LeaseClient(channel).LeaseLeasesAsync(new(), options), cancellationToken);
         var leases = new Dictionary<long, long>();
         foreach (var chunk in listed.Leases.Chunk(ConcurrentLeaseCalls))
         {
             var found = await Task.WhenAll(chunk.Select(lease => CallAsync((channel, options) =>
                 new Lease.LeaseClient(channel).LeaseTimeToLiveAsync(new() { ID = lease.ID }, options),
-                cancellationToken))).ConfigureAwait(false);
+                cancellationToken)));
             foreach (var lease in found.Where(lease => lease.GrantedTTL > 0)) leases[lease.ID] = lease.GrantedTTL;
         }
         return leases;
@@ -71,7 +70,7 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
     public async Task<AsyncDuplexStreamingCall<WatchRequest, WatchResponse>> OpenWatchStreamAsync(
         CancellationToken cancellationToken)
     {
-        await HeadAsync(cancellationToken).ConfigureAwait(false);
+        await HeadAsync(cancellationToken);
         return new Watch.WatchClient(_channels[_current]).Watch(Headers(), cancellationToken: cancellationToken);
     }
 
@@ -97,9 +96,8 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
             var deadline = DateTime.UtcNow + timeout;
             try
             {
-                if (token is null) await SignInAsync(endpoint, deadline, cancellationToken).ConfigureAwait(false);
-                return await send(_channels[endpoint], new CallOptions(Headers(), deadline, cancellationToken))
-                    .ConfigureAwait(false);
+                if (token is null) await SignInAsync(endpoint, deadline, cancellationToken);
+                return await send(_channels[endpoint], new CallOptions(Headers(), deadline, cancellationToken));
             }
             catch (RpcException e)
             {
@@ -114,7 +112,7 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
                 else if (hasTime && IsTransient(e)) _current = (endpoint + 1) % _channels.Length;
                 else throw Translate(e, endpoints[endpoint]);
             }
-            await Task.Delay(RetryPause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetryPause, cancellationToken);
         }
     }
 
@@ -122,12 +120,11 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
     private async Task SignInAsync(int endpoint, DateTime deadline, CancellationToken cancellationToken)
     {
         if (user is not var (name, password)) return;
-        await _signIn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _signIn.WaitAsync(cancellationToken);
         try
         {
             _token ??= (await new Auth.AuthClient(_channels[endpoint]).AuthenticateAsync(
-                new() { Name = name, Password = password.Text }, null, deadline, cancellationToken)
-                .ConfigureAwait(false)).Token;
+                new() { Name = name, Password = password.Text }, null, deadline, cancellationToken)).Token;
         }
         finally
         {

@@ -34,7 +34,7 @@ internal sealed class RecordLoader(KvMigrations migrations, KvMigrationStatus st
     {
         var entry = ToEntry(record);
         if (_bytes >= BatchBytes || _entries.Count >= BatchEntries)
-            await SendAsync(entry.ModRevision - 1, cancellationToken).ConfigureAwait(false);
+            await SendAsync(entry.ModRevision - 1, cancellationToken);
         if (_newest.Revision != entry.ModRevision) _newest = (entry.ModRevision, 0);
         if (_entries.Count == 0) _skip = _newest.Entries;
         _newest.Entries++;
@@ -49,7 +49,7 @@ internal sealed class RecordLoader(KvMigrations migrations, KvMigrationStatus st
     private async Task SendAsync(ulong through, CancellationToken cancellationToken)
     {
         var batch = new KvMigrationBatch(_after, _skip, _entries, through);
-        Status = await migrations.LoadAsync(Status, batch, cancellationToken).ConfigureAwait(false);
+        Status = await migrations.LoadAsync(Status, batch, cancellationToken);
         (_after, _bytes) = (through, 0);
         _entries.Clear();
     }

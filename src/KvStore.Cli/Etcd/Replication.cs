@@ -30,20 +30,19 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
     public async Task<KvMigrationStatus> BeginOrResumeAsync(string keyspace, HistoryToCopy history,
         CancellationToken cancellationToken)
     {
-        var status = await migrations.DescribeAsync(keyspace, cancellationToken).ConfigureAwait(false);
-        var head = await source.HeadAsync(cancellationToken).ConfigureAwait(false);
+        var status = await migrations.DescribeAsync(keyspace, cancellationToken);
+        var head = await source.HeadAsync(cancellationToken);
         var name = head.ClusterId.ToString("x", CultureInfo.InvariantCulture);
         if (status.IsCompleted && status.Source == name && status.Keys > 0) return status;
         if (status.Id == 0 || status.IsCompleted)
         {
             var baseRevision = history == HistoryToCopy.None
-                ? head.Revision : await _history.OldestRevisionAsync(cancellationToken).ConfigureAwait(false);
+                ? head.Revision : await _history.OldestRevisionAsync(cancellationToken);
             if (history == HistoryToCopy.AllIfShort && head.Revision - baseRevision > HarmlessRevisionsMax)
                 throw new CommandException(ExitCode.Error, $"etcd has {head.Revision - baseRevision} revisions of "
                     + $"history, and reading more than {HarmlessRevisionsMax} stalls its writes. Compact etcd first, "
                     + "or pass --skip-history. If etcd serves no clients, pass --full-history.");
-            status = await migrations.BeginAsync(keyspace, name, (ulong)baseRevision, cancellationToken)
-                .ConfigureAwait(false);
+            status = await migrations.BeginAsync(keyspace, name, (ulong)baseRevision, cancellationToken);
         }
         if (status.Source != name)
             throw new CommandException(ExitCode.Error, $"keyspace '{keyspace}' is being migrated from the etcd cluster "
@@ -61,28 +60,28 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
     /// <summary>Loads everything that was written before the call.</summary>
     public async Task<KvMigrationStatus> CatchUpAsync(KvMigrationStatus status, CancellationToken cancellationToken)
     {
-        status = await CopyBaseAsync(status, cancellationToken).ConfigureAwait(false);
-        var head = await source.HeadAsync(cancellationToken).ConfigureAwait(false);
-        return await ReplayAsync(status, (ulong)head.Revision, cancellationToken).ConfigureAwait(false);
+        status = await CopyBaseAsync(status, cancellationToken);
+        var head = await source.HeadAsync(cancellationToken);
+        return await ReplayAsync(status, (ulong)head.Revision, cancellationToken);
     }
 
     /// <summary>Loads new writes until another process completes the migration.</summary>
     public async Task<KvMigrationStatus> FollowAsync(KvMigrationStatus status, CancellationToken cancellationToken)
     {
-        status = await CatchUpAsync(status, cancellationToken).ConfigureAwait(false);
+        status = await CatchUpAsync(status, cancellationToken);
         reporter.WriteLine($"caught up at revision {status.Revision}; following etcd until the cut-over");
         while (!status.IsCompleted)
         {
             try
             {
-                status = await RefreshAsync(status, cancellationToken).ConfigureAwait(false);
-                status = await ReplayAsync(status, ulong.MaxValue, cancellationToken).ConfigureAwait(false);
+                status = await RefreshAsync(status, cancellationToken);
+                status = await ReplayAsync(status, ulong.MaxValue, cancellationToken);
             }
             catch (Exception e) when (e is KvException { IsTransient: true }
                 or CommandException { Code: ExitCode.Unavailable })
             {
                 reporter.WriteLine($"warning: {e.Message.TrimEnd('.')}; trying again");
-                await Task.Delay(LagInterval, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(LagInterval, cancellationToken);
             }
         }
         return status;
@@ -97,22 +96,22 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
         var received = status.Revision;
         var (measuredAt, currentAt) = (Stopwatch.GetTimestamp(), Stopwatch.GetTimestamp());
         var request = new WatchCreateRequest { StartRevision = (long)received + 1 };
-        await foreach (var response in _history.ReadAsync(request, cancellationToken).ConfigureAwait(false))
+        await foreach (var response in _history.ReadAsync(request, cancellationToken))
         {
             if (response.CompactRevision > 0) throw Compacted(received + 1);
             foreach (var change in response.Events)
-                await loader.AddAsync(change.Kv, cancellationToken).ConfigureAwait(false);
+                await loader.AddAsync(change.Kv, cancellationToken);
             if (response.Events is [.., var last])
                 (received, currentAt) =
                     ((ulong)last.Kv.ModRevision - (response.Fragment ? 1UL : 0), Stopwatch.GetTimestamp());
             if (ReferenceEquals(response, SourceHistory.Idle) || received >= until)
-                await loader.FlushAsync(received, cancellationToken).ConfigureAwait(false);
+                await loader.FlushAsync(received, cancellationToken);
             if (received >= until || loader.Status.IsCompleted) break;
             if (Stopwatch.GetElapsedTime(measuredAt) < LagInterval) continue;
 
-            status = await RefreshAsync(status, cancellationToken).ConfigureAwait(false);
+            status = await RefreshAsync(status, cancellationToken);
             if (status.IsCompleted) return status;
-            var head = (ulong)(await source.HeadAsync(cancellationToken).ConfigureAwait(false)).Revision;
+            var head = (ulong)(await source.HeadAsync(cancellationToken)).Revision;
             reporter.Progress($"revision {status.Revision} of {head}, lag {(long)(head - status.Revision)} revisions, "
                 + $"{status.Keys} keys");
             measuredAt = Stopwatch.GetTimestamp();
@@ -133,13 +132,13 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
         var (loader, revision) = (new RecordLoader(migrations, status), (long)status.BaseRevision);
         try
         {
-            var keys = await ListAsync(revision, (long)status.Revision, cancellationToken).ConfigureAwait(false);
+            var keys = await ListAsync(revision, (long)status.Revision, cancellationToken);
             var copied = 0;
             foreach (var chunk in keys.OrderBy(each => each.Modified).Select(each => each.Key).Chunk(ConcurrentReads))
             {
                 reporter.Progress($"copying revision {revision}: {copied} of {keys.Count} keys");
-                foreach (var record in await source.GetAsync(chunk, revision, cancellationToken).ConfigureAwait(false))
-                    await loader.AddAsync(record, cancellationToken).ConfigureAwait(false);
+                foreach (var record in await source.GetAsync(chunk, revision, cancellationToken))
+                    await loader.AddAsync(record, cancellationToken);
                 copied += chunk.Length;
             }
         }
@@ -147,7 +146,7 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
         {
             throw Compacted(status.BaseRevision);
         }
-        await loader.FlushAsync(status.BaseRevision, cancellationToken).ConfigureAwait(false);
+        await loader.FlushAsync(status.BaseRevision, cancellationToken);
         return loader.Status;
     }
 
@@ -166,7 +165,7 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
         };
         while (true)
         {
-            var page = await source.RangeAsync(request, cancellationToken).ConfigureAwait(false);
+            var page = await source.RangeAsync(request, cancellationToken);
             keys.AddRange(page.Kvs.Where(kv => kv.ModRevision > modifiedAfter).Select(kv => (kv.Key, kv.ModRevision)));
             if (!page.More) return keys;
             request.Key = EtcdSource.KeyAfter(page.Kvs[^1].Key.Span);
@@ -176,7 +175,7 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
 
     private async Task<KvMigrationStatus> RefreshAsync(KvMigrationStatus status, CancellationToken cancellationToken)
     {
-        var now = await migrations.DescribeAsync(status.Keyspace, cancellationToken).ConfigureAwait(false);
+        var now = await migrations.DescribeAsync(status.Keyspace, cancellationToken);
         return now.Id == status.Id
             ? now : throw new CommandException(ExitCode.Error, "the migration has been abandoned");
     }

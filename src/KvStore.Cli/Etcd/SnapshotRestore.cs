@@ -19,7 +19,7 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
 
     public async Task<KvMigrationStatus> RunAsync(string keyspace, CancellationToken cancellationToken)
     {
-        var status = await _migrations.DescribeAsync(keyspace, cancellationToken).ConfigureAwait(false);
+        var status = await _migrations.DescribeAsync(keyspace, cancellationToken);
         if (status.IsCompleted && status.Source == SourceOf(file) && status.Keys > 0)
         {
             reporter.WriteLine($"this file has already been restored into keyspace '{keyspace}', so nothing was "
@@ -27,23 +27,23 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
             return status;
         }
         status = await _migrations.BeginAsync(keyspace, SourceOf(file), (ulong)Math.Max(_content.Compaction, 1),
-            cancellationToken).ConfigureAwait(false);
+            cancellationToken);
         if (status.Source != SourceOf(file))
             throw new CommandException(ExitCode.Error, $"keyspace '{keyspace}' is being loaded from another source, "
                 + $"{status.Source}. Finish that first, or discard it with 'kvctl etcd migrate --abandon'.");
         try
         {
-            status = await LoadAsync(status, cancellationToken).ConfigureAwait(false);
+            status = await LoadAsync(status, cancellationToken);
             // Load the users first, so that the keyspace is never open without access control.
-            if (!accounts.IsEmpty) await LoadAccountsAsync(keyspace, cancellationToken).ConfigureAwait(false);
+            if (!accounts.IsEmpty) await LoadAccountsAsync(keyspace, cancellationToken);
             return await _migrations.CompleteAsync(status,
                 _content.Leases.ToDictionary(lease => new KvLeaseId((ulong)lease.Id), lease => lease.Ttl),
-                cancellationToken).ConfigureAwait(false);
+                cancellationToken);
         }
         catch (Exception e) when (e is KvInvalidArgumentException or KvPreconditionFailedException)
         {
             // Abandon the restore, because a retry would fail at the same point.
-            await _migrations.AbandonAsync(status, cancellationToken).ConfigureAwait(false);
+            await _migrations.AbandonAsync(status, cancellationToken);
             throw new CommandException(ExitCode.Error,
                 $"{e.Message.TrimEnd('.')}. The restore has been abandoned, and its keys have been discarded.");
         }
@@ -59,8 +59,7 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
     {
         try
         {
-            await client.Users.ImportEtcdAuthAsync(accounts.ToImport(keyspace), cancellationToken)
-                .ConfigureAwait(false);
+            await client.Users.ImportEtcdAuthAsync(accounts.ToImport(keyspace), cancellationToken);
         }
         catch (KvException e) when (!e.IsTransient)
         {
@@ -75,12 +74,12 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
         var (loader, shown) = (new RecordLoader(_migrations, status), status);
         foreach (var record in _content.Records.Where(each => (ulong)each.ModRevision > status.Revision))
         {
-            await loader.AddAsync(record, cancellationToken).ConfigureAwait(false);
+            await loader.AddAsync(record, cancellationToken);
             if (ReferenceEquals(shown, loader.Status)) continue;
             shown = loader.Status;
             reporter.Progress($"loaded revision {shown.Revision} of {_content.Revision}: {shown.Keys} keys");
         }
-        await loader.FlushAsync((ulong)_content.Revision, cancellationToken).ConfigureAwait(false);
+        await loader.FlushAsync((ulong)_content.Revision, cancellationToken);
         return loader.Status;
     }
 }

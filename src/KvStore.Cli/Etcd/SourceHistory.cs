@@ -16,10 +16,10 @@ internal sealed class SourceHistory(EtcdSource source)
     /// <summary>Returns the oldest revision at which the keys can be read.</summary>
     public async Task<long> OldestRevisionAsync(CancellationToken cancellationToken)
     {
-        if (await IsReadableAsync(1, cancellationToken).ConfigureAwait(false)) return 1;
+        if (await IsReadableAsync(1, cancellationToken)) return 1;
         // Only a watch reports the compaction revision.
         var started = Stopwatch.GetTimestamp();
-        await foreach (var response in WatchAsync(new() { StartRevision = 1 }, cancellationToken).ConfigureAwait(false))
+        await foreach (var response in WatchAsync(new() { StartRevision = 1 }, cancellationToken))
         {
             if (response.CompactRevision > 0) return response.CompactRevision;
             if (Stopwatch.GetElapsedTime(started) > source.Timeout) break;
@@ -35,8 +35,7 @@ internal sealed class SourceHistory(EtcdSource source)
     {
         if (through <= after) return null;
         var lastEvent = Stopwatch.GetTimestamp();
-        await foreach (var response in ReadAsync(new() { StartRevision = after + 1, PrevKv = true }, cancellationToken)
-            .ConfigureAwait(false))
+        await foreach (var response in ReadAsync(new() { StartRevision = after + 1, PrevKv = true }, cancellationToken))
         {
             if (response.CompactRevision > 0) throw new SourceCompactedException();
             if (response.Events.FirstOrDefault(each =>
@@ -62,9 +61,9 @@ internal sealed class SourceHistory(EtcdSource source)
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var newest = request.StartRevision - 1;
-        if (await IsReadableAsync(newest, cancellationToken).ConfigureAwait(false))
+        if (await IsReadableAsync(newest, cancellationToken))
         {
-            await foreach (var response in WatchAsync(request, cancellationToken).ConfigureAwait(false))
+            await foreach (var response in WatchAsync(request, cancellationToken))
             {
                 if (response.CompactRevision > 0 || !TryAdvance(ref newest, response)) break;
                 yield return response;
@@ -95,7 +94,7 @@ internal sealed class SourceHistory(EtcdSource source)
     {
         try
         {
-            await source.GetAsync([EtcdSource.Unbounded], revision, cancellationToken).ConfigureAwait(false);
+            await source.GetAsync([EtcdSource.Unbounded], revision, cancellationToken);
             return true;
         }
         catch (SourceCompactedException)
@@ -108,7 +107,7 @@ internal sealed class SourceHistory(EtcdSource source)
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         (request.Key, request.RangeEnd, request.Fragment) = (EtcdSource.Unbounded, EtcdSource.Unbounded, true);
-        using var call = await source.OpenWatchStreamAsync(cancellationToken).ConfigureAwait(false);
+        using var call = await source.OpenWatchStreamAsync(cancellationToken);
         for (var next = NextAsync(call, request, cancellationToken); ; next = NextAsync(call, null, cancellationToken))
         {
             while (!next.IsCompleted)
@@ -118,7 +117,7 @@ internal sealed class SourceHistory(EtcdSource source)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 cancellationToken.ThrowIfCancellationRequested();
             }
-            var (response, failure) = await next.ConfigureAwait(false);
+            var (response, failure) = await next;
             cancellationToken.ThrowIfCancellationRequested();
             if (response is null) throw Interrupted(failure);
             if (response is { Canceled: true, CompactRevision: 0 })
@@ -138,9 +137,8 @@ internal sealed class SourceHistory(EtcdSource source)
         try
         {
             if (create is not null)
-                await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create }, cancellationToken)
-                    .ConfigureAwait(false);
-            return await call.ResponseStream.MoveNext(cancellationToken).ConfigureAwait(false)
+                await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create }, cancellationToken);
+            return await call.ResponseStream.MoveNext(cancellationToken)
                 ? (call.ResponseStream.Current, "") : (null, "etcd closed the stream");
         }
         catch (RpcException e)

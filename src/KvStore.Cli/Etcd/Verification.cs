@@ -13,21 +13,20 @@ internal sealed class Verification(EtcdSource source, KvCluster cluster, Migrati
     /// <exception cref="CommandException">The two sides differ.</exception>
     public async Task CompareAllAsync(KvMigrationStatus status, CancellationToken cancellationToken)
     {
-        var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await cluster.MapAsync(cancellationToken);
         var range = map.Ranges.Single(each => each.Keyspace == status.Keyspace);
         var (start, revision, compared) = (EtcdSource.Unbounded, 0UL, 0L);
-        await foreach (var part in cluster.ReadRangeAsync(range, cancellationToken: cancellationToken)
-            .ConfigureAwait(false))
+        await foreach (var part in cluster.ReadRangeAsync(range, cancellationToken: cancellationToken))
         {
             revision = part.Revision;
             if (part.Entries.Count == 0) continue;
             // Each interval is bounded, because etcd visits all keys of an interval regardless of the limit.
             var end = EtcdSource.KeyAfter(part.Entries[^1].Key.Span);
-            await CompareAsync(part.Entries, start, end, revision, cancellationToken).ConfigureAwait(false);
+            await CompareAsync(part.Entries, start, end, revision, cancellationToken);
             (start, compared) = (end, compared + part.Entries.Count);
             reporter.Progress($"verifying revision {revision}: {compared} keys");
         }
-        await CompareAsync([], start, EtcdSource.Unbounded, revision, cancellationToken).ConfigureAwait(false);
+        await CompareAsync([], start, EtcdSource.Unbounded, revision, cancellationToken);
         reporter.WriteLine($"verified {compared} keys at revision {revision}");
     }
 
@@ -40,7 +39,7 @@ internal sealed class Verification(EtcdSource source, KvCluster cluster, Migrati
             Key = EtcdSource.Unbounded, RangeEnd = EtcdSource.Unbounded, Revision = (long)status.Revision,
             CountOnly = true,
         };
-        var count = (await source.RangeAsync(request, cancellationToken).ConfigureAwait(false)).Count;
+        var count = (await source.RangeAsync(request, cancellationToken)).Count;
         if (count != status.Keys)
             throw Mismatch(status.Revision, $"etcd has {count} keys, but the keyspace has {status.Keys}");
     }
@@ -50,7 +49,7 @@ internal sealed class Verification(EtcdSource source, KvCluster cluster, Migrati
     {
         var request =
             new RangeRequest { Key = start, RangeEnd = end, Revision = (long)revision, Limit = ours.Count + 1 };
-        var theirs = (await source.RangeAsync(request, cancellationToken).ConfigureAwait(false)).Kvs;
+        var theirs = (await source.RangeAsync(request, cancellationToken)).Kvs;
         for (var i = 0; i < Math.Max(ours.Count, theirs.Count); i++)
         {
             var order = i == ours.Count ? 1

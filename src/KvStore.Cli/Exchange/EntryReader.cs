@@ -30,7 +30,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         {
             if (IsDump() is not { } isDump)
             {
-                await FillAsync(cancellationToken).ConfigureAwait(false);
+                await FillAsync(cancellationToken);
                 continue;
             }
             if (isDump)
@@ -38,14 +38,14 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
                 var answer = new DumpCursor();
                 while (!answer.HasEnded)
                     if (Step(answer) is { } entry) yield return entry;
-                    else if (!answer.HasEnded) await FillAsync(cancellationToken).ConfigureAwait(false);
+                    else if (!answer.HasEnded) await FillAsync(cancellationToken);
                 isTruncated |= answer.IsTruncated;
                 continue;
             }
             var length = Left.IndexOf((byte)'\n');
             if (length < 0 && !_hasEnded)
             {
-                await FillAsync(cancellationToken).ConfigureAwait(false);
+                await FillAsync(cancellationToken);
                 continue;
             }
             if (length < 0) length = Left.Length;
@@ -156,8 +156,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         try
         {
             // A read from a pipe cannot be cancelled, so an interrupt abandons it.
-            var read = await _input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).WaitAsync(cancellationToken)
-                .ConfigureAwait(false);
+            var read = await _input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).WaitAsync(cancellationToken);
             _end += read;
             _hasEnded = read == 0;
         }

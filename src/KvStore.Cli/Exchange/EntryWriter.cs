@@ -7,7 +7,7 @@ namespace KvStore.Cli.Exchange;
 internal sealed class EntryWriter(Func<EntryLine, CancellationToken, Task> putOne)
 {
     private const int TogetherMax = 4096;
-    private const long BytesTogetherMax = 4 << 20;
+    private const long ImportBatchBytesMax = 4 << 20;
 
     private readonly Dictionary<(string? Keyspace, KvBytes Key), EntryLine> _waiting = [];
     private long _waitingBytes;
@@ -26,8 +26,8 @@ internal sealed class EntryWriter(Func<EntryLine, CancellationToken, Task> putOn
     {
         _waiting[(entry.Keyspace, entry.Key)] = entry;
         _waitingBytes += entry.Key.Length + entry.Value.Length;
-        if (_waiting.Count >= TogetherMax || _waitingBytes >= BytesTogetherMax)
-            await FlushAsync(cancellationToken).ConfigureAwait(false);
+        if (_waiting.Count >= TogetherMax || _waitingBytes >= ImportBatchBytesMax)
+            await FlushAsync(cancellationToken);
     }
 
     /// <exception cref="CommandException">A key could not be written. The message identifies its line.</exception>
@@ -40,14 +40,14 @@ internal sealed class EntryWriter(Func<EntryLine, CancellationToken, Task> putOn
         Written += puts.Count(put => put.Done.IsCompletedSuccessfully);
         HadLease += puts.Count(put => put.Done.IsCompletedSuccessfully && put.Entry.Lease is not null);
         HadFlags += puts.Count(put => put.Done.IsCompletedSuccessfully && put.Entry.HadFlags);
-        foreach (var put in puts) await put.Done.ConfigureAwait(false);
+        foreach (var put in puts) await put.Done;
     }
 
     private async Task PutAsync(EntryLine entry, CancellationToken cancellationToken)
     {
         try
         {
-            await putOne(entry, cancellationToken).ConfigureAwait(false);
+            await putOne(entry, cancellationToken);
         }
         catch (KvException e)
         {

@@ -24,17 +24,17 @@ internal sealed class ExportReader(IKvClient client, TextWriter warnings)
         CancellationToken cancellationToken)
     {
         if (map.ClusterVersion >= SnapshotsClusterVersion
-            || (await SurveyVersion(map, cancellationToken).ConfigureAwait(false)).HasSnapshots)
+            || (await SurveyVersion(map, cancellationToken)).HasSnapshots)
         {
-            await ReadSnapshotAsync(scope, write, cancellationToken).ConfigureAwait(false);
+            await ReadSnapshotAsync(scope, write, cancellationToken);
             return;
         }
         foreach (var name in scope.Keyspaces)
         {
             var entries = client.Keyspace(name).ScanAsync(scope.Keys, cancellationToken);
-            await foreach (var entry in entries.ConfigureAwait(false)) write(name, entry);
+            await foreach (var entry in entries) write(name, entry);
         }
-        var after = await SurveyVersion(map, cancellationToken).ConfigureAwait(false);
+        var after = await SurveyVersion(map, cancellationToken);
         if (after.HasSnapshots)
             throw new KvPreconditionFailedException(
                 $"the cluster was upgraded to version {after.Version} during the export, which may therefore contain "
@@ -42,7 +42,7 @@ internal sealed class ExportReader(IKvClient client, TextWriter warnings)
         if (!after.IsComplete)
             await warnings.WriteLineAsync(
                 $"kvctl: not every node has confirmed cluster version {after.Version}. If the cluster has just been "
-                + "upgraded, the export may contain parts of transactions.").ConfigureAwait(false);
+                + "upgraded, the export may contain parts of transactions.");
     }
 
     private async Task ReadSnapshotAsync(KvSnapshotScope scope, Action<string, KvEntry> write,
@@ -51,13 +51,13 @@ internal sealed class ExportReader(IKvClient client, TextWriter warnings)
         var history = client.Cluster.History;
         var id = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
         var hold = await KvSnapshotHold.PlaceAsync(history, scope, id, HoldTimeToLive, TimeProvider.System,
-            message => warnings.WriteLine($"kvctl: {message}"), cancellationToken).ConfigureAwait(false);
+            message => warnings.WriteLine($"kvctl: {message}"), cancellationToken);
         try
         {
-            foreach (var range in await history.SnapshotAsync(scope, cancellationToken).ConfigureAwait(false))
+            foreach (var range in await history.SnapshotAsync(scope, cancellationToken))
             {
                 var entries = history.ScanAsync(range, scope.Keys, cancellationToken);
-                await foreach (var entry in entries.ConfigureAwait(false)) write(range.Range.Keyspace, entry);
+                await foreach (var entry in entries) write(range.Range.Keyspace, entry);
             }
         }
         catch (KvCompactedException e)
@@ -68,7 +68,7 @@ internal sealed class ExportReader(IKvClient client, TextWriter warnings)
         }
         finally
         {
-            await hold.ReleaseAsync().ConfigureAwait(false);
+            await hold.ReleaseAsync();
         }
     }
 }

@@ -15,10 +15,10 @@ internal sealed class Utf8Input(Stream input)
     /// <exception cref="TextInputException">The input contradicts its byte order mark.</exception>
     public async Task<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        _content ??= await OpenAsync(cancellationToken).ConfigureAwait(false);
+        _content ??= await OpenAsync(cancellationToken);
         try
         {
-            return await _content.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            return await _content.ReadAsync(buffer, cancellationToken);
         }
         catch (DecoderFallbackException e)
         {
@@ -30,7 +30,7 @@ internal sealed class Utf8Input(Stream input)
     {
         var reader = PipeReader.Create(input, new StreamPipeReaderOptions(bufferSize: 1 << 16, leaveOpen: true));
         var start =
-            (await reader.ReadAtLeastAsync(TextDecoding.MarkBytesMax, cancellationToken).ConfigureAwait(false)).Buffer;
+            (await reader.ReadAtLeastAsync(TextDecoding.MarkBytesMax, cancellationToken)).Buffer;
         _declared =
             TextDecoding.DeclaredBy(start.Slice(0, Math.Min(start.Length, TextDecoding.MarkBytesMax)).ToArray());
         reader.AdvanceTo(start.GetPosition(_declared?.Preamble.Length ?? 0));

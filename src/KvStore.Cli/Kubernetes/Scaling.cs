@@ -73,7 +73,7 @@ internal sealed class Scaling(KubernetesApi api, HelmRelease release, ReleaseRec
     private async Task RemoveAsync(int ordinal, CancellationToken cancellationToken)
     {
         var id = record.IdOf(ordinal);
-        var departure = new Departure(client, context, id);
+        var departure = new NodeRemovalWait(client, context, id);
         Require(await departure.DrainedAsync(cancellationToken));
         // The leader rejects this call while the node has data, so acting on an outdated map is safe.
         await client.Cluster.RemoveNodeAsync(id, cancellationToken);

@@ -35,7 +35,7 @@ internal sealed class SecretAuthorityIssuer(KubernetesApi api, HelmRelease relea
         using var scratch = new ScratchDirectory();
         scratch.Copy(stored, PodCertificate.AuthorityKey);
         scratch.Copy(stored, AuthorityPrivateKey);
-        using var authority = Authority.Open(scratch.Path, release.ClusterName);
+        using var authority = OfflineCertificateAuthority.Open(scratch.Path, release.ClusterName);
         foreach (var (certificate, secret) in certificates.Zip(secrets))
         {
             var (trusted, names) = (stored[PodCertificate.AuthorityKey], NamesOf(certificate));
@@ -64,14 +64,14 @@ internal sealed class SecretAuthorityIssuer(KubernetesApi api, HelmRelease relea
     private async Task CreateAuthorityAsync(Secret secret, CancellationToken cancellationToken)
     {
         using var scratch = new ScratchDirectory();
-        Authority.Create(scratch.Path, release.ClusterName, AuthorityDays).Dispose();
-        var files = new CertificateFiles(scratch.Path, Authority.Name);
+        OfflineCertificateAuthority.Create(scratch.Path, release.ClusterName, AuthorityDays).Dispose();
+        var files = new CertificateFiles(scratch.Path, OfflineCertificateAuthority.Name);
         secret[PodCertificate.AuthorityKey] = await File.ReadAllTextAsync(files.Certificate, cancellationToken);
         secret[AuthorityPrivateKey] = await File.ReadAllTextAsync(files.Key, cancellationToken);
         await secret.SaveAsync(cancellationToken);
     }
 
-    private bool IsCurrent(string? pem, Authority authority)
+    private bool IsCurrent(string? pem, OfflineCertificateAuthority authority)
     {
         try
         {

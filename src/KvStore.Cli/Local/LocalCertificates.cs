@@ -31,8 +31,8 @@ internal sealed class LocalCertificates(string directory)
     public void Create(string endpoints)
     {
         PrivateFiles.CreateDirectory(_folder);
-        Authority.Create(_folder, Cluster, Days).Dispose();
-        using var authority = Authority.Open(_folder);
+        OfflineCertificateAuthority.Create(_folder, Cluster, Days).Dispose();
+        using var authority = OfflineCertificateAuthority.Open(_folder);
         authority.IssueClient(new CertificateFiles(_folder, Client), "kvctl", Days).Dispose();
         PrivateFiles.CreateIfMissing(_profile);
         new Profile
@@ -55,7 +55,7 @@ internal sealed class LocalCertificates(string directory)
             new CertificateFiles(_folder, string.Create(CultureInfo.InvariantCulture, $"node-{config.NodeId}"));
         if (!File.Exists(files.Certificate))
         {
-            using var authority = Authority.Open(_folder);
+            using var authority = OfflineCertificateAuthority.Open(_folder);
             authority.IssueNode(files, config.NodeId, NodeHosts.OwnMachine, Days).Dispose();
         }
 

@@ -6,7 +6,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Local;
 
-internal enum DataAfterwards
+internal enum DataCleanup
 {
     Kept,
     Wiped,
@@ -22,7 +22,7 @@ internal enum LocalTls
 /// <summary>Manages a cluster of background processes on this machine, which are tracked in `cluster.json`.</summary>
 internal sealed class LocalCluster(string directory, string shownDirectory, CommandContext context)
 {
-    public const int NodesAtFirst = 3;
+    public const int DefaultNodeCount = 3;
     private const string RegionVariable = "KVSTORE_LOCAL_REGION";
     private const int PeerPortOffset = 100;
     private const int HttpPortOffset = 200;
@@ -50,7 +50,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     {
         var server = ServerBinary.Find(context.Console);
         var state = _store.Read();
-        var nodes = asked ?? state?.Nodes.Count ?? Math.Max(NodesAtFirst, regions?.Names.Count ?? 0);
+        var nodes = asked ?? state?.Nodes.Count ?? Math.Max(DefaultNodeCount, regions?.Names.Count ?? 0);
         if (state is not null && (state.Nodes.Count != nodes || state.BasePort != basePort))
             throw new CommandException(ExitCode.Error,
                 $"{_store.Shown} contains a cluster of {state.Nodes.Count} nodes with base port {state.BasePort}; "
@@ -69,15 +69,15 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         if (nodes < regions?.Names.Count)
             throw new CommandException(ExitCode.Usage,
                 $"--regions lists {regions.Names.Count} regions, but --nodes is {nodes}; each needs a node");
-        state ??= await CreateAsync(nodes, basePort, tls, regions, cancellationToken).ConfigureAwait(false);
+        state ??= await CreateAsync(nodes, basePort, tls, regions, cancellationToken);
         var wasUp = state.Nodes.All(n => NodeProcess.StateOf(n) == ProcessState.Running);
         Dictionary<int, Process> started;
         // Repeat if necessary, because a node that was just killed may still have appeared to be running.
-        do started = await StartStoppedAsync(server, state, cancellationToken).ConfigureAwait(false);
-        while (!await AreReadyAsync(state, started, cancellationToken).ConfigureAwait(false));
+        do started = await StartStoppedAsync(server, state, cancellationToken);
+        while (!await AreReadyAsync(state, started, cancellationToken));
         if (state.JoiningNode is not null) _store.Write(state with { JoiningNode = null });
         _progress.WriteLine(wasUp ? "the cluster is already up" : "the cluster is up");
-        await StatusAsync(cancellationToken).ConfigureAwait(false);
+        await StatusAsync(cancellationToken);
         if (context.Format == OutputFormat.Text) context.Console.Write(FirstSteps(state));
         return ExitCode.Ok;
     }
@@ -86,7 +86,8 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     private string FirstSteps(LocalState state)
     {
         var console = $"{(_store.Certificates.Exist ? "https" : "http")}://{state.Nodes[0].HttpAddress}/";
-        return $"\nWeb console: {console}\n\nTry:\n{WhereItIs(state)}  {Program} put greeting hello\n  {Program} get greeting\n  {Program} "
+        return $"\nWeb console: {console}\n\nTry:\n{ExportCommandFor(state)}  {Program} put greeting hello\n  "
+            + $"{Program} get greeting\n  {Program} "
             + "cluster status\n" + (state.Regions is { RoundTripMilliseconds: > 0, Names: [.., var region] }
                 ? $"  {RegionVariable}={region} {Program} get greeting    # as a client in {region}\n" : "");
     }
@@ -94,7 +95,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     /// <summary>
     /// Returns the export command that points kvctl to this cluster, or an empty string if none is needed.
     /// </summary>
-    private string WhereItIs(LocalState state)
+    private string ExportCommandFor(LocalState state)
     {
         if (_store.Certificates.Exist)
             return shownDirectory == LocalStore.UsualDirectory
@@ -104,7 +105,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             StringComparison.Ordinal) ? "" : $"  export {GlobalOptions.EndpointsVariable}={nodes}\n";
     }
 
-    public async Task<ExitCode> DownAsync(DataAfterwards data, CancellationToken cancellationToken)
+    public async Task<ExitCode> DownAsync(DataCleanup data, CancellationToken cancellationToken)
     {
         var state = _store.Read();
         if (state is null)
@@ -113,11 +114,11 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         }
         else
         {
-            await Task.WhenAll(state.Nodes.Select(n => StopAsync(n, cancellationToken))).ConfigureAwait(false);
+            await Task.WhenAll(state.Nodes.Select(n => StopAsync(n, cancellationToken)));
             _store.Write(state with { Nodes = [.. state.Nodes.Select(n => n with { ProcessId = 0 })] });
             _progress.WriteLine("the cluster is down");
         }
-        if (data == DataAfterwards.Wiped)
+        if (data == DataCleanup.Wiped)
         {
             _store.Wipe();
             _progress.WriteLine($"the data in {_store.Shown} was removed");
@@ -133,21 +134,21 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         {
             var process = NodeProcess.StateOf(node);
             var answers = process == ProcessState.Running
-                ? (await NodeStates.AskAsync(client, node, cancellationToken).ConfigureAwait(false)).Text
+                ? (await NodeStates.AskAsync(client, node, cancellationToken)).Text
                 : process.ToString().ToLowerInvariant();
             return new object?[] { node.NodeId, process == ProcessState.Stopped ? "-" : node.ProcessId, answers,
                 node.ClientAddress, node.HttpAddress, node.Region };
-        })).ConfigureAwait(false);
+        }));
         string[] columns = ["node", "process", "state", "clients", "http", "region"];
         var shown = state.Nodes.Exists(node => node.Region is not null) ? columns.Length : columns.Length - 1;
-        context.Print(CommandResult.List(columns[..shown], rows.Select(row => row[..shown])));
+        context.Print(CommandOutput.List(columns[..shown], rows.Select(row => row[..shown])));
         return ExitCode.Ok;
     }
 
     public async Task<ExitCode> KillAsync(int number)
     {
         var node = Running(number);
-        await KillAsync(node).ConfigureAwait(false);
+        await KillAsync(node);
         _progress.WriteLine($"node {number} was killed");
         return ExitCode.Ok;
     }
@@ -170,11 +171,11 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     {
         var server = ServerBinary.Find(context.Console);
         var (state, node) = Find(number);
-        await StopAsync(node, cancellationToken).ConfigureAwait(false);
+        await StopAsync(node, cancellationToken);
         var process = NodeProcess.Start(server, node);
         Remember(state, node, process.Id);
         await AreReadyAsync(state with { Nodes = [node with { ProcessId = process.Id }] }, new() { [number] = process },
-            cancellationToken).ConfigureAwait(false);
+            cancellationToken);
         return ExitCode.Ok;
     }
 
@@ -189,13 +190,13 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         if (running.Count == 0)
             throw new CommandException(ExitCode.Error, $"the cluster is not running; start it: {Command("up")}");
         if (state.Nodes.Find(each => each.NodeId == state.JoiningNode) is { } joining)
-            return await ResumeAddAsync(state, joining, cancellationToken).ConfigureAwait(false);
+            return await ResumeAddAsync(state, joining, cancellationToken);
         await using var client = ClientOf(state);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await client.Cluster.MapAsync(cancellationToken);
         var last = Math.Max(state.Nodes.Max(each => each.NodeId), (int)map.Nodes.Max(each => each.Id));
         var node = LocalRegions.Locate(
             NodeAt(last + 1, state.BasePort), region ?? state.Regions?.RegionOf(last + 1), state.Nodes);
-        await NodePorts.WaitUntilFreeAsync(node, cancellationToken).ConfigureAwait(false);
+        await NodePorts.WaitUntilFreeAsync(node, cancellationToken);
         var join = string.Join(',', running.Select(each => each.ClientAddress));
         LocalStore.WriteConfig(node, _store.Certificates.Secure(ConfigOf(node, state.Regions) with { Join = join }));
         var process = NodeProcess.Start(server, node);
@@ -204,8 +205,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         _store.Write(state with { JoiningNode = node.NodeId });
         try
         {
-            await AreReadyAsync(state with { Nodes = [node] }, new() { [node.NodeId] = process }, cancellationToken)
-                .ConfigureAwait(false);
+            await AreReadyAsync(state with { Nodes = [node] }, new() { [node.NodeId] = process }, cancellationToken);
         }
         catch (CommandException) when (process.HasExited)
         {
@@ -225,8 +225,8 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     {
         _progress.WriteLine($"resuming the interrupted addition of node {node.NodeId}");
         if (NodeProcess.StateOf(node) != ProcessState.Running
-            || !await AreReadyAsync(state with { Nodes = [node] }, [], cancellationToken).ConfigureAwait(false))
-            await RestartAsync(node.NodeId, cancellationToken).ConfigureAwait(false);
+            || !await AreReadyAsync(state with { Nodes = [node] }, [], cancellationToken))
+            await RestartAsync(node.NodeId, cancellationToken);
         _store.Write(Existing() with { JoiningNode = null });
         return ExitCode.Ok;
     }
@@ -238,11 +238,12 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         var created = new List<LocalNode>();
         for (var n = 1; n <= nodes; n++)
             created.Add(LocalRegions.Locate(NodeAt(n, basePort), regions?.RegionOf(n), created));
-        foreach (var node in created) await NodePorts.WaitUntilFreeAsync(node, cancellationToken).ConfigureAwait(false);
+        foreach (var node in created) await NodePorts.WaitUntilFreeAsync(node, cancellationToken);
         if (tls == LocalTls.Wanted)
             _store.Certificates.Create(string.Join(',', created.Select(node => node.ClientAddress)));
         var founders =
-            created.Select(n => new NodeFounder(n.NodeId, n.ClientAddress, n.PeerAddress, n.Region, n.Zone)).ToList();
+            created.Select(n => new InitialMemberConfig(n.NodeId, n.ClientAddress, n.PeerAddress, n.Region, n.Zone))
+                .ToList();
         foreach (var node in created)
             LocalStore.WriteConfig(
                 node, _store.Certificates.Secure(ConfigOf(node, regions) with { Token = token, Founders = founders }));
@@ -274,7 +275,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         {
             if (NodeProcess.StateOf(node) == ProcessState.Paused) NodeProcess.Signal(node, NodeProcess.SignalContinue);
             if (NodeProcess.StateOf(node) != ProcessState.Stopped) continue;
-            await NodePorts.WaitUntilFreeAsync(node, cancellationToken).ConfigureAwait(false);
+            await NodePorts.WaitUntilFreeAsync(node, cancellationToken);
             var process = NodeProcess.Start(server, node);
             started.Add(node.NodeId, process);
             Remember(state, node, process.Id);
@@ -301,7 +302,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
                 if (started.TryGetValue(node.NodeId, out var process) && process.HasExited)
                     throw new CommandException(ExitCode.Error,
                         $"node {node.NodeId} exited with code {process.ExitCode}: {LastLine(node)}");
-                (reason, var cause) = await NodeStates.AskAsync(client, node, cancellationToken).ConfigureAwait(false);
+                (reason, var cause) = await NodeStates.AskAsync(client, node, cancellationToken);
                 if (cause is KvErrorReason.NodeRemoved or KvErrorReason.NodeWiped)
                 {
                     waiting.Remove(node);
@@ -321,7 +322,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
                 throw new CommandException(ExitCode.Error,
                     $"node {waiting[^1].NodeId} is not ready after {ReadyTimeout.TotalSeconds:0} s: {reason}; see "
                     + $"{waiting[^1].LogFile}");
-            await Task.Delay(50, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(50, cancellationToken);
         }
     }
 
@@ -329,15 +330,15 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     {
         NodeProcess.Signal(node, NodeProcess.SignalContinue);
         if (!NodeProcess.Signal(node, NodeProcess.SignalTerminate)) return;
-        if (await NodeProcess.HasEndedAsync(node, StopTimeout).ConfigureAwait(false)) return;
+        if (await NodeProcess.HasEndedAsync(node, StopTimeout)) return;
         cancellationToken.ThrowIfCancellationRequested();
-        await KillAsync(node).ConfigureAwait(false);
+        await KillAsync(node);
     }
 
     private static async Task KillAsync(LocalNode node)
     {
         if (NodeProcess.Signal(node, NodeProcess.SignalKill)
-            && !await NodeProcess.HasEndedAsync(node, KillTimeout).ConfigureAwait(false))
+            && !await NodeProcess.HasEndedAsync(node, KillTimeout))
             throw new CommandException(ExitCode.Error,
                 $"node {node.NodeId} (process {node.ProcessId}) did not exit after SIGKILL");
     }
@@ -397,7 +398,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             limit.CancelAfter(AskTimeout);
             try
             {
-                var status = await client.Cluster.StatusAsync(node.ClientAddress, limit.Token).ConfigureAwait(false);
+                var status = await client.Cluster.StatusAsync(node.ClientAddress, limit.Token);
                 if (status.NodeId != (ulong)node.NodeId)
                     return ($"another node ({status.NodeId}) answers at {node.ClientAddress}", KvErrorReason.None);
                 return (status.Ready ? Ready : status.NotReadyReason.Length > 0 ? status.NotReadyReason : "not ready",

@@ -27,7 +27,7 @@ internal sealed record NodeConfig(int NodeId, string DataDirectory, string Clien
     string HttpAddress)
 {
     public string? Token { get; init; }
-    public List<NodeFounder>? Founders { get; init; }
+    public List<InitialMemberConfig>? Founders { get; init; }
     public string? Join { get; init; }
     public string? Region { get; init; }
     public string? Zone { get; init; }
@@ -43,7 +43,8 @@ internal sealed record NodeConfig(int NodeId, string DataDirectory, string Clien
     public string? TlsKeyFile { get; init; }
 }
 
-internal sealed record NodeFounder(int NodeId, string ClientAddress, string PeerAddress, string? Region, string? Zone);
+internal sealed record InitialMemberConfig(int NodeId, string ClientAddress, string PeerAddress, string? Region,
+    string? Zone);
 
 [JsonSourceGenerationOptions(WriteIndented = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(LocalState))]

@@ -32,7 +32,7 @@ internal static class NodePorts
                         $"port {endpoint.Port}, which node {node.NodeId} needs, is in use by {who}; stop that process, "
                         + "or choose other ports with --base-port");
                 }
-                await Task.Delay(20, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(20, cancellationToken);
             }
         }
     }

@@ -70,7 +70,7 @@ internal static class NodeProcess
         while (!IsGone(node.ProcessId))
         {
             if (Stopwatch.GetElapsedTime(started) > within) return false;
-            await Task.Delay(20).ConfigureAwait(false);
+            await Task.Delay(20);
         }
         return true;
     }

@@ -7,19 +7,19 @@ namespace KvStore.Cli.Output;
 internal static class BalanceTables
 {
     /// <summary>JSON gets one object. The other formats get the summary, the groups and the hand-offs.</summary>
-    public static IEnumerable<CommandResult> Of(KvBalance balance, OutputFormat format)
+    public static IEnumerable<CommandOutput> Of(KvBalance balance, OutputFormat format)
     {
         var (mode, state) = (Name(balance.Mode), Name(balance.State));
-        var groups = CommandResult.List(["group", "bytes", "share_bytes", "ops_per_second"], balance.Groups.Select(
+        var groups = CommandOutput.List(["group", "bytes", "share_bytes", "ops_per_second"], balance.Groups.Select(
             group => (object?[])
                 [group.Group, group.Bytes, group.ShareBytes, Math.Round(group.OperationsPerSecond, 1)]));
         if (format == OutputFormat.Json)
         {
-            yield return CommandResult.One(("mode", mode), ("state", state), ("summary", balance.Summary),
+            yield return CommandOutput.One(("mode", mode), ("state", state), ("summary", balance.Summary),
                 ("groups", groups), ("hand_offs", HandOffs(balance.HandOffs)), ("recent", HandOffs(balance.Recent)));
             yield break;
         }
-        yield return new CommandResult
+        yield return new CommandOutput
         {
             Columns = ["mode", "state", "summary"], Rows = [[mode, state, balance.Summary]], IsList = false,
             Text = Encoding.UTF8.GetBytes($"balancing is {mode}\n{state}: {balance.Summary}\n"),
@@ -31,7 +31,7 @@ internal static class BalanceTables
 
     public static string Name(Enum value) => value.ToString().ToLowerInvariant();
 
-    private static CommandResult HandOffs(IEnumerable<KvHandOff> handOffs) => CommandResult.List(
+    private static CommandOutput HandOffs(IEnumerable<KvHandOff> handOffs) => CommandOutput.List(
         ["hand_off", "kind", "source_group", "target_group", "stage", "reason", "abort_reason"],
         handOffs.Select(handOff => new object?[]
         {

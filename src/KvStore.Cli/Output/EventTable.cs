@@ -6,16 +6,16 @@ namespace KvStore.Cli.Output;
 /// <summary>The result of <c>kvctl events</c>.</summary>
 internal static class EventTable
 {
-    public static CommandResult Of(KvEventList list, OutputFormat format) => format == OutputFormat.Json
-        ? CommandResult.One(
-            ("events", CommandResult.List(["time", "kind", "node", "group", "target_group", "message", "reported_by"],
+    public static CommandOutput Of(KvEventList list, OutputFormat format) => format == OutputFormat.Json
+        ? CommandOutput.One(
+            ("events", CommandOutput.List(["time", "kind", "node", "group", "target_group", "message", "reported_by"],
                 list.Events.Select(each => new object?[]
                 {
                     TimeOf(each.Time), NameOf(each.Kind), each.Node, each.Group, each.TargetGroup, each.Message,
                     each.ReportedBy,
                 }))),
             ("omitted", list.Omitted), ("missing", MissingNodes.Fields(list.Missing)))
-        : CommandResult.List(["time", "kind", "node", "group", "message"], list.Events.Select(each => new object?[]
+        : CommandOutput.List(["time", "kind", "node", "group", "message"], list.Events.Select(each => new object?[]
         {
             TimeOf(each.Time), NameOf(each.Kind), (object?)each.Node ?? "-", (object?)each.Group ?? "-", each.Message,
         }));

@@ -15,7 +15,7 @@ internal static class JsonPrinter
         Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    public static void Print(CommandResult result, CliConsole console)
+    public static void Print(CommandOutput result, CliConsole console)
     {
         using (var json = new Utf8JsonWriter(console.Output, Options))
         {
@@ -30,7 +30,7 @@ internal static class JsonPrinter
         else json.WriteBase64String(name + "_base64", bytes);
     }
 
-    private static void Write(Utf8JsonWriter json, CommandResult result)
+    private static void Write(Utf8JsonWriter json, CommandOutput result)
     {
         if (result.IsList) json.WriteStartArray();
         foreach (var row in result.Rows) WriteRow(json, result.Columns, row);
@@ -45,7 +45,7 @@ internal static class JsonPrinter
             switch (row[c])
             {
                 case null: json.WriteNull(columns[c]); break;
-                case CommandResult inner:
+                case CommandOutput inner:
                     json.WritePropertyName(columns[c]);
                     Write(json, inner);
                     break;

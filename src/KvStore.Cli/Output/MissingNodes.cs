@@ -15,8 +15,8 @@ internal static class MissingNodes
     }
 
     /// <summary>Returns the <c>missing</c> list of a JSON report.</summary>
-    public static CommandResult Fields(IEnumerable<KvMissingNode> missing) =>
-        CommandResult.List(["node", "address", "cause", "detail"], missing.Select(node => new object?[]
+    public static CommandOutput Fields(IEnumerable<KvMissingNode> missing) =>
+        CommandOutput.List(["node", "address", "cause", "detail"], missing.Select(node => new object?[]
         {
             node.Node == 0 ? null : node.Node, node.Address,
             JsonNamingPolicy.SnakeCaseLower.ConvertName(node.Cause.ToString()), node.Detail,

@@ -7,7 +7,7 @@ namespace KvStore.Cli.Output;
 /// <summary>Selects the printer for an output format, and formats values as text.</summary>
 internal static class Printers
 {
-    public static void Print(CommandResult result, OutputFormat format, CliConsole console)
+    public static void Print(CommandOutput result, OutputFormat format, CliConsole console)
     {
         switch (format)
         {
@@ -25,7 +25,7 @@ internal static class Printers
         null => "",
         bool b => b ? "yes" : "no",
         ReadOnlyMemory<byte> bytes => AsText(bytes.Span) ?? $"0x{Convert.ToHexStringLower(bytes.Span)}",
-        CommandResult inner => string.Join("; ", inner.Rows.Select(row => string.Join(' ', row.Select(Show)))),
+        CommandOutput inner => string.Join("; ", inner.Rows.Select(row => string.Join(' ', row.Select(Show)))),
         IFormattable f => f.ToString(null, CultureInfo.InvariantCulture),
         _ => value.ToString() ?? "",
     };

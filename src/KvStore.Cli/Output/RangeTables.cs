@@ -8,11 +8,11 @@ internal static class RangeTables
 {
     private static readonly string[] PlaceColumns = ["range", "keyspace", "start", "end", "group"];
 
-    public static CommandResult Places(IEnumerable<KvRangePlace> ranges, KeyEncoding keys) =>
-        CommandResult.List(PlaceColumns, ranges.Select(range => Cells(range, keys)));
+    public static CommandOutput Places(IEnumerable<KvRangePlace> ranges, KeyEncoding keys) =>
+        CommandOutput.List(PlaceColumns, ranges.Select(range => Cells(range, keys)));
 
-    public static CommandResult Statuses(IEnumerable<KvRangeStatus> ranges, KeyEncoding keys, OutputFormat format) =>
-        CommandResult.List([.. PlaceColumns, "leader", "keys", "bytes", "ops_per_second", "hand_off", "advice"],
+    public static CommandOutput Statuses(IEnumerable<KvRangeStatus> ranges, KeyEncoding keys, OutputFormat format) =>
+        CommandOutput.List([.. PlaceColumns, "leader", "keys", "bytes", "ops_per_second", "hand_off", "advice"],
             ranges.Select(status => (object?[])
             [
                 .. Cells(status.Range, keys), status.Leader == 0 ? null : status.Leader, status.Keys, status.Bytes,
@@ -26,7 +26,7 @@ internal static class RangeTables
     private static object?[] Cells(KvRangePlace range, KeyEncoding keys) =>
         [range.Id, range.Keyspace, keys.Write(range.Keys.Start), keys.Write(range.Keys.End), range.Group];
 
-    private static CommandResult Fields(KvHandOff handOff) => CommandResult.One(
+    private static CommandOutput Fields(KvHandOff handOff) => CommandOutput.One(
         ("id", handOff.Id), ("kind", Name(handOff.Kind)), ("target_group", handOff.TargetGroup),
         ("stage", Name(handOff.Stage)), ("bytes_copied", handOff.BytesCopied), ("bytes_total", handOff.BytesTotal),
         ("reason", handOff.Reason));
@@ -37,8 +37,8 @@ internal static class RangeTables
         + (handOff is { Stage: KvHandOffStage.Copying, BytesTotal: > 0 }
             ? $", {100 * handOff.BytesCopied / handOff.BytesTotal} %" : "");
 
-    private static CommandResult Fields(IEnumerable<KvRangeAdvice> advice, KeyEncoding keys) =>
-        CommandResult.List(["kind", "prefix", "bytes", "command"], advice.Select(each => new object?[]
+    private static CommandOutput Fields(IEnumerable<KvRangeAdvice> advice, KeyEncoding keys) =>
+        CommandOutput.List(["kind", "prefix", "bytes", "command"], advice.Select(each => new object?[]
         {
             JsonNamingPolicy.SnakeCaseLower.ConvertName(each.Kind.ToString()), keys.Write(each.Prefix), each.Bytes,
             each.Command,

@@ -17,13 +17,13 @@ internal sealed class ReportCells(KeyEncoding keys, OutputFormat format)
     public static double Milliseconds(TimeSpan duration) => Math.Round(duration.TotalMilliseconds, 1);
 
     /// <summary>A line above a table.</summary>
-    public static CommandResult Title(string text) => new()
+    public static CommandOutput Title(string text) => new()
     {
         Columns = [], Rows = [], IsList = false, Text = System.Text.Encoding.UTF8.GetBytes(text + "\n"),
     };
 
     /// <summary>Prints the results. Titles are printed as plain text, even in the table format.</summary>
-    public void Print(IEnumerable<CommandResult> results, CliConsole console)
+    public void Print(IEnumerable<CommandOutput> results, CliConsole console)
     {
         foreach (var result in results)
             Printers.Print(result, result.Text is null ? format : OutputFormat.Text, console);

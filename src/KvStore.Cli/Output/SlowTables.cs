@@ -8,20 +8,20 @@ internal sealed class SlowTables(ReportCells cells)
 {
     /// <summary>JSON gets one object. The other formats get the tables that have rows.</summary>
     /// <param name="calls">The calls of the report that the options have selected.</param>
-    public IEnumerable<CommandResult> Of(KvSlowReport report, IReadOnlyList<KvSlowCall> calls)
+    public IEnumerable<CommandOutput> Of(KvSlowReport report, IReadOnlyList<KvSlowCall> calls)
     {
-        var disks = CommandResult.List(["node", "slow_syncs", "longest_ms", "last", "stalled"], report.SlowDisks.Select(
+        var disks = CommandOutput.List(["node", "slow_syncs", "longest_ms", "last", "stalled"], report.SlowDisks.Select(
             disk => new object?[]
             {
                 disk.Node, disk.Syncs, ReportCells.Milliseconds(disk.Longest), Time(disk.Last), disk.IsStalled,
             }));
-        var locks = CommandResult.List([.. HolderColumns, "held_ms"],
+        var locks = CommandOutput.List([.. HolderColumns, "held_ms"],
             report.HeldLocks.Select(held => (object?[])[.. Holder(held.Holder), ReportCells.Milliseconds(held.Held)]));
         if (cells.IsJson)
         {
-            var nodes = CommandResult.List(["node", "threshold_ms", "slow_calls"], report.Nodes.Select(
+            var nodes = CommandOutput.List(["node", "threshold_ms", "slow_calls"], report.Nodes.Select(
                 each => new object?[] { each.Node, ReportCells.Milliseconds(each.Threshold), each.SlowCalls }));
-            yield return CommandResult.One(("calls", Fields(calls)), ("slow_disks", disks), ("held_locks", locks),
+            yield return CommandOutput.One(("calls", Fields(calls)), ("slow_disks", disks), ("held_locks", locks),
                 ("nodes", nodes), ("missing", MissingNodes.Fields(report.Missing)));
             yield break;
         }
@@ -45,7 +45,7 @@ internal sealed class SlowTables(ReportCells cells)
     private object?[] Holder(KvLockHolder holder) =>
         [holder.Kind, holder.Id, .. cells.Key(holder.Key), cells.User(holder.User), cells.Client(holder.Client)];
 
-    private CommandResult Lines(IEnumerable<KvSlowCall> calls) => CommandResult.List(
+    private CommandOutput Lines(IEnumerable<KvSlowCall> calls) => CommandOutput.List(
         [
             "time", "node", "call", .. cells.KeyColumns("key"), "client", "total_ms", "queue", "lock_wait", "sync",
             "replication", "apply", "other", "cause",
@@ -58,7 +58,7 @@ internal sealed class SlowTables(ReportCells cells)
             call.Error is null ? cells.Cause(call) : $"{cells.Cause(call)}; it failed with {call.Error}",
         ]));
 
-    private CommandResult Fields(IEnumerable<KvSlowCall> calls) => CommandResult.List(
+    private CommandOutput Fields(IEnumerable<KvSlowCall> calls) => CommandOutput.List(
         [
             "time", "node", "group", "operation", "batch_size", .. cells.KeyColumns("key"), "user", "client", "error",
             "total_ms", "queue_ms", "lock_wait_ms", "sync_ms", "replication_ms", "apply_ms", "other_ms", "lock",
@@ -68,7 +68,7 @@ internal sealed class SlowTables(ReportCells cells)
         [
             Time(call.Time), call.Node, call.Group, call.Operation, call.BatchSize, .. cells.Key(call.Key), call.User,
             call.Client, call.Error, .. Times(call).Select(time => (object)ReportCells.Milliseconds(time)),
-            call.Lock is { } holder ? CommandResult.One([.. HolderColumns.Zip(Holder(holder))]) : null,
-            CommandResult.List(["node"], call.SlowDisks.Select(node => new object?[] { node })), cells.Cause(call),
+            call.Lock is { } holder ? CommandOutput.One([.. HolderColumns.Zip(Holder(holder))]) : null,
+            CommandOutput.List(["node"], call.SlowDisks.Select(node => new object?[] { node })), cells.Cause(call),
         ]));
 }

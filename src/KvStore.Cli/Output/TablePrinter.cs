@@ -6,7 +6,7 @@ namespace KvStore.Cli.Output;
 /// <summary>Prints a result as a table with borders.</summary>
 internal static class TablePrinter
 {
-    public static void Print(CommandResult result, CliConsole console)
+    public static void Print(CommandOutput result, CliConsole console)
     {
         var table = new Table().RoundedBorder();
         foreach (var column in result.Columns) table.AddColumn(new TableColumn(new Text(column)));

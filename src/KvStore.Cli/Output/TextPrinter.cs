@@ -7,7 +7,7 @@ namespace KvStore.Cli.Output;
 /// </summary>
 internal static class TextPrinter
 {
-    public static void Print(CommandResult result, CliConsole console)
+    public static void Print(CommandOutput result, CliConsole console)
     {
         if (result.Text is { } text)
         {

@@ -13,15 +13,15 @@ internal sealed class TopTables(ReportCells cells)
         : ["ops/s", "bytes/s", "lock_waits/s", "waited_ms/s"];
 
     /// <summary>JSON gets one object. The other formats get a summary and the tables that have rows.</summary>
-    public IEnumerable<CommandResult> Of(KvTopReport report)
+    public IEnumerable<CommandOutput> Of(KvTopReport report)
     {
-        (string Name, CommandResult Table)[] tables =
+        (string Name, CommandOutput Table)[] tables =
         [
             ("keys", Keys("key", report.Keys)), ("prefixes", Keys("prefix", report.Prefixes)),
             ("users", Callers("user", report.Users, cells.User)),
             ("clients", Callers("client", report.Clients, cells.Client)),
             ("contended_keys", Keys(cells.IsJson ? "key" : "contended_key", report.ContendedKeys)),
-            ("largest_prefixes", CommandResult.List(
+            ("largest_prefixes", CommandOutput.List(
                 [.. cells.KeyColumns(cells.IsJson ? "prefix" : "largest_prefix"), "keys", "bytes"],
                 report.LargestPrefixes.Select(row => (object?[])[.. cells.Key(row.Prefix), row.Keys, row.Bytes]))),
         ];
@@ -30,19 +30,19 @@ internal sealed class TopTables(ReportCells cells)
                 .SelectMany(each => new[] { ReportCells.Title(""), each.Table }).Prepend(Summary(report));
         return
         [
-            CommandResult.One(
+            CommandOutput.One(
             [
-                ("total", CommandResult.One([.. RateColumns.Zip(Rates(report.Total))])),
+                ("total", CommandOutput.One([.. RateColumns.Zip(Rates(report.Total))])),
                 .. tables.Select(each => (each.Name, (object?)each.Table)),
                 ("sizes_complete", report.AreSizesComplete),
-                ("nodes", CommandResult.List(["node", .. RateColumns],
+                ("nodes", CommandOutput.List(["node", .. RateColumns],
                     report.Nodes.Select(each => (object?[])[each.Node, .. Rates(each.Rates)]))),
                 ("missing", MissingNodes.Fields(report.Missing)),
             ]),
         ];
     }
 
-    private static CommandResult Summary(KvTopReport report) => ReportCells.Title(
+    private static CommandOutput Summary(KvTopReport report) => ReportCells.Title(
         $"{Round(report.Total.Operations)} ops/s, {Math.Round(report.Total.Bytes)} bytes/s and "
         + $"{Round(report.Total.LockWaits)} lock waits/s on {report.Nodes.Count} of "
         + $"{report.Nodes.Count + report.Missing.Count} nodes");
@@ -52,11 +52,11 @@ internal sealed class TopTables(ReportCells cells)
 
     private static double Round(double rate) => Math.Round(rate, rate < 1 ? 2 : rate < 100 ? 1 : 0);
 
-    private CommandResult Keys(string name, IEnumerable<(KvReportedKey Key, KvRates Rates)> rows) =>
-        CommandResult.List([.. cells.KeyColumns(name), .. RateColumns],
+    private CommandOutput Keys(string name, IEnumerable<(KvReportedKey Key, KvRates Rates)> rows) =>
+        CommandOutput.List([.. cells.KeyColumns(name), .. RateColumns],
             rows.Select(row => (object?[])[.. cells.Key(row.Key), .. Rates(row.Rates)]));
 
-    private CommandResult Callers(string name, IEnumerable<(string Name, KvRates Rates)> rows,
-        Func<string, string?> show) => CommandResult.List([name, .. RateColumns],
+    private CommandOutput Callers(string name, IEnumerable<(string Name, KvRates Rates)> rows,
+        Func<string, string?> show) => CommandOutput.List([name, .. RateColumns],
             rows.Select(row => (object?[])[show(row.Name), .. Rates(row.Rates)]));
 }

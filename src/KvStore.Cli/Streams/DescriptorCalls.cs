@@ -15,7 +15,7 @@ internal static class DescriptorCalls
     private const int GetFlags = 1, CloseOnExec = 1;
 
     [StructLayout(LayoutKind.Sequential)]
-    public struct Polled
+    public struct PollDescriptor
     {
         public int Descriptor;
         public short Events;
@@ -26,7 +26,7 @@ internal static class DescriptorCalls
     public static extern nint Write(int descriptor, ref byte bytes, nint count);
 
     [DllImport("libc", EntryPoint = "poll", SetLastError = true)]
-    public static extern int Poll(ref Polled polled, nuint count, int milliseconds);
+    public static extern int Poll(ref PollDescriptor polled, nuint count, int milliseconds);
 
     /// <summary>
     /// Returns whether the descriptor was inherited from the parent process. Descriptors that this process opened have

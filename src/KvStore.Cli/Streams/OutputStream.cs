@@ -10,7 +10,7 @@ internal sealed class OutputStream(int descriptor) : WriteOnlyStream, IOutputDev
 {
     public bool IsTerminal => IsTerminalDevice(descriptor) == 1;
 
-    /// <exception cref="ReaderGoneException">The reader has closed the pipe.</exception>
+    /// <exception cref="OutputClosedException">The reader has closed the pipe.</exception>
     /// <exception cref="IOException">The write failed.</exception>
     public override void Write(ReadOnlySpan<byte> buffer)
     {
@@ -29,7 +29,7 @@ internal sealed class OutputStream(int descriptor) : WriteOnlyStream, IOutputDev
     public void WaitUntilReaderGone(CancellationToken cancellationToken)
     {
         const int LookEveryMilliseconds = 200;
-        var polled = new DescriptorCalls.Polled { Descriptor = descriptor };
+        var polled = new DescriptorCalls.PollDescriptor { Descriptor = descriptor };
         while (!cancellationToken.IsCancellationRequested)
             if (DescriptorCalls.Poll(ref polled, 1, LookEveryMilliseconds) > 0
                 && (polled.Returned & DescriptorCalls.ReaderGone) != 0)
@@ -43,11 +43,11 @@ internal sealed class OutputStream(int descriptor) : WriteOnlyStream, IOutputDev
     {
         const int Interrupted = DescriptorCalls.ErrorInterrupted;
         if (error == Interrupted) return;
-        if (error == DescriptorCalls.ErrorBrokenPipe) throw new ReaderGoneException();
+        if (error == DescriptorCalls.ErrorBrokenPipe) throw new OutputClosedException();
         if (error != (OperatingSystem.IsLinux() ? 11 : 35))
             throw new IOException($"the output cannot be written: {Marshal.GetPInvokeErrorMessage(error)}");
         // EAGAIN: another process that shares the descriptor, such as ssh, has made it non-blocking.
-        var polled = new DescriptorCalls.Polled { Descriptor = descriptor, Events = DescriptorCalls.Writable };
+        var polled = new DescriptorCalls.PollDescriptor { Descriptor = descriptor, Events = DescriptorCalls.Writable };
         _ = DescriptorCalls.Poll(ref polled, 1, Timeout.Infinite);
     }
 }

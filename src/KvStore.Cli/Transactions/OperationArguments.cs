@@ -15,7 +15,7 @@ internal sealed class OperationArguments
     public OperationArguments(string line, KeyEncoding keys)
     {
         (Line, _keys) = (line, keys);
-        var words = ScriptTokens.Read(line, ScriptTokens.SignMode.PartOfWords);
+        var words = ScriptTokens.Read(line, ScriptTokens.OperatorMode.PartOfWords);
         Verb = words.Count > 0 ? words[0].Text : throw TransactionScript.Bad(line, "the operation is empty");
         _words = words[1..];
     }

@@ -18,19 +18,19 @@ internal sealed class ScriptTokens
 
     private const string Signs = "(),=!<>";
     private readonly string _line;
-    private readonly SignMode _mode;
+    private readonly OperatorMode _mode;
     private int _at;
 
-    private ScriptTokens(string line, SignMode mode) => (_line, _mode) = (line, mode);
+    private ScriptTokens(string line, OperatorMode mode) => (_line, _mode) = (line, mode);
 
     /// <summary>
     /// Whether operator characters separate tokens. They do in comparisons, but in operations they are part of keys and
     /// values.
     /// </summary>
-    internal enum SignMode { Apart, PartOfWords }
+    internal enum OperatorMode { Apart, PartOfWords }
 
     /// <exception cref="CommandException">A quote is missing or misplaced, or an escape is unknown.</exception>
-    public static List<Token> Read(string line, SignMode mode)
+    public static List<Token> Read(string line, OperatorMode mode)
     {
         var tokens = new List<Token>();
         var reader = new ScriptTokens(line, mode);
@@ -100,5 +100,5 @@ internal sealed class ScriptTokens
         }
     }
 
-    private bool IsSign(char c) => _mode == SignMode.Apart && Signs.Contains(c, StringComparison.Ordinal);
+    private bool IsSign(char c) => _mode == OperatorMode.Apart && Signs.Contains(c, StringComparison.Ordinal);
 }

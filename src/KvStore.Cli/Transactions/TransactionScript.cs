@@ -45,7 +45,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
     /// </summary>
     public KvCompare Compare(string line)
     {
-        var tokens = ScriptTokens.Read(line, ScriptTokens.SignMode.Apart);
+        var tokens = ScriptTokens.Read(line, ScriptTokens.OperatorMode.Apart);
         var close = tokens.FindIndex(t => t.Is(")"));
         if (tokens.Count < 4 || !tokens[1].Is("(") || close is not (3 or 5) || (close == 5 && !tokens[3].Is(",")))
             throw Bad(line, "expected a comparison such as value(KEY) = VALUE");

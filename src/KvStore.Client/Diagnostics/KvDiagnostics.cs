@@ -18,7 +18,7 @@ public sealed class KvDiagnostics
     internal KvDiagnostics(Dispatcher dispatcher, KvClient client) =>
         (_client, Nodes) = (client, new ClientNodes(dispatcher.Connections, dispatcher.Topology));
 
-    internal AllNodes Nodes { get; }
+    internal NodeFanOut Nodes { get; }
 
     /// <summary>
     /// Lists elections, moves, membership changes, repairs and stalls of the whole cluster in one order. Each node
@@ -96,7 +96,7 @@ public sealed class KvDiagnostics
     /// <summary>
     /// Queries all nodes with the client's timeout, and converts a gRPC error into a <see cref="KvException"/>.
     /// </summary>
-    internal async Task<T> SurveyAsync<T>(string what, Func<AllNodes, TimeSpan, Task<T>> survey,
+    internal async Task<T> SurveyAsync<T>(string what, Func<NodeFanOut, TimeSpan, Task<T>> survey,
         CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);

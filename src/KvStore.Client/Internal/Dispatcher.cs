@@ -32,15 +32,15 @@ internal sealed class Dispatcher
     /// The interval at which the cluster map is refreshed while operations wait for a leader. The backoff of an
     /// operation can grow longer than an election takes.
     /// </summary>
-    private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly TimeProvider _time;
     private readonly Backoff _backoff;
     private readonly SessionDirectory _sessions = new();
     private readonly RetryQueue _retries = new();
     private readonly SessionOpener _opener;
-    private readonly Pulse _pulse;
-    private readonly long _askAgainTicks;
+    private readonly DeadlineTimer _pulse;
+    private readonly long _leaderPollTicks;
     private readonly List<Operation> _swept = [];
     private volatile bool _disposed;
 
@@ -55,13 +55,13 @@ internal sealed class Dispatcher
         Nearest = new NearestReplicas(connections, topology, _time);
         Completions = new CompletionQueue(log);
         Log = log;
-        _askAgainTicks = backoff.ToTicks(AskAgain);
+        _leaderPollTicks = backoff.ToTicks(LeaderPollInterval);
         AttemptTicks = backoff.ToTicks(options.AttemptTimeout);
         UnaryAttemptMilliseconds = (uint)Math.Max(1, options.AttemptTimeout.TotalMilliseconds * 3);
         _opener = new SessionOpener(this, _sessions);
-        _pulse = new Pulse(_time, Sweep);
+        _pulse = new DeadlineTimer(_time, Sweep);
         topology.Refreshed = OnRefreshed;
-        topology.LeaderChanged = _retries.HurryAll;
+        topology.LeaderChanged = _retries.MakeAllDue;
     }
 
     public ConnectionTable Connections { get; }
@@ -148,14 +148,14 @@ internal sealed class Dispatcher
         Completions.Add(operation);
     }
 
-    public void Expire(Operation operation, ExpiredWhile phase) =>
+    public void Expire(Operation operation, TimeoutPhase phase) =>
         Finish(operation, phase, static (o, p) => FailureTranslation.Expired(o, p));
 
     /// <summary>
     /// Whether the current cluster map routes the operation to a different connection. Also starts a refresh of the
     /// map.
     /// </summary>
-    public bool BelongsElsewhere(Operation operation, NodeConnection connection)
+    public bool IsRoutedElsewhere(Operation operation, NodeConnection connection)
     {
         _ = Topology.RefreshAsync();
         return Locate(operation, operation.Attempts + 1) is { } place && !ReferenceEquals(place.Connection, connection);
@@ -250,7 +250,7 @@ internal sealed class Dispatcher
         switch (_sessions.Assign(operation, route.Group.GroupId))
         {
             case SessionLookup.Assigned: Send(operation, route); break;
-            case SessionLookup.WaitsForCaller: _opener.Open(route, operation.Keyspace, operation.Key); break;
+            case SessionLookup.CallerMustOpen: _opener.Open(route, operation.Keyspace, operation.Key); break;
         }
     }
 
@@ -293,7 +293,7 @@ internal sealed class Dispatcher
             return;
         }
         operation.Telemetry?.Attempt(place.Connection.Address);
-        if (place.Connection.Resting is { } failure)
+        if (place.Connection.BackoffFailure is { } failure)
         {
             OnFailure(operation, failure with { OutcomeUnknown = false });
             return;
@@ -305,9 +305,9 @@ internal sealed class Dispatcher
 
     private RangeRoute? RouteOf(Operation operation) => Topology.Current.Find(operation.Keyspace, operation.Key.Span);
 
-    private Place? Locate(Operation operation, int attempt) => Locate(operation, RouteOf(operation), attempt);
+    private OperationTarget? Locate(Operation operation, int attempt) => Locate(operation, RouteOf(operation), attempt);
 
-    private Place? Locate(Operation operation, RangeRoute? route, int attempt)
+    private OperationTarget? Locate(Operation operation, RangeRoute? route, int attempt)
     {
         if (route is null) return null;
         // Waiting for a map counts as an attempt, but must not cause the nearest replica to be skipped.
@@ -316,7 +316,7 @@ internal sealed class Dispatcher
         if (Paths.To(route.Group, node, attempt) is not { } path) return null;
         if (operation.LastFailure is { } last && RedirectsToSameAddress(operation, last))
             path = path with { IsForwarded = true };
-        return new Place(route, node, path);
+        return new OperationTarget(route, node, path);
     }
 
     /// <summary>
@@ -412,17 +412,17 @@ internal sealed class Dispatcher
         foreach (var connection in Connections.Made) pending |= connection.Sender.Sweep(now);
         pending |= _sessions.TakeExpired(now, _swept);
         pending |= _retries.TakeExpired(now, _swept);
-        foreach (var operation in _swept) Expire(operation, ExpiredWhile.Waiting);
+        foreach (var operation in _swept) Expire(operation, TimeoutPhase.Waiting);
         _swept.Clear();
         _retries.TakeDue(now, _swept);
         foreach (var operation in _swept) Dispatch(operation);
         _swept.Clear();
-        if (now - Topology.RefreshedAt >= _askAgainTicks && _retries.AwaitsLeader) _ = Topology.RefreshAsync();
+        if (now - Topology.RefreshedAt >= _leaderPollTicks && _retries.AwaitsLeader) _ = Topology.RefreshAsync();
         Completions.DrainIfStuck();
         return pending || !Completions.IsEmpty;
     }
 
-    private readonly record struct Place(RangeRoute Route, ulong Node, NodePath Path)
+    private readonly record struct OperationTarget(RangeRoute Route, ulong Node, NodePath Path)
     {
         public NodeConnection Connection => Path.Connection;
     }

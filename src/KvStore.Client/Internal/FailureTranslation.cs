@@ -54,9 +54,9 @@ internal static class FailureTranslation
     }
 
     /// <summary>Creates the exception for an operation whose deadline has passed.</summary>
-    public static KvException Expired(Operation operation, ExpiredWhile phase)
+    public static KvException Expired(Operation operation, TimeoutPhase phase)
     {
-        var outcome = operation.IsWrite && (operation.MayBeApplied || phase == ExpiredWhile.Sent)
+        var outcome = operation.IsWrite && (operation.MayBeApplied || phase == TimeoutPhase.Sent)
             ? KvOutcome.Unknown : KvOutcome.NotApplied;
         var message =
             new StringBuilder().Append(Name(operation)).Append(": no answer within ").Append(
@@ -64,7 +64,7 @@ internal static class FailureTranslation
         if (outcome == KvOutcome.Unknown) message.Append("; the write may or may not have taken effect");
         if (operation.LastFailure is not { } last) return new KvTimeoutException(message.ToString(), outcome);
         message.Append("; last error: ").Append(last.Message);
-        var code = phase == ExpiredWhile.Sent ? ErrorCode.DeadlineExceeded
+        var code = phase == TimeoutPhase.Sent ? ErrorCode.DeadlineExceeded
             : last.IsTransient ? last.Code : ErrorCode.Unavailable;
         return ToException(new Failure(code, last.Message) { Reason = last.Reason, Cause = last.Cause },
             message.ToString(), outcome);
@@ -99,7 +99,7 @@ internal static class FailureTranslation
 }
 
 /// <summary>The state of an operation when its deadline passed.</summary>
-internal enum ExpiredWhile
+internal enum TimeoutPhase
 {
     /// <summary>The operation was waiting for its first attempt or for a retry.</summary>
     Waiting,

@@ -15,7 +15,7 @@ internal sealed class HeldSnapshotCalls(KvClient client)
     /// </summary>
     private const int HoldRefusalsMax = 2;
 
-    private readonly RepeatedCalls _calls = new(client);
+    private readonly RetryingCalls _calls = new(client);
 
     public async Task<IReadOnlyList<KvRangeRevision>> TakeAsync(KvSnapshotScope scope,
         CancellationToken cancellationToken)

@@ -9,7 +9,7 @@ namespace KvStore.Client.Internal;
 /// <inheritdoc/>
 internal sealed class HistoryCalls(KvClient client) : IKvHistory
 {
-    private readonly RepeatedCalls _calls = new(client);
+    private readonly RetryingCalls _calls = new(client);
     private readonly HeldSnapshotCalls _snapshots = new(client);
 
     public Task<KvHistoryMark> BeginAsync(KvRangePlace range, KvHistoryHold hold,

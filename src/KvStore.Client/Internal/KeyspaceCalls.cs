@@ -7,7 +7,7 @@ namespace KvStore.Client.Internal;
 /// <summary>The calls of kvstore.v1.Keyspaces.</summary>
 internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
 {
-    private readonly RepeatedCalls _calls = new(client);
+    private readonly RetryingCalls _calls = new(client);
 
     public async Task<KvKeyspaceInfo> CreateAsync(string name, KvKeyspaceOptions? options = null,
         CancellationToken cancellationToken = default)

@@ -9,7 +9,7 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Internal;
 
 /// <summary>Collects as much about one node as its release and the caller's permissions allow.</summary>
-internal sealed class NodeInspector(AskedNode node)
+internal sealed class NodeInspector(QueriedNode node)
 {
     private readonly List<string> _omissions = [];
 

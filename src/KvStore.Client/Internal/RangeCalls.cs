@@ -8,7 +8,7 @@ namespace KvStore.Client.Internal;
 /// <summary>The calls of kvstore.v1.Ranges.</summary>
 internal sealed class RangeCalls(KvClient client)
 {
-    private readonly RepeatedCalls _calls = new(client);
+    private readonly RetryingCalls _calls = new(client);
 
     public async Task<IReadOnlyList<KvRangeStatus>> ListAsync(string? keyspace, CancellationToken cancellationToken)
     {

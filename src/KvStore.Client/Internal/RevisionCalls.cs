@@ -7,7 +7,7 @@ namespace KvStore.Client.Internal;
 /// <summary>The calls that concern the revisions of a single range: queries and explicit compaction.</summary>
 internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix prefix)
 {
-    private readonly RepeatedCalls _calls = new(client);
+    private readonly RetryingCalls _calls = new(client);
 
     public async Task<KvQueryResult> QueryAsync(KvRange range, KvQueryOptions options,
         CancellationToken cancellationToken)

@@ -8,7 +8,7 @@ namespace KvStore.Client.Internal;
 /// <summary>The calls that manage users and roles. Any node can answer them.</summary>
 internal sealed class UserCalls(KvClient client)
 {
-    private readonly RepeatedCalls _calls = new(client);
+    private readonly RetryingCalls _calls = new(client);
 
     public Task<T> CallAsync<T>(string operation, Func<UsersClient, CallOptions, AsyncUnaryCall<T>> send,
         CancellationToken cancellationToken) =>

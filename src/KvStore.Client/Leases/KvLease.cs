@@ -9,7 +9,7 @@ namespace KvStore.Client.Leases;
 /// </summary>
 public sealed class KvLease : IAsyncDisposable
 {
-    private readonly ILeaseTerm _term;
+    private readonly ILeaseHandle _term;
 
     /// <summary>
     /// Creates a lease without a cluster, for tests. <see cref="KvLeases.GrantAsync"/> returns real ones.
@@ -19,11 +19,11 @@ public sealed class KvLease : IAsyncDisposable
     /// alive.</param>
     /// <param name="lost">A token that the test cancels to simulate the loss of the lease.</param>
     public KvLease(KvLeaseId id, TimeSpan timeToLive, CancellationToken lost = default)
-        : this(new GivenLease(id, timeToLive, lost))
+        : this(new FakeLease(id, timeToLive, lost))
     {
     }
 
-    internal KvLease(ILeaseTerm term) => _term = term;
+    internal KvLease(ILeaseHandle term) => _term = term;
 
     /// <summary>The id to pass in <see cref="KvWriteOptions.Lease"/>.</summary>
     public KvLeaseId Id => _term.Id;

@@ -10,7 +10,7 @@ namespace KvStore.Client.Locks;
 /// </summary>
 public sealed class KvLock : IAsyncDisposable
 {
-    private readonly ILockHold _hold;
+    private readonly ILockHandle _hold;
     private int _released;
     private volatile bool _isReleased;
 
@@ -22,11 +22,11 @@ public sealed class KvLock : IAsyncDisposable
     /// <param name="lost">A token that the test cancels to simulate the loss of the lock.</param>
     /// <param name="released">A callback that runs once, when the lock is released or disposed.</param>
     public KvLock(string name, ulong fencingToken, CancellationToken lost = default, Action? released = null)
-        : this(new GivenLock(lost, released), name, new KvFence(name, fencingToken))
+        : this(new FakeLock(lost, released), name, new KvFence(name, fencingToken))
     {
     }
 
-    internal KvLock(ILockHold hold, string name, KvFence fence) => (_hold, Name, Fence) = (hold, name, fence);
+    internal KvLock(ILockHandle hold, string name, KvFence fence) => (_hold, Name, Fence) = (hold, name, fence);
 
     /// <summary>The lock's name, without the prefix of the client that acquired it.</summary>
     public string Name { get; }

@@ -16,9 +16,9 @@ namespace KvStore.Client.Migration;
 public sealed class KvMigrations
 {
     private readonly KvClient _client;
-    private readonly RepeatedCalls _calls;
+    private readonly RetryingCalls _calls;
 
-    internal KvMigrations(KvClient client) => (_client, _calls) = (client, new RepeatedCalls(client));
+    internal KvMigrations(KvClient client) => (_client, _calls) = (client, new RetryingCalls(client));
 
     /// <summary>Returns the state of the keyspace's migration.</summary>
     /// <param name="keyspace">The keyspace.</param>

@@ -137,7 +137,7 @@ public sealed class KvEventStream
             var held = await _client.Locks.AcquireAsync(key, null, cancellationToken).ConfigureAwait(false);
             await using var release = held.ConfigureAwait(false);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, held.Lost);
-            using var arrivals = new ArrivalBell(_client, _eventPrefix, environment.Time, stop.Token);
+            using var arrivals = new NewKeyNotifier(_client, _eventPrefix, environment.Time, stop.Token);
             try
             {
                 // A reduced size is kept until the group has caught up, so that few events are handled twice.

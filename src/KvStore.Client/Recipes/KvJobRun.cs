@@ -96,9 +96,10 @@ public sealed class KvJobRun : IAsyncDisposable
     /// <summary>
     /// Releases the job. An unfinished attempt is retried when the retry delay has passed since the attempt started.
     /// </summary>
-    public ValueTask DisposeAsync() => new(_held.ReleaseAsync(JobLockEnd.Returned));
+    public ValueTask DisposeAsync() => new(_held.ReleaseAsync(JobReleaseReason.Returned));
 
-    private static JobLockEnd EndOf(ScheduledJob? next) => next is null ? JobLockEnd.Deleted : JobLockEnd.Kept;
+    private static JobReleaseReason EndOf(ScheduledJob? next) =>
+        next is null ? JobReleaseReason.Deleted : JobReleaseReason.Kept;
 
     private async Task EndAsync(Func<IKvTransactionContext, JobWrites, ScheduledJob, Task<ScheduledJob?>> change,
         CancellationToken cancellationToken)
@@ -108,13 +109,14 @@ public sealed class KvJobRun : IAsyncDisposable
         var end = await RunAsync(fence).ConfigureAwait(false);
         // Only a fenced commit shows whether the job has changed because another worker has claimed it.
         if (end is null && fence is null) end = await RunAsync(_held.ShareFence()).ConfigureAwait(false);
-        await _held.ReleaseAsync(end ?? JobLockEnd.Kept).ConfigureAwait(false);
+        await _held.ReleaseAsync(end ?? JobReleaseReason.Kept).ConfigureAwait(false);
         if (end is null)
             throw new KvNotFoundException($"end the run of job '{Job}': the job was deleted or scheduled again, or an "
                 + "earlier call with an unknown outcome has ended this run");
 
         // The body returns instead of throwing, so that a lost fence is reported first.
-        Task<JobLockEnd?> RunAsync(KvFence? commitFence) => _client.RunAsync<JobLockEnd?>(async transaction =>
+        Task<JobReleaseReason?> RunAsync(KvFence? commitFence) =>
+            _client.RunAsync<JobReleaseReason?>(async transaction =>
         {
             var state = await _table.ReadAsync(transaction, Job, cancellationToken).ConfigureAwait(false);
             if (state?.Token != _held.Token) return null;

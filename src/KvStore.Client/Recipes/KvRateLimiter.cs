@@ -122,7 +122,7 @@ public sealed class KvRateLimiter
     /// <summary>Answers some of the requests, or learns that another client has changed the key.</summary>
     private async Task StepAsync(List<PermitRequest> requests)
     {
-        if (_seen is { } entry && WindowCount.Read(entry) is var count)
+        if (_seen is { } entry && RateLimitWindow.Read(entry) is var count)
         {
             if (requests.Exists(request => request.Permits <= Permits - count.Given))
             {
@@ -143,11 +143,11 @@ public sealed class KvRateLimiter
         // is stored in the key.
         var window = await _client.Leases.GrantUnattendedAsync(Window, new KvLeaseOptions { NearKey = _key })
             .ConfigureAwait(false);
-        await GrantAsync(requests, new WindowCount(window, 0)).ConfigureAwait(false);
+        await GrantAsync(requests, new RateLimitWindow(window, 0)).ConfigureAwait(false);
     }
 
     /// <summary>Grants the requests that fit into the window with one swap, unless the key has changed.</summary>
-    private async Task GrantAsync(List<PermitRequest> requests, WindowCount count)
+    private async Task GrantAsync(List<PermitRequest> requests, RateLimitWindow count)
     {
         List<(PermitRequest Request, int Left)> granted = [];
         foreach (var request in requests)

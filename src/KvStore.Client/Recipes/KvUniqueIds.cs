@@ -33,7 +33,7 @@ namespace KvStore.Client.Recipes;
 public sealed class KvUniqueIds : IAsyncDisposable
 {
     /// <summary>The maximum number of concurrent generators.</summary>
-    public const int WorkersMax = 1 << IdClock.WorkerBits;
+    public const int WorkersMax = 1 << UniqueIdSequence.WorkerBits;
 
     /// <summary>
     /// The length of a timestamp reservation. Each reservation costs one write, and up to this many timestamps remain
@@ -57,7 +57,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
     private readonly CallGate _reserving = new();
     private readonly Lock _gate = new();
     /// <summary>Guarded by <see cref="_gate"/>.</summary>
-    private readonly IdClock _clock = new();
+    private readonly UniqueIdSequence _clock = new();
     /// <summary>
     /// The lock on the worker number. It is replaced only while <see cref="_reserving"/> is held, and is guarded by
     /// <see cref="_gate"/>.
@@ -107,10 +107,10 @@ public sealed class KvUniqueIds : IAsyncDisposable
 
     /// <summary>Returns the time at which an id was generated, by its generator's clock.</summary>
     public static DateTimeOffset TimeOf(long id) =>
-        Epoch.AddMilliseconds(id >> (IdClock.WorkerBits + IdClock.CounterBits));
+        Epoch.AddMilliseconds(id >> (UniqueIdSequence.WorkerBits + UniqueIdSequence.CounterBits));
 
     /// <summary>Returns the worker number of an id.</summary>
-    public static int WorkerOf(long id) => (int)(id >> IdClock.CounterBits) & (WorkersMax - 1);
+    public static int WorkerOf(long id) => (int)(id >> UniqueIdSequence.CounterBits) & (WorkersMax - 1);
 
     /// <summary>Releases the worker number. The rest of its reserved timestamps remains unused.</summary>
     public ValueTask DisposeAsync() => new(_reserving.CloseAsync(() =>
@@ -146,7 +146,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
         // the reservations of a worker number never overlap.
         var start = Math.Max(EndOf(stored), NowMilliseconds);
         var end = start + ReservedMilliseconds;
-        if (end > IdClock.MillisecondsEnd)
+        if (end > UniqueIdSequence.MillisecondsEnd)
             throw new KvResourceExhaustedException(
                 $"The timestamps of '{Name}' are exhausted: the clock or the reservation of worker {_worker} is "
                 + $"beyond {TimeOf(long.MaxValue):u}.");
@@ -221,7 +221,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
 
     private static long EndOf(KvEntry? stored) => stored is not { } there ? 0
         : long.TryParse(there.ValueText, NumberStyles.None, CultureInfo.InvariantCulture, out var end)
-            && end <= IdClock.MillisecondsEnd ? end
+            && end <= UniqueIdSequence.MillisecondsEnd ? end
         : throw new KvPreconditionFailedException(
             $"The key '{there.KeyText}' does not contain a valid timestamp reservation.");
 }

@@ -56,9 +56,9 @@ public sealed class KvWorkItem : IAsyncDisposable
     /// will be delivered again.</exception>
     public async Task CompleteAsync(CancellationToken cancellationToken = default)
     {
-        await TryEndAsync([], JobLockEnd.Deleted, cancellationToken).ConfigureAwait(false);
+        await TryEndAsync([], JobReleaseReason.Deleted, cancellationToken).ConfigureAwait(false);
         // A job that was deleted from the queue needs no completion.
-        await _held.ReleaseAsync(JobLockEnd.Deleted).ConfigureAwait(false);
+        await _held.ReleaseAsync(JobReleaseReason.Deleted).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -82,7 +82,7 @@ public sealed class KvWorkItem : IAsyncDisposable
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(effects);
-        return await TryEndAsync(effects, JobLockEnd.Deleted, cancellationToken).ConfigureAwait(false)
+        return await TryEndAsync(effects, JobReleaseReason.Deleted, cancellationToken).ConfigureAwait(false)
             ?? throw Deleted("complete");
     }
 
@@ -107,7 +107,7 @@ public sealed class KvWorkItem : IAsyncDisposable
         if (!await RunAsync(fence).ConfigureAwait(false)
             && (fence is not null || !await RunAsync(_held.ShareFence()).ConfigureAwait(false)))
             throw Deleted("complete");
-        await _held.ReleaseAsync(JobLockEnd.Deleted).ConfigureAwait(false);
+        await _held.ReleaseAsync(JobReleaseReason.Deleted).ConfigureAwait(false);
 
         Task<bool> RunAsync(KvFence? commitFence) => _table.Client.RunAsync(async transaction =>
         {
@@ -133,7 +133,7 @@ public sealed class KvWorkItem : IAsyncDisposable
     public async Task FailAsync(string reason, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reason);
-        if (await TryEndAsync(FailureWrites(Attempt, reason), JobLockEnd.Kept, cancellationToken)
+        if (await TryEndAsync(FailureWrites(Attempt, reason), JobReleaseReason.Kept, cancellationToken)
             .ConfigureAwait(false) is null)
             throw Deleted("fail");
     }
@@ -147,7 +147,7 @@ public sealed class KvWorkItem : IAsyncDisposable
         new(Attempt == 1 && _table.Options.MaxAttempts > 1 ? ReturnAsync() : TryGiveUpAsync(Attempt, NoResult));
 
     /// <summary>Releases the job without a retry delay.</summary>
-    internal Task ReturnAsync() => _held.ReleaseAsync(JobLockEnd.Returned);
+    internal Task ReturnAsync() => _held.ReleaseAsync(JobReleaseReason.Returned);
 
     /// <summary>Records a failure if the cluster accepts it, and releases the job in any case.</summary>
     internal async Task TryGiveUpAsync(long attempts, string reason)
@@ -155,7 +155,7 @@ public sealed class KvWorkItem : IAsyncDisposable
         try
         {
             if (!HasEnded && SafeFor > TimeSpan.Zero && !_table.Environment.IsClosed)
-                await TryEndAsync(FailureWrites(attempts, reason), JobLockEnd.Kept, CancellationToken.None)
+                await TryEndAsync(FailureWrites(attempts, reason), JobReleaseReason.Kept, CancellationToken.None)
                     .ConfigureAwait(false);
         }
         catch (KvException e)
@@ -164,7 +164,7 @@ public sealed class KvWorkItem : IAsyncDisposable
         }
         finally
         {
-            await _held.ReleaseAsync(JobLockEnd.Kept).ConfigureAwait(false);
+            await _held.ReleaseAsync(JobReleaseReason.Kept).ConfigureAwait(false);
         }
     }
 
@@ -174,7 +174,7 @@ public sealed class KvWorkItem : IAsyncDisposable
 
     /// <summary>Deletes the job's key together with the writes, and then releases the lock.</summary>
     /// <returns>Null if the key no longer exists. The caller then still holds the lock.</returns>
-    private async Task<KvTransactionResult?> TryEndAsync(IEnumerable<KvOperation> writes, JobLockEnd end,
+    private async Task<KvTransactionResult?> TryEndAsync(IEnumerable<KvOperation> writes, JobReleaseReason end,
         CancellationToken cancellationToken)
     {
         _held.ThrowIfReleased();

@@ -48,7 +48,7 @@ internal sealed class BackgroundAdmission
     private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(10);
 
     private readonly Lock _lock = new();
-    private readonly UsualLatency _usual = new();
+    private readonly BaselineLatency _usual = new();
     private double _rate = BytesPerSecondMin, _growth = GrowthAtStart, _writeRate;
     private MonotonicTime _foregroundUntil, _backgroundUntil, _next, _windowStart;
 

@@ -18,7 +18,7 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
 {
     public required ITimeSource Time { get; init; }
 
-    public NodeMeasures? Measures { get; init; }
+    public NodeWorkerMetrics? Measures { get; init; }
 
     public IReplicaObserver? Observer { get; init; }
 
@@ -27,7 +27,7 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
     /// <summary>Called on the apply worker when the meta group has applied a new cluster map.</summary>
     public required Action<ClusterMap> MapApplied { get; init; }
 
-    public required LongApplyPool LongApply { get; init; }
+    public required SlowApplyPool LongApply { get; init; }
 
     public required NodeBudgets Budgets { get; init; }
 

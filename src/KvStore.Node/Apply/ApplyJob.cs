@@ -14,18 +14,18 @@ internal readonly struct ApplyJob
     private readonly object? _subject;
 
     private ApplyJob(ApplyJobKind kind, ReplicaApplier applier, object? subject = null,
-        int load = BriefEntry.BytesMax + 1) => (Kind, Applier, _subject, Load) = (kind, applier, subject, load);
+        int load = QuickEntry.BytesMax + 1) => (Kind, Applier, _subject, Load) = (kind, applier, subject, load);
 
     public ApplyJobKind Kind { get; }
     public ReplicaApplier Applier { get; }
 
     /// <summary>
     /// The estimated cost of the job. For entries that are quick to apply, it is their size. For a read, which only
-    /// wakes its caller, it is 0. For all other jobs, it exceeds <see cref="BriefEntry.BytesMax"/>.
+    /// wakes its caller, it is 0. For all other jobs, it exceeds <see cref="QuickEntry.BytesMax"/>.
     /// </summary>
     public int Load { get; }
 
-    public bool IsBrief => Load <= BriefEntry.BytesMax;
+    public bool IsBrief => Load <= QuickEntry.BytesMax;
 
     /// <summary>
     /// Committed entries and, in the same order, the callers that wait for them. Not every entry has callers, so the
@@ -39,10 +39,10 @@ internal readonly struct ApplyJob
     public Committed Entries => (Committed)_subject!;
 
     /// <summary>
-    /// Whether the entries may take so long that other groups should not wait for them (<see cref="LongEntry"/>).
+    /// Whether the entries may take so long that other groups should not wait for them (<see cref="SlowEntry"/>).
     /// Entries that contain only small puts and deletes are not parsed again.
     /// </summary>
-    public bool IsLong => !IsBrief && Kind == ApplyJobKind.Apply && Entries.Entries.Any(LongEntry.Is);
+    public bool IsLong => !IsBrief && Kind == ApplyJobKind.Apply && Entries.Entries.Any(SlowEntry.Is);
 
     /// <summary>Completes a read once its index has been applied.</summary>
     public static ApplyJob Read(ReplicaApplier applier, ReadWaiter waiter) =>
@@ -73,7 +73,7 @@ internal readonly struct ApplyJob
     /// <summary>The payload of an inspect or attach job.</summary>
     public Action<ReplicaApplier> Action => (Action<ReplicaApplier>)_subject!;
 
-    /// <summary>Reports that the applier's <see cref="LongApplyWorker"/> has finished.</summary>
+    /// <summary>Reports that the applier's <see cref="SlowApplyWorker"/> has finished.</summary>
     public static ApplyJob Return(ReplicaApplier applier) => new(ApplyJobKind.Return, applier);
 
     /// <summary>Compares the state hash that another replica has reported.</summary>
@@ -90,10 +90,10 @@ internal readonly struct ApplyJob
         foreach (var entry in committed.Entries)
         {
             load += entry.Size;
-            if (load > BriefEntry.BytesMax) return BriefEntry.BytesMax + 1;
+            if (load > QuickEntry.BytesMax) return QuickEntry.BytesMax + 1;
             var waiting = next < committed.Waiting.Count && committed.Waiting[next].Index == entry.Index
                 ? committed.Waiting[next++] : null;
-            if (!(waiting?.AreBrief ?? BriefEntry.Is(entry))) return BriefEntry.BytesMax + 1;
+            if (!(waiting?.AreBrief ?? QuickEntry.Is(entry))) return QuickEntry.BytesMax + 1;
         }
         return load;
     }

@@ -57,10 +57,10 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private bool _isBacklogStepPosted;
     private bool _detached;
     /// <summary>
-    /// True while a <see cref="LongApplyWorker"/> is applying entries. That worker then owns the state and the store,
+    /// True while a <see cref="SlowApplyWorker"/> is applying entries. That worker then owns the state and the store,
     /// and the apply worker only queues incoming jobs.
     /// </summary>
-    private bool _isAway;
+    private bool _isOnSlowWorker;
     private string? _stopsWith;
     private bool _configurationApplied;
     /// <summary>
@@ -85,14 +85,14 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             Refuse(job, Replica.StoppedError() with { OutcomeUnknown = true });
             return;
         }
-        if ((_detached && job.Kind != ApplyJobKind.Attach) || (_isAway && job.Kind != ApplyJobKind.Return))
+        if ((_detached && job.Kind != ApplyJobKind.Attach) || (_isOnSlowWorker && job.Kind != ApplyJobKind.Return))
         {
             _held.Enqueue(job);
             return;
         }
         if (job.IsLong)
         {
-            _isAway = true;
+            _isOnSlowWorker = true;
             services.LongApply.Post(this, job.Entries);
             return;
         }
@@ -100,9 +100,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         {
             Run(job);
         }
-        catch (RecordDamagedException damage) when (!NeedsRestart(damage))
+        catch (RecordCorruptException corruption) when (!NeedsRestart(corruption))
         {
-            Stop(damage.Message);
+            Stop(corruption.Message);
         }
     }
 
@@ -126,16 +126,16 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         }
     }
 
-    /// <summary>Applies entries on the <see cref="LongApplyWorker"/>.</summary>
-    public void ApplyAway(ApplyJob.Committed entries)
+    /// <summary>Applies entries on the <see cref="SlowApplyWorker"/>.</summary>
+    public void ApplyOnSlowWorker(ApplyJob.Committed entries)
     {
         try
         {
             Apply(entries, _entryResponses);
         }
-        catch (RecordDamagedException damage) when (!NeedsRestart(damage))
+        catch (RecordCorruptException corruption) when (!NeedsRestart(corruption))
         {
-            Stop(damage.Message);
+            Stop(corruption.Message);
         }
     }
 
@@ -143,12 +143,12 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     /// Whether the whole node must fail instead of this replica. The WAL discards the entries of a stopped replica, so
     /// a later restart could no longer repair a replica that its group depends on.
     /// </summary>
-    private bool NeedsRestart(RecordDamagedException damage) => damage.IsRepairedByReopening
+    private bool NeedsRestart(RecordCorruptException corruption) => corruption.IsRepairedByReopening
         && _machine.Configuration is { Voters.Count: < VotersToReplaceOne } group && group.IsVoter(Replica.Id);
 
     private void Return()
     {
-        _isAway = false;
+        _isOnSlowWorker = false;
         if (_stopsWith is { } reason) Stop(reason);
         DoHeld();
     }
@@ -191,7 +191,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     /// <summary>Publishes the changes of the worker's current iteration.</summary>
     public void EndTurn()
     {
-        if (_detached || _isAway || Replica.StoppedReason is not null) return;
+        if (_detached || _isOnSlowWorker || Replica.StoppedReason is not null) return;
         WakeReaders();
         Replica.Statistics = new ReplicaStatistics(_machine.Applied, _machine.Hash, _machine.Sessions, _hashes.Alarm);
         var applied = LoopInput.Applied(Replica, _machine.Applied);
@@ -257,12 +257,12 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
                 if (waiting is not null) next++;
             }
         }
-        catch (RecordDamagedException damage)
+        catch (RecordCorruptException corruption)
         {
             for (; next < job.Waiting.Count;
                  next++)
                 job.Waiting[next].Fail(
-                    new NodeError(NodeErrorCode.Unavailable, damage.Message) { OutcomeUnknown = true });
+                    new NodeError(NodeErrorCode.Unavailable, corruption.Message) { OutcomeUnknown = true });
             throw;
         }
         if (!isCovered && job.ConfigurationAtEnd is { } configuration)
@@ -464,7 +464,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private bool TryEnd(string reason)
     {
         if (Replica.StoppedReason is not null) return false;
-        if (_isAway)
+        if (_isOnSlowWorker)
         {
             _stopsWith ??= reason;
             return false;

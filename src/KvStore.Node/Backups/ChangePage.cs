@@ -37,7 +37,7 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
                     $"the history after revision {after} is not retained, because no continuous backup has a retention "
                     + "hold on it"));
         if (through <= after) return new ChangePage([], More: false);
-        if (through > owned.Store.Revision || owned.Held.SecondOf(through) == HeldHistory.Undated)
+        if (through > owned.Store.Revision || owned.Held.SecondOf(through) == RetainedHistory.Undated)
             throw new NodeException(
                 new NodeError(NodeErrorCode.FutureRevision,
                     $"through: revision {through} is newer than any revision returned for a retention hold"));
@@ -53,7 +53,8 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
         return Dated(changes, owned.Held, through);
     }
 
-    private static ChangePage Dated(List<(KeyValue Write, ulong Second)> changes, HeldHistory held, Revision through)
+    private static ChangePage Dated(List<(KeyValue Write, ulong Second)> changes, RetainedHistory held,
+        Revision through)
     {
         var earliest = new ulong[changes.Count];
         for (var i = changes.Count - 1; i >= 0; i--)

@@ -154,7 +154,7 @@ internal sealed class NodeBackups(KvNode node)
         HoldRefusal.Replaced =>
             Error(NodeErrorCode.FailedPrecondition, $"a backup that was started later has taken the name '{name}'"),
         _ => Error(NodeErrorCode.FailedPrecondition,
-            $"the limit of {HeldHistory.HoldsMax} continuous backups has been reached: "
+            $"the limit of {RetainedHistory.HoldsMax} continuous backups has been reached: "
             + "stop one with kvctl backup stop"),
     };
 

@@ -11,7 +11,7 @@ namespace KvStore.Node.Balancing;
 
 /// <summary>
 /// Runs the planner on the leader of the meta group. A round collects the leaders' reports, plans on the hand-off
-/// worker, and proposes the steps. <see cref="BalancingDuties"/> starts the rounds, one at a time. Thread-safe.
+/// worker, and proposes the steps. <see cref="BalancingTasks"/> starts the rounds, one at a time. Thread-safe.
 /// </summary>
 internal sealed class Balancer(HandOffServices services, RangeReports reports, Func<DateTimeOffset> wallClock)
 {
@@ -19,11 +19,11 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
 
     private readonly Lock _lock = new();
     private List<TaskCompletionSource<BalanceReport?>> _readers = [];
-    private Tenure? _tenure;
+    private LeaderTermState? _termState;
     private bool _isRunning;
 
     /// <summary>The balancer's state during one term as the leader.</summary>
-    private sealed class Tenure(Term term, Surveyor surveyor)
+    private sealed class LeaderTermState(Term term, Surveyor surveyor)
     {
         public Term Term { get; } = term;
         public Surveyor Surveyor { get; } = surveyor;
@@ -38,7 +38,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
     {
         get
         {
-            lock (_lock) return _tenure?.Report;
+            lock (_lock) return _termState?.Report;
         }
     }
 
@@ -84,7 +84,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
     {
         lock (_lock)
         {
-            _tenure = null;
+            _termState = null;
             foreach (var reader in _readers) reader.SetResult(null);
             _readers.Clear();
         }
@@ -99,39 +99,39 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
     public void Run(Term term, ClusterMap map, HandOffHistory history, Func<HashSet<NodeId>> liveNodes,
         MonotonicTime now)
     {
-        Tenure tenure;
+        LeaderTermState termState;
         List<TaskCompletionSource<BalanceReport?>> readers;
         lock (_lock)
         {
-            if (_tenure?.Term != term) _tenure = new Tenure(term, new Surveyor(Policy));
-            tenure = _tenure;
+            if (_termState?.Term != term) _termState = new LeaderTermState(term, new Surveyor(Policy));
+            termState = _termState;
             var hasChanged = (map.Balancing == BalancingMode.On || map.Policies.Misplaced.Count > 0)
-                && map.Revision != tenure.Report?.Map.Revision;
-            if (_isRunning || (now < tenure.NextRound && !hasChanged && _readers.Count == 0)) return;
+                && map.Revision != termState.Report?.Map.Revision;
+            if (_isRunning || (now < termState.NextRound && !hasChanged && _readers.Count == 0)) return;
             (_isRunning, readers, _readers) = (true, _readers, []);
         }
         var live = liveNodes();
         reports.Collect(map, now + CallTimeout, collected => services.Worker.Post(() =>
         {
-            var survey = tenure.Surveyor.Survey(map, collected, live, history, services.Worker.Now);
+            var survey = termState.Surveyor.Survey(map, collected, live, history, services.Worker.Now);
             var report = new BalanceReport(survey, Planner.Plan(survey, Policy), collected,
                 RangeAdvisor.Advise(map, collected, Policy));
             foreach (var reader in readers) reader.SetResult(report);
-            BeginSteps(tenure, report, 0);
+            BeginSteps(termState, report, 0);
         }));
     }
 
     /// <summary>The round lasts until its steps are in the map, so the next one does not plan them again.</summary>
-    private void BeginSteps(Tenure tenure, BalanceReport report, int index)
+    private void BeginSteps(LeaderTermState termState, BalanceReport report, int index)
     {
         // A former leader's plan could duplicate the work of its successor.
         if (index == report.Plan.Steps.Count || services.View().Find(GroupId.Meta)?.View.IsLeader != true)
         {
-            EndRound(tenure, report);
+            EndRound(termState, report);
             return;
         }
         var step = report.Plan.Steps[index];
-        tenure.Surveyor.NoteBegun(step);
+        termState.Surveyor.NoteBegun(step);
         var begin = step.ToCommand(report.Map, wallClock().ToUnixTimeMilliseconds());
         services.Calls.Call(GroupId.Meta, new GroupCommand { ChangeClusterMap = begin },
             services.Worker.Now + CallTimeout, CallRetry.UntilAnswered, (_, result, error) => services.Worker.Post(() =>
@@ -141,13 +141,13 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
                         services.Logger, (long)result.Id, step.Range.Id, step.Range.Group, step.Target, step.Reason);
                 else BalancingLog.NotBegun(
                     services.Logger, step.Range.Id, error?.Message ?? Encoding.UTF8.GetString(result.Response ?? []));
-                BeginSteps(tenure, report, index + 1);
+                BeginSteps(termState, report, index + 1);
             }));
     }
 
-    private void EndRound(Tenure tenure, BalanceReport report)
+    private void EndRound(LeaderTermState termState, BalanceReport report)
     {
         var next = services.Worker.Now + IntervalAfter(report.Survey);
-        lock (_lock) (tenure.Report, tenure.NextRound, _isRunning) = (report, next, false);
+        lock (_lock) (termState.Report, termState.NextRound, _isRunning) = (report, next, false);
     }
 }

@@ -126,8 +126,8 @@ internal sealed class Surveyor(BalancingPolicy policy)
         (_placement, _placedAt) = (groups, now);
         foreach (var pool in PoolsOf(groups))
         {
-            var weights = GroupShares.WeightsOf(pool);
-            foreach (var (group, weight, tolerance) in pool.Zip(weights, GroupShares.TolerancesOf(pool, weights)))
+            var weights = GroupSizeTargets.WeightsOf(pool);
+            foreach (var (group, weight, tolerance) in pool.Zip(weights, GroupSizeTargets.TolerancesOf(pool, weights)))
                 _shares[group.Id] = (weight, tolerance);
         }
     }

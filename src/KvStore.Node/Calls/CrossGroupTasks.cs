@@ -17,7 +17,7 @@ internal abstract class CrossGroupTasks<TTask, TKey>(GroupReplica replica, Group
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
     /// <summary>How long a proposed confirmation may remain without effect before the task starts again.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
     private const int UnderWayMax = 1000;
 
     private readonly Dictionary<TKey, Attempt> _attempts = [];
@@ -63,7 +63,7 @@ internal abstract class CrossGroupTasks<TTask, TKey>(GroupReplica replica, Group
         if (!_attempts.TryGetValue(KeyOf(task), out var attempt))
             _attempts.Add(KeyOf(task), attempt = new Attempt());
         if (now.Nanoseconds < Volatile.Read(ref attempt.NotBefore)) return;
-        Volatile.Write(ref attempt.NotBefore, (now + CallTimeout + Patience).Nanoseconds);
+        Volatile.Write(ref attempt.NotBefore, (now + CallTimeout + TimeLimit).Nanoseconds);
         calls.Call(GroupOf(task), CommandFor(task), now + CallTimeout, CallRetry.UntilAnswered, (_, answer, error) =>
         {
             if (error is null && IsDone(answer)) Confirm(task, attempt, now);
@@ -74,7 +74,7 @@ internal abstract class CrossGroupTasks<TTask, TKey>(GroupReplica replica, Group
     private void Confirm(TTask task, Attempt attempt, MonotonicTime began)
     {
         var proposal =
-            new GroupProposal(Confirmation(task), began + CallTimeout + Patience,
+            new GroupProposal(Confirmation(task), began + CallTimeout + TimeLimit,
                 (_, _, _) => Volatile.Write(ref attempt.NotBefore, 0));
         replica.Loop.Post(LoopInput.Propose(replica, proposal));
     }

@@ -31,7 +31,7 @@ internal sealed class GroupCalls : NodeWorker
 
     private readonly NodeId _self;
     /// <summary>How long a call waits for a leader to be known.</summary>
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeLimit;
     private readonly Func<NodeView> _view;
     private readonly ITimeSource _time;
     private readonly OutgoingFrames _frames;
@@ -50,7 +50,7 @@ internal sealed class GroupCalls : NodeWorker
         RoundTrips roundTrips, ulong firstId, NodeFailure failure) : base("calls", failure)
     {
         RoundTrips = roundTrips;
-        (_self, _patience, _view, _time, _lastId) = (options.Id, options.LeaderPatience, view, time, firstId >> 1);
+        (_self, _timeLimit, _view, _time, _lastId) = (options.Id, options.LeaderTimeout, view, time, firstId >> 1);
         _frames = new OutgoingFrames(transport);
         _inbox = new Inbox<Action>(this);
     }
@@ -74,7 +74,7 @@ internal sealed class GroupCalls : NodeWorker
     {
         var call = new OutgoingCall(++_lastId, group, command, deadline, retry, completed)
         {
-            PatientUntil = _time.Now + _patience,
+            LeaderWaitDeadline = _time.Now + _timeLimit,
             Hint = leader != NodeId.None ? leader : RemoteLeaderOf(group),
         };
         _calls.Add(call.Id, call);
@@ -89,7 +89,7 @@ internal sealed class GroupCalls : NodeWorker
     {
         var call = new OutgoingCall(++_lastId, group, command: null, deadline, CallRetry.UntilAnswered, completed)
         {
-            Check = check, PatientUntil = _time.Now + _patience, Hint = RemoteLeaderOf(group),
+            Check = check, LeaderWaitDeadline = _time.Now + _timeLimit, Hint = RemoteLeaderOf(group),
         };
         _calls.Add(call.Id, call);
     });
@@ -102,7 +102,7 @@ internal sealed class GroupCalls : NodeWorker
     {
         var call = new OutgoingCall(++_lastId, GroupId.Meta, command: null, deadline, CallRetry.WhenRefused, completed)
         {
-            Check = check, PatientUntil = deadline, Hint = node,
+            Check = check, LeaderWaitDeadline = deadline, Hint = node,
         };
         _calls.Add(call.Id, call);
     });
@@ -159,7 +159,7 @@ internal sealed class GroupCalls : NodeWorker
         {
             if (call.Deadline <= now) Complete(call, LogIndex.None, default, InTime(call));
             else if (call.SentTo != NodeId.None && call.Retry == CallRetry.WhenRefused) call.Due = call.Deadline;
-            else if (call.PatientUntil <= now && !KnowsLeader(call))
+            else if (call.LeaderWaitDeadline <= now && !KnowsLeader(call))
                 Complete(call, LogIndex.None, default, Leaderless(call));
             else Make(call, now);
         }
@@ -252,7 +252,7 @@ internal sealed class GroupCalls : NodeWorker
         else if (_view().Find(group) is not { } replica) Answer(default, NoReplica(group));
         else
             replica.Loop.Post(
-                LoopInput.CountCopies(replica, new CopyCounting(new LogIndex(check.CopiesOfEntry), Answer)));
+                LoopInput.CountCopies(replica, new CopyCountRequest(new LogIndex(check.CopiesOfEntry), Answer)));
 
         void Answer(CommandResult result, NodeError? error) => completed(LogIndex.None, result, error);
     }

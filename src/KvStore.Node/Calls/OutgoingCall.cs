@@ -32,7 +32,7 @@ internal sealed class OutgoingCall(ulong id, GroupId group, GroupCommand? comman
     /// </summary>
     public bool HasLostAttempt { get; set; }
     /// <summary>The time after which the call fails if no leader is known.</summary>
-    public MonotonicTime PatientUntil { get; set; } = new(long.MaxValue);
+    public MonotonicTime LeaderWaitDeadline { get; set; } = new(long.MaxValue);
     /// <summary>The most recent rejection, which is included in the error when the deadline passes.</summary>
     public NodeError? LastError { get; set; }
 }

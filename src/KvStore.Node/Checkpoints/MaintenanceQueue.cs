@@ -116,9 +116,9 @@ internal sealed class MaintenanceQueue
             // The checkpoint deletes the swept file, which makes room for the next step.
             if (NeedsSweep(store) && store.Sweep()) WantCheckpoint(applier);
         }
-        catch (RecordDamagedException damage)
+        catch (RecordCorruptException corruption)
         {
-            applier.Replica.ReportDamage(damage);
+            applier.Replica.ReportCorruption(corruption);
         }
     }
 

@@ -51,8 +51,8 @@ internal sealed class ReplicaCheckpoints(
                 NodeLog.CheckpointRefused(logger, replica.Group, failure.Message);
                 maintenance.Refused(store);
                 break;
-            case RecordDamagedException damage:
-                replica.ReportDamage(damage);
+            case RecordCorruptException corruption:
+                replica.ReportCorruption(corruption);
                 maintenance.Finished(null);
                 break;
             default:

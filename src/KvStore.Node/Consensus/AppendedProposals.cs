@@ -16,8 +16,9 @@ internal sealed class AppendedProposals(LogIndex index, Term term, List<WriteBat
     /// <summary>The times of the stages that the entry has reached so far.</summary>
     public WriteTimes Times { get; private set; } = new(now, default, default, default);
 
-    /// <summary>Equals <see cref="BriefEntry.Is"/> for the entry, but does not parse it.</summary>
-    public bool AreBrief => GroupCommands.Count == 0 && Batches.TrueForAll(static batch => batch.Commands.OnlyStore);
+    /// <summary>Equals <see cref="QuickEntry.Is"/> for the entry, but does not parse it.</summary>
+    public bool AreBrief =>
+        GroupCommands.Count == 0 && Batches.TrueForAll(static batch => batch.Commands.HasOnlyBlindWrites);
 
     public int BatchBytes => Batches.Sum(static batch => batch.Commands.Bytes.Length);
 

@@ -26,14 +26,14 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     public required Func<StateMachine.Placement.ClusterMap?> Map { get; init; }
 
     /// <summary>Revoked when a replica detects a faulty clock.</summary>
-    public required Reads.LeaseTrust LeaseTrust { get; init; }
+    public required Reads.LeaseReadSwitch LeaseTrust { get; init; }
 
     public required Transport.RoundTrips RoundTrips { get; init; }
 
     /// <summary>Logs leader changes.</summary>
     public required LeaderLog Leaders { get; init; }
 
-    public required LedGroups Led { get; init; }
+    public required LedGroupCounter Led { get; init; }
 
     /// <summary>Sends a leader's commands to other groups.</summary>
     public required Calls.GroupCalls Calls { get; init; }
@@ -41,7 +41,7 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     /// <inheritdoc cref="Transactions.NodeTransactions.Sweep"/>
     public required Action<GroupReplica> SweepTransactions { get; init; }
 
-    /// <inheritdoc cref="HandOffs.HandOffLeaders.Look"/>
+    /// <inheritdoc cref="HandOffs.HandOffScheduler.Look"/>
     public Action<GroupReplica> DriveHandOffs { get; init; } = static _ => { };
 
     public Balancing.Balancer? Balancer { get; init; }
@@ -54,7 +54,7 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
 
     public IReplicaObserver? Observer { get; init; }
 
-    /// <inheritdoc cref="Membership.FounderGreetings.CommonVersion"/>
+    /// <inheritdoc cref="Membership.BootstrapHandshake.CommonVersion"/>
     public Func<uint?> FoundersVersion { get; init; } = static () => null;
 
     /// <summary>Receives evidence that the data directory was rolled back.</summary>

@@ -37,7 +37,7 @@ internal sealed class FollowerProgress
     }
 
     /// <summary>Whether the replica has answered a heartbeat within that time.</summary>
-    public bool IsHeard(ReplicaId replica, MonotonicTime now, TimeSpan within) =>
+    public bool HasRespondedWithin(ReplicaId replica, MonotonicTime now, TimeSpan within) =>
         _heard.TryGetValue(replica, out var heard) && now - heard < within;
 
     /// <summary>The number of groups that the replica's node leads, as last reported.</summary>

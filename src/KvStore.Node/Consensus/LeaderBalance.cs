@@ -29,7 +29,7 @@ internal sealed class LeaderBalance(GroupReplica replica, DriverServices service
             return;
         var successor = group.Replicas
             .Where(other => other.Kind == ReplicaKind.Voter && raft.Configuration.IsVoter(other.Id)
-                && followers.IsHeard(other.Id, now, services.Options.ElectionTimeoutMin)
+                && followers.HasRespondedWithin(other.Id, now, services.Options.ElectionTimeoutMin)
                 && map.Find(other.Node) is { State: NodeState.Active } node && !node.SharesMachineWith(self)
                 && group.Placement.RankOf(node.Region) <= group.Placement.RankOf(self.Region))
             .MinBy(other => followers.LedByNodeOf(other.Id));
@@ -40,7 +40,7 @@ internal sealed class LeaderBalance(GroupReplica replica, DriverServices service
 }
 
 /// <summary>Counts the data groups that this node leads. Thread-safe.</summary>
-internal sealed class LedGroups(Func<NodeView> view)
+internal sealed class LedGroupCounter(Func<NodeView> view)
 {
     private long _handedOver = long.MinValue;
 

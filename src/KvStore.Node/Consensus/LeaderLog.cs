@@ -56,7 +56,7 @@ internal sealed class LeaderLog(NodeOptions options, ILogger logger, IClusterEve
         lock (_lock)
         {
             if (!_groups.TryGetValue(replica.Group, out var group) || group.NoneSince is not { } since
-                || now - since < options.LeaderPatience)
+                || now - since < options.LeaderTimeout)
                 return;
             if (!group.IsToldOfNone)
             {

@@ -31,15 +31,15 @@ internal sealed class LeaderTasks
     private readonly ProposalQueue _proposals;
     private readonly DriverServices _services;
     private readonly KnownVersions _versions;
-    private readonly LeaderDuties _duties;
-    private readonly MemberDuties _members;
-    private readonly PlacementDuties _placement;
-    private readonly LeaseDuties _leases;
-    private readonly ExpiryDuties _expiry;
+    private readonly LeaderProposals _duties;
+    private readonly MembershipTasks _members;
+    private readonly PlacementTasks _placement;
+    private readonly LeaseTasks _leases;
+    private readonly ExpiryTasks _expiry;
     private readonly FenceRemovals _fences;
-    private readonly ReconciliationDuties _reconciliation;
-    private readonly TransactionDuties _transactions;
-    private readonly KeyspaceDuties _keyspaces;
+    private readonly ReconciliationTasks _reconciliation;
+    private readonly TransactionTasks _transactions;
+    private readonly KeyspaceTasks _keyspaces;
     private MonotonicTime _nextLook;
     private bool _ranAsLeader;
 
@@ -48,15 +48,15 @@ internal sealed class LeaderTasks
     {
         (_replica, _raft, _clock, _proposals, _services) = (replica, raft, clock, proposals, services);
         _versions = new KnownVersions(services.Options.Id, services.Options.ElectionTimeoutMax);
-        _duties = new LeaderDuties(replica, services, _versions);
-        _members = new MemberDuties(replica, services, followers);
-        _placement = new PlacementDuties(replica, services, followers);
-        _leases = new LeaseDuties(replica, services.Calls);
-        _expiry = new ExpiryDuties(replica);
+        _duties = new LeaderProposals(replica, services, _versions);
+        _members = new MembershipTasks(replica, services, followers);
+        _placement = new PlacementTasks(replica, services, followers);
+        _leases = new LeaseTasks(replica, services.Calls);
+        _expiry = new ExpiryTasks(replica);
         _fences = new FenceRemovals(replica, services.Calls);
-        _reconciliation = new ReconciliationDuties(replica, services.Calls, services.Map);
-        _transactions = new TransactionDuties(replica, services.SweepTransactions);
-        _keyspaces = new KeyspaceDuties(replica, services.Calls, services.Map, services.WallClock);
+        _reconciliation = new ReconciliationTasks(replica, services.Calls, services.Map);
+        _transactions = new TransactionTasks(replica, services.SweepTransactions);
+        _keyspaces = new KeyspaceTasks(replica, services.Calls, services.Map, services.WallClock);
     }
 
     public void Run(MonotonicTime now)

@@ -61,9 +61,9 @@ internal readonly struct LoopInput
         new(LoopInputKind.CheckReplacement, replica, check);
     public ReplacementCheck Check => (ReplacementCheck)_subject!;
 
-    public static LoopInput CountCopies(GroupReplica replica, CopyCounting counting) =>
+    public static LoopInput CountCopies(GroupReplica replica, CopyCountRequest counting) =>
         new(LoopInputKind.CountCopies, replica, counting);
-    public CopyCounting Counting => (CopyCounting)_subject!;
+    public CopyCountRequest Counting => (CopyCountRequest)_subject!;
 
     public static LoopInput Durable(WalSubmission submission) => new(LoopInputKind.Durable, null, submission);
     public WalSubmission Submission => (WalSubmission)_subject!;
@@ -91,13 +91,13 @@ internal readonly struct LoopInput
     public SnapshotReport Report => (SnapshotReport)_subject!;
 
     /// <summary>A reader found corruption. The apply worker stops the replica, in order with its other jobs.</summary>
-    public static LoopInput StoreDamaged(GroupReplica replica, string what) =>
-        new(LoopInputKind.StoreDamaged, replica, what);
+    public static LoopInput StoreCorrupt(GroupReplica replica, string what) =>
+        new(LoopInputKind.StoreCorrupt, replica, what);
 
     /// <summary>The replica may have lost votes or entries, and must not handle another message.</summary>
     public static LoopInput Outdated(GroupReplica replica, string reason) =>
         new(LoopInputKind.Outdated, replica, reason);
-    public string Damage => (string)_subject!;
+    public string Corruption => (string)_subject!;
 
     /// <summary>Reports that the apply worker has stopped the replica.</summary>
     public static LoopInput StopReplica(GroupReplica replica) => new(LoopInputKind.StopReplica, replica);
@@ -113,6 +113,6 @@ internal readonly struct LoopInput
 internal enum LoopInputKind
 {
     Add, ProposeBatch, ProposeCommand, Read, Frame, Unreachable, Transfer, TakeOver, Durable, Applied, Checkpointed,
-    SnapshotInstalled, SnapshotSent, SnapshotContinued, StoreDamaged, Outdated, StopReplica, ForgetReplica,
+    SnapshotInstalled, SnapshotSent, SnapshotContinued, StoreCorrupt, Outdated, StopReplica, ForgetReplica,
     Drain, CheckReplacement, CountCopies,
 }

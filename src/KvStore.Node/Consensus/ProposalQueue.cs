@@ -53,12 +53,12 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
                 break;
             }
             // One entry may exceed the limit, because a large one would otherwise starve beside small ones.
-            if (raft.UncommittedBytes >= uncommittedBytesMax || !FoldOne(raft, clock, now)) break;
+            if (raft.UncommittedBytes >= uncommittedBytesMax || !AppendBatchedEntry(raft, clock, now)) break;
         }
         return null;
     }
 
-    private bool FoldOne(RaftNode raft, Time.GroupClock clock, MonotonicTime now)
+    private bool AppendBatchedEntry(RaftNode raft, Time.GroupClock clock, MonotonicTime now)
     {
         var batches = new List<WriteBatch>(_batches.Count);
         var commands = new List<GroupProposal>();
@@ -77,7 +77,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
             writer.Add(_batches.Dequeue().Commands.Bytes.Span);
             batches.Add(batch);
         }
-        FoldGroupCommands(commands, now);
+        BatchGroupCommands(commands, now);
         if (batches.Count == 0 && commands.Count == 0) return false;
         if (replica.Machine is { Owned.IsHeld: true }) writer.Date((ulong)wallClock().ToUnixTimeSeconds());
         if (map() is { ClusterVersion: >= ClusterVersions.SaturatingVersions and var version })
@@ -102,7 +102,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     /// Group commands have their own space in an entry. Otherwise a stream of large writes would keep key locks from
     /// being released and leases from being renewed.
     /// </summary>
-    private void FoldGroupCommands(List<GroupProposal> commands, MonotonicTime now)
+    private void BatchGroupCommands(List<GroupProposal> commands, MonotonicTime now)
     {
         var (named, start) = (false, writer.Length);
         while (_groupCommands.TryPeek(out var proposal) && writer.Length - start < entryBytesMax
@@ -173,7 +173,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
 
     /// <summary>Rejects the waiting proposals that must not use the disk reserve.</summary>
     public void RefuseGrowth(DiskLevel level, NodeError definite) => Refuse(definite,
-        batch => ReserveRules.Permits(level, batch.Commands), command => ReserveRules.Permits(level, command));
+        batch => DiskReserveRules.Permits(level, batch.Commands), command => DiskReserveRules.Permits(level, command));
 
     /// <summary>Rejects the waiting proposals for which the given predicates return false.</summary>
     public void Refuse(NodeError definite, Func<WriteBatch, bool> keepsBatch, Func<GroupCommand, bool> keepsCommand)

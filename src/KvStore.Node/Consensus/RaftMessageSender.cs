@@ -10,12 +10,13 @@ namespace KvStore.Node.Consensus;
 /// Encodes the Raft messages of one replica into the frames of a loop iteration, together with the node status that
 /// travels on them.
 /// </summary>
-internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, GroupTimes times, DriverServices services)
+internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, GroupTimeExchange times,
+    DriverServices services)
 {
     /// <summary>Whether the node has begun to shut down.</summary>
     public bool IsStopping { get; set; }
 
-    public void Send(IReadOnlyList<RaftMessage> messages, LoopTurn turn)
+    public void Send(IReadOnlyList<RaftMessage> messages, LoopIteration turn)
     {
         var (group, disk) = (replica.Group, services.Wal.Disk);
         for (var i = 0; i < messages.Count; i++)

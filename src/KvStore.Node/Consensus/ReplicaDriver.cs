@@ -23,7 +23,7 @@ internal sealed class ReplicaDriver
 {
     private readonly RaftNode _raft;
     private readonly GroupClock _clock;
-    private readonly GroupTimes _times;
+    private readonly GroupTimeExchange _times;
     private readonly ProposalQueue _proposals;
     private readonly ReadRounds _reads;
     private readonly DriverServices _services;
@@ -31,8 +31,8 @@ internal sealed class ReplicaDriver
     private readonly RaftMessageSender _messages;
     private readonly LeaseRenewals _renewals = new();
     private readonly FollowerProgress _followers = new();
-    private readonly ReturningFollowers _returning = new();
-    private readonly LogTail _tail;
+    private readonly CatchingUpFollowers _returning = new();
+    private readonly LogRetention _tail;
     private readonly GroupMemory _memory;
     private int _submissionsInFlight;
     private bool _stopped;
@@ -51,7 +51,7 @@ internal sealed class ReplicaDriver
         Applier = applier;
         _raft = raft;
         _clock = clock;
-        _times = new GroupTimes(raft, clock);
+        _times = new GroupTimeExchange(raft, clock);
         _services = services;
         var options = services.Options;
         _proposals = new(replica, services.PayloadWriter, options.EntryBytesMax, options.Memory.GroupBytes,
@@ -59,7 +59,7 @@ internal sealed class ReplicaDriver
         _reads = new ReadRounds(replica, services.Random.Next(), services.Options, services.RoundTrips);
         _leaderTasks = new LeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica, raft, _times, services);
-        _tail = new LogTail(services.Options, services.Budgets, raft.FirstIndex.Previous);
+        _tail = new LogRetention(services.Options, services.Budgets, raft.FirstIndex.Previous);
         _memory = new GroupMemory(replica, raft, _followers, services);
     }
 
@@ -120,7 +120,7 @@ internal sealed class ReplicaDriver
     public void CheckReplacement(ReplacementCheck check, MonotonicTime now) =>
         check.Complete(_stopped ? Replica.StoppedError() : _leaderTasks.CheckReplaceable(check.Node, now));
 
-    public void CountCopies(CopyCounting counting, MonotonicTime now)
+    public void CountCopies(CopyCountRequest counting, MonotonicTime now)
     {
         if (_stopped) counting.Fail(Replica.StoppedError());
         else counting.Run(Replica, _raft, _followers, NodeOf, now);
@@ -182,7 +182,7 @@ internal sealed class ReplicaDriver
     public void Tick(MonotonicTime now)
     {
         if (_stopped) return;
-        _raft.HastensCommits = _services.RoundTrips.HasLongLinks;
+        _raft.SendsCommitEagerly = _services.RoundTrips.HasLongLinks;
         _raft.Tick(now);
         LeadFirst(now);
         NoticeRemoval();
@@ -272,7 +272,7 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>Discards the log up to a checkpoint, except for a tail that followers may still need.</summary>
-    public void Checkpointed(LogIndex index, LoopTurn turn)
+    public void Checkpointed(LogIndex index, LoopIteration turn)
     {
         if (_stopped) return;
         // The apply worker reports its applied index at the end of its iteration, and a quick checkpoint may complete
@@ -281,7 +281,7 @@ internal sealed class ReplicaDriver
         var slowest = _raft.Role == RaftRole.Leader
             ? _followers.Slowest(_raft.Configuration, Replica.Id) : (LogIndex?)null;
         var toForget = _services.IndexToForget(Replica.Group);
-        var until = _tail.Checkpointed(index, slowest, toForget, _returning.HeldByAll(turn.Now));
+        var until = _tail.Checkpointed(index, slowest, toForget, _returning.RetentionFloor(turn.Now));
         // The WAL may contain entries from before the start of the Raft core's log (see Recovery.Start).
         var least = toForget == LogIndex.None ? _raft.FirstIndex : _raft.FirstIndex.Previous;
         if (until > index || until < least || until == LogIndex.None) return;
@@ -305,7 +305,7 @@ internal sealed class ReplicaDriver
     /// <summary>Whether the WAL has discarded the replica's log and votes.</summary>
     public bool IsForgotten => _removal == RemovalStep.Written && _submissionsInFlight == 0;
 
-    private void ForgetLog(LoopTurn turn)
+    private void ForgetLog(LoopIteration turn)
     {
         if (_removal != RemovalStep.Wanted || _submissionsInFlight > 0) return;
         _removal = RemovalStep.Written;
@@ -316,7 +316,7 @@ internal sealed class ReplicaDriver
 
     private enum RemovalStep { None, Told, Wanted, Written }
 
-    public void Durable(WalSubmission.Acknowledgement durable, LoopTurn turn)
+    public void Durable(WalSubmission.Acknowledgement durable, LoopIteration turn)
     {
         _submissionsInFlight--;
         if (IsForgotten) _services.Removal.Forgotten(Replica);
@@ -334,7 +334,7 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>Passes waiting proposals and reads to the Raft core, and carries out the core's output.</summary>
-    public void Gather(LoopTurn turn)
+    public void Gather(LoopIteration turn)
     {
         if (_stopped)
         {
@@ -374,7 +374,7 @@ internal sealed class ReplicaDriver
         _proposals.RefuseGrowth(level, FullDisk.Error(Replica.FullNode, level));
     }
 
-    private void CarryOut(Ready ready, LoopTurn turn)
+    private void CarryOut(Ready ready, LoopIteration turn)
     {
         _messages.Send(ready.Messages, turn);
         Submit(ready, turn);
@@ -385,7 +385,7 @@ internal sealed class ReplicaDriver
         foreach (var follower in ready.SnapshotsToSend) StartSnapshot(follower, turn.Now);
     }
 
-    private void Submit(Ready ready, LoopTurn turn)
+    private void Submit(Ready ready, LoopIteration turn)
     {
         if (ready.HardState is { } state) turn.Wal.HardStates.Add((Replica.Group, state));
         if (ready.InstalledSnapshot is { } installed)

@@ -29,7 +29,7 @@ internal sealed class ReplicaLoop : NodeWorker
     private readonly SortedList<GroupId, ReplicaDriver> _drivers = [];
     private readonly List<ReplicaDriver> _dirty = [];
     private readonly Stack<WalSubmission> _submissions = new();
-    private readonly LoopTurn _turn;
+    private readonly LoopIteration _turn;
     private MonotonicTime _nextTick;
     private int _framesWaiting;
     private Drain? _drain;
@@ -41,7 +41,7 @@ internal sealed class ReplicaLoop : NodeWorker
         _wal = wal;
         _tickInterval = heartbeatInterval / 5;
         _inbox = new Inbox<LoopInput>(this);
-        _turn = new LoopTurn(new OutgoingFrames(transport)) { Wal = new WalSubmission(this) };
+        _turn = new LoopIteration(new OutgoingFrames(transport)) { Wal = new WalSubmission(this) };
     }
 
     public void Post(LoopInput input) => _inbox.Post(input);
@@ -126,11 +126,11 @@ internal sealed class ReplicaLoop : NodeWorker
             case LoopInputKind.TakeOver: driver.TakeOver(input.Order, _turn.Now); break;
             case LoopInputKind.CheckReplacement: driver.CheckReplacement(input.Check, _turn.Now); break;
             case LoopInputKind.CountCopies: driver.CountCopies(input.Counting, _turn.Now); break;
-            case LoopInputKind.StoreDamaged:
-                driver.Replica.ApplyWorker.Post(ApplyJob.Stop(driver.Applier, input.Damage)); break;
+            case LoopInputKind.StoreCorrupt:
+                driver.Replica.ApplyWorker.Post(ApplyJob.Stop(driver.Applier, input.Corruption)); break;
             case LoopInputKind.Outdated:
-                driver.Stop(new NodeError(NodeErrorCode.Unavailable, input.Damage));
-                driver.Replica.ApplyWorker.Post(ApplyJob.Stop(driver.Applier, input.Damage));
+                driver.Stop(new NodeError(NodeErrorCode.Unavailable, input.Corruption));
+                driver.Replica.ApplyWorker.Post(ApplyJob.Stop(driver.Applier, input.Corruption));
                 break;
             case LoopInputKind.ForgetReplica: driver.Forget(); break;
             case LoopInputKind.StopReplica: driver.Stop(driver.Replica.StoppedError()); break;

@@ -22,7 +22,7 @@ internal sealed class WalWriter : NodeWorker
 
     private readonly Wal _wal;
     private readonly ITimeSource _time;
-    private readonly NodeMeasures? _measures;
+    private readonly NodeWorkerMetrics? _measures;
     private readonly Func<GroupId, bool> _tryCheckpoint;
     private readonly Func<NodeView> _view;
     private readonly Inbox<WalSubmission> _inbox;
@@ -41,7 +41,7 @@ internal sealed class WalWriter : NodeWorker
     /// <param name="tryCheckpoint">
     /// Requests a checkpoint of a group that keeps the WAL large. Returns false if its replica has stopped.
     /// </param>
-    public WalWriter(Wal wal, ITimeSource time, NodeFailure failure, NodeMeasures? measures, Func<NodeView> view,
+    public WalWriter(Wal wal, ITimeSource time, NodeFailure failure, NodeWorkerMetrics? measures, Func<NodeView> view,
         Func<GroupId, bool> tryCheckpoint)
         : base("wal", failure)
     {
@@ -80,7 +80,7 @@ internal sealed class WalWriter : NodeWorker
         if (_isRoomWanted)
         {
             _isRoomWanted = false;
-            _wal.GiveBackRoom();
+            _wal.DeleteSpareSegments();
         }
         var submissions = _inbox.Drain();
         foreach (var submission in submissions)
@@ -102,7 +102,7 @@ internal sealed class WalWriter : NodeWorker
         return AfterWrite();
     }
 
-    private void WriteMeasured(NodeMeasures measures)
+    private void WriteMeasured(NodeWorkerMetrics measures)
     {
         var begin = _time.Now;
         measures.SlowSyncs.Begin(begin);

@@ -17,7 +17,8 @@ namespace KvStore.Node.HandOffs;
 /// at its exact position and always reports its position. A lost, duplicated or reordered chunk therefore only restarts
 /// the pipeline at that position.
 /// </remarks>
-internal sealed class ChunkPipeline(HandOff handOff, StepCalls steps, HandOffWorker worker, RoundTrips roundTrips)
+internal sealed class ChunkPipeline(HandOff handOff, HandOffStepSender steps, HandOffWorker worker,
+    RoundTrips roundTrips)
 {
     /// <summary>A chunk travels to the target's leader, and from there to a quorum.</summary>
     private const int RoundTripsPerChunk = 2;
@@ -30,8 +31,8 @@ internal sealed class ChunkPipeline(HandOff handOff, StepCalls steps, HandOffWor
     /// </summary>
     private static readonly TimeSpan StoreTime = TimeSpan.FromMilliseconds(10);
 
-    private readonly FlightWindow _window = new(piecesMin: 1);
-    private readonly Queue<(Flight Flight, RecordPosition End, Task<Answer?> Answer)> _chunks = new();
+    private readonly TransferWindow _window = new(piecesMin: 1);
+    private readonly Queue<(InFlightPiece Flight, RecordPosition End, Task<Answer?> Answer)> _chunks = new();
 
     private sealed record Answer(HandOffProgress Progress, LogIndex Index, TimeSpan Latency);
 
@@ -44,9 +45,9 @@ internal sealed class ChunkPipeline(HandOff handOff, StepCalls steps, HandOffWor
     /// <summary>The bytes that can be sent without waiting for an answer.</summary>
     public long Capacity => Math.Max(HandOffSteps.ChunkBytes, _window.Limit);
 
-    public void Send(StageRecords chunk, int bytes, TimeSpan patience)
+    public void Send(StageRecords chunk, int bytes, TimeSpan timeLimit)
     {
-        _chunks.Enqueue((_window.Send(bytes), chunk.To, CallAsync(HandOffSteps.Stage(handOff, chunk), patience)));
+        _chunks.Enqueue((_window.Send(bytes), chunk.To, CallAsync(HandOffSteps.Stage(handOff, chunk), timeLimit)));
         End = chunk.To;
     }
 
@@ -74,11 +75,11 @@ internal sealed class ChunkPipeline(HandOff handOff, StepCalls steps, HandOffWor
         return (bytes, answer is null ? null : (answer.Progress, answer.Index));
     }
 
-    private async Task<Answer?> CallAsync(GroupCommand step, TimeSpan patience)
+    private async Task<Answer?> CallAsync(GroupCommand step, TimeSpan timeLimit)
     {
         var sentAt = worker.Now;
         (CommandResult Result, LogIndex Index)? answered = _chunks.Count == 0
-            ? (await steps.RunAsync(handOff.TargetGroup, step, patience), steps.LastIndex)
+            ? (await steps.RunAsync(handOff.TargetGroup, step, timeLimit), steps.LastIndex)
             : await steps.TryOnceAsync(handOff.TargetGroup, step,
                 roundTrips.Stretch(FollowingChunkTimeout, RoundTripsPerChunk));
         return answered is var (result, index)

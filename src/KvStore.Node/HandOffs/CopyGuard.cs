@@ -9,15 +9,15 @@ namespace KvStore.Node.HandOffs;
 /// Keeps a hand-off from leaving data with fewer copies than it had. A quorum of the target is not enough: the source
 /// drops keys that all its replicas may have stored for years, and a recovery may continue with any one replica.
 /// </summary>
-internal sealed class CopyGuard(OutgoingHandOff source, StepCalls steps, HandOffServices services)
+internal sealed class CopyGuard(OutgoingHandOff source, HandOffStepSender steps, HandOffServices services)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(1);
 
     /// <summary>Waits until enough voters of the target have stored its log up to the index.</summary>
     /// <exception cref="StepFailedException">Too many voters are unresponsive, missing or slow.</exception>
-    public async Task AwaitCopiesAsync(LogIndex index, TimeSpan patience)
+    public async Task AwaitCopiesAsync(LogIndex index, TimeSpan timeLimit)
     {
-        var (target, until) = (source.HandOff.TargetGroup, services.Worker.Now + patience);
+        var (target, until) = (source.HandOff.TargetGroup, services.Worker.Now + timeLimit);
         for (var pause = FirstPause; CopiesNeeded() is > 1 and var needed; pause += FirstPause)
         {
             // A leader of release 0.3.0 cannot count copies, and moves must continue during a rolling upgrade.

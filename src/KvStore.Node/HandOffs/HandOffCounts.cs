@@ -17,7 +17,7 @@ internal sealed class HandOffCounts
     public long BytesCopied => Interlocked.Read(ref _bytesCopied);
 
     /// <summary>The time from the proposal of Close until all keys of the range were served again.</summary>
-    public DurationCounts Pauses { get; } = new();
+    public DurationHistogram Pauses { get; } = new();
 
     public void CountEnd(HandOffPhase outcome) =>
         Interlocked.Increment(ref outcome == HandOffPhase.Committed ? ref _committed : ref _aborted);

@@ -25,15 +25,15 @@ namespace KvStore.Node.HandOffs;
 internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOffServices services)
 {
     /// <summary>How long a group may be unresponsive while no caller waits, before the hand-off is aborted.</summary>
-    private static readonly TimeSpan CopyPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CopyTimeout = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan PausePatienceMin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PauseTimeoutMin = TimeSpan.FromSeconds(2);
 
     /// <summary>How often a merge checks whether the continuous backups have reached its revision.</summary>
     private static readonly TimeSpan BackupPollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly HandOffWorker _worker = services.Worker;
-    private readonly StepCalls _steps = new(replica, services.Worker, services.Calls);
+    private readonly HandOffStepSender _steps = new(replica, services.Worker, services.Calls);
     private volatile RangeCopy? _copy;
     private MonotonicTime? _closedAt;
 
@@ -54,8 +54,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     /// How long a group may be unresponsive while callers wait. It allows for an election in the other group, or a slow
     /// disk.
     /// </summary>
-    private TimeSpan PausePatience =>
-        services.Options.LeaderPatience > PausePatienceMin ? services.Options.LeaderPatience : PausePatienceMin;
+    private TimeSpan PauseTimeout =>
+        services.Options.LeaderTimeout > PauseTimeoutMin ? services.Options.LeaderTimeout : PauseTimeoutMin;
 
     /// <exception cref="StepFailedException">The hand-off must be continued later.</exception>
     public async Task RunAsync()
@@ -63,11 +63,11 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         var decided = begun.Phase == HandOffPhase.Copying ? await DecideAsync() : begun;
         if (decided.Phase == HandOffPhase.Committed) await OpenTargetAsync(decided);
         // After an abort, the source is finished first, because an unresponsive target may have caused the abort.
-        await _steps.RunAsync(decided.SourceGroup, HandOffSteps.Finish(decided), PausePatience);
+        await _steps.RunAsync(decided.SourceGroup, HandOffSteps.Finish(decided), PauseTimeout);
         if (_closedAt is { } closed) services.Counts.Pauses.Add(_worker.Now - closed);
         if (decided is { Phase: HandOffPhase.Aborted, IsMerge: false })
-            await _steps.RunAsync(decided.TargetGroup, HandOffSteps.Finish(decided), PausePatience);
-        await _steps.RunAsync(GroupId.Meta, HandOffSteps.End(decided), PausePatience);
+            await _steps.RunAsync(decided.TargetGroup, HandOffSteps.Finish(decided), PauseTimeout);
+        await _steps.RunAsync(GroupId.Meta, HandOffSteps.End(decided), PauseTimeout);
 
         services.Counts.CountEnd(decided.Phase);
         if (decided.Phase == HandOffPhase.Committed)
@@ -94,7 +94,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         problem ??= await TryCommitAsync();
         if (problem is null) return begun with { Phase = HandOffPhase.Committed };
         // This fails if another leader has committed. The next attempt finds that outcome in the map.
-        await _steps.RunAsync(GroupId.Meta, HandOffSteps.Abort(begun, problem), PausePatience);
+        await _steps.RunAsync(GroupId.Meta, HandOffSteps.Abort(begun, problem), PauseTimeout);
         return begun with { Phase = HandOffPhase.Aborted, AbortReason = problem };
     }
 
@@ -103,7 +103,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     {
         try
         {
-            await _steps.RunAsync(GroupId.Meta, HandOffSteps.Commit(begun), PausePatience);
+            await _steps.RunAsync(GroupId.Meta, HandOffSteps.Commit(begun), PauseTimeout);
             return null;
         }
         catch (StepFailedException e) when (e.Failure == StepFailure.Refused)
@@ -116,7 +116,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     private async Task PrepareAsync()
     {
         RequireMetaLeader();
-        await _steps.RunAsync(begun.SourceGroup, HandOffSteps.Start(begun), CopyPatience);
+        await _steps.RunAsync(begun.SourceGroup, HandOffSteps.Start(begun), CopyTimeout);
         if (begun.IsMerge)
         {
             RequireMemoryForMerge();
@@ -127,13 +127,13 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         var isClosed = source.Phase == SourcePhase.Closed;
         using var copy = _copy = new RangeCopy(replica, source, _steps, services)
         {
-            Patience = source.Phase == SourcePhase.Copying ? CopyPatience : PausePatience,
+            TimeLimit = source.Phase == SourcePhase.Copying ? CopyTimeout : PauseTimeout,
         };
         await copy.ReadPositionAsync();
         if (!isClosed)
         {
             await copy.CatchUpAsync();
-            copy.Patience = PausePatience;
+            copy.TimeLimit = PauseTimeout;
             copy.StopSlowingWriters();
             await CloseAsync(copy);
         }
@@ -150,8 +150,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     {
         RequireMetaLeader();
         var groups = services.View().Map!.Groups.Count;
-        var drainTime = services.Calls.RoundTrips.Stretch(KeyLockTimes.ReservationLifetime, groups) + PausePatience;
-        var (until, backupsUntil) = (_worker.Now + drainTime, _worker.Now + CopyPatience);
+        var drainTime = services.Calls.RoundTrips.Stretch(KeyLockTimes.ReservationLifetime, groups) + PauseTimeout;
+        var (until, backupsUntil) = (_worker.Now + drainTime, _worker.Now + CopyTimeout);
         while (true)
         {
             var proposedAt = _worker.Now;
@@ -165,7 +165,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
             {
                 if (_worker.Now >= backupsUntil)
                     throw new StepFailedException(StepFailure.Refused,
-                        $"a continuous backup has not saved all history within {CopyPatience.TotalSeconds} s; check "
+                        $"a continuous backup has not saved all history within {CopyTimeout.TotalSeconds} s; check "
                         + "that it is running, and try again");
                 await _worker.DelayAsync(BackupPollInterval);
                 until = _worker.Now + drainTime;
@@ -174,7 +174,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
             if (_worker.Now >= until)
                 throw new StepFailedException(StepFailure.Refused, result.Status == CommandStatus.KeyLocked
                     ? "a transaction kept keys of the range locked" : $"the source group answered {result.Status}");
-            await _worker.DelayAsync(StepCalls.RetryAfter);
+            await _worker.DelayAsync(HandOffStepSender.RetryAfter);
             if (copy is not null) await copy.CopyRoundAsync(CopySpeed.Unlimited);
         }
     }
@@ -185,14 +185,14 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         var finish = HandOffSteps.Finish(committed);
         try
         {
-            await _steps.RunAsync(committed.TargetGroup, finish, PausePatience);
+            await _steps.RunAsync(committed.TargetGroup, finish, PauseTimeout);
         }
         catch (StepFailedException e) when (e.Failure == StepFailure.Refused)
         {
             // The target has lost its copy in a recovery. The range is copied again if the source still has it.
             if (replica.Machine?.HandOffs.LastEnded >= Id) finish = HandOffRecovery.ForcedFinish(committed);
             else await PrepareAsync();
-            await _steps.RunAsync(committed.TargetGroup, finish, PausePatience);
+            await _steps.RunAsync(committed.TargetGroup, finish, PauseTimeout);
         }
     }
 

@@ -16,8 +16,8 @@ namespace KvStore.Node.HandOffs;
 /// </remarks>
 internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices services)
 {
-    private readonly StepCalls _steps = new(replica, services.Worker, services.Calls);
-    private readonly TimeSpan _patience = services.Options.LeaderPatience;
+    private readonly HandOffStepSender _steps = new(replica, services.Worker, services.Calls);
+    private readonly TimeSpan _timeLimit = services.Options.LeaderTimeout;
 
     /// <summary>
     /// Whether the hand-off began before a recovery. A recovery skips many map revisions, so the id of such a hand-off
@@ -31,7 +31,7 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
     /// only after both have ended the hand-off, so the other groups must answer only if one of the two has ended it.
     /// Otherwise an unrelated group without a quorum would keep the range closed.
     /// </summary>
-    public static async Task<bool> WasCommittedAsync(HandOff handOff, StepCalls steps, ClusterMap map)
+    public static async Task<bool> WasCommittedAsync(HandOff handOff, HandOffStepSender steps, ClusterMap map)
     {
         // The target may have lost its Finish, so that no group owns the range that the map gives to it.
         if (map.Find(handOff.Moved.Id) is { } listed && listed.Epoch == handOff.Moved.Epoch
@@ -81,7 +81,7 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
         // A new leader may only be behind in applying its log.
         await _steps.ReadOwnedRangesAsync(replica.Group);
         if (replica.Machine is not { } machine || machine.HandOffs.LastEnded >= ended.Id) return;
-        await _steps.RunAsync(replica.Group, ForcedFinish(ended), _patience);
+        await _steps.RunAsync(replica.Group, ForcedFinish(ended), _timeLimit);
         if (ended.Phase == HandOffPhase.Committed)
             HandOffLog.Replayed(services.Logger, replica.Group, ended.Id, ended.Moved.Id);
     }
@@ -89,7 +89,7 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
     public async Task SettleAsync(HandOff orphan, ClusterMap map)
     {
         var outcome = await WasCommittedAsync(orphan, _steps, map) ? HandOffPhase.Committed : HandOffPhase.Aborted;
-        await _steps.RunAsync(replica.Group, ForcedFinish(orphan with { Phase = outcome }), _patience);
+        await _steps.RunAsync(replica.Group, ForcedFinish(orphan with { Phase = outcome }), _timeLimit);
     }
 
     /// <summary>
@@ -101,7 +101,7 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
         if (newer.Count == 0) return;
         var adopt = new RangeList { Ranges = { newer.Select(RangeRecords.ToRecord) } };
         var result = await _steps.RunAsync(
-            GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { AdoptRanges = adopt } }, _patience);
+            GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { AdoptRanges = adopt } }, _timeLimit);
         if (result.Count > 0) HandOffLog.Adopted(services.Logger, string.Join(", ", newer.Select(range => range.Id)));
     }
 }

@@ -7,4 +7,4 @@ namespace KvStore.Node.HandOffs;
 
 /// <summary>The node services that the drivers of hand-offs share.</summary>
 internal sealed record HandOffServices(NodeOptions Options, Func<NodeView> View, HandOffWorker Worker,
-    GroupCalls Calls, CopyPace Pace, HandOffWaits Waits, HandOffCounts Counts, ILogger Logger);
+    GroupCalls Calls, CopyRateLimiter Pace, HandOffWaits Waits, HandOffCounts Counts, ILogger Logger);

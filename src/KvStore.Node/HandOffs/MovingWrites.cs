@@ -7,10 +7,10 @@ namespace KvStore.Node.HandOffs;
 /// <summary>Makes writes wait for a hand-off, and then proposes them again. Thread-safe.</summary>
 /// <param name="view">The node's replicas and map.</param>
 /// <param name="waits">Holds the writes.</param>
-/// <param name="patience">The maximum time that one write waits, over all its attempts.</param>
+/// <param name="timeLimit">The maximum time that one write waits, over all its attempts.</param>
 /// <param name="time">The node's clock.</param>
 /// <param name="propose">The first stage of a write.</param>
-internal sealed class MovingWrites(Func<NodeView> view, HandOffWaits waits, TimeSpan patience, ITimeSource time,
+internal sealed class MovingWrites(Func<NodeView> view, HandOffWaits waits, TimeSpan timeLimit, ITimeSource time,
     Action<WriteBatch> propose)
 {
     /// <summary>Holds the batch and returns true if its range is in transit or is throttled.</summary>
@@ -45,7 +45,7 @@ internal sealed class MovingWrites(Func<NodeView> view, HandOffWaits waits, Time
     private void Hold(WriteBatch batch, Func<bool> isReady, MonotonicTime? resumeAt = null)
     {
         var now = time.Now;
-        var until = batch.WaitsForHandOffUntil ??= now + patience < batch.Deadline ? now + patience : batch.Deadline;
+        var until = batch.WaitsForHandOffUntil ??= now + timeLimit < batch.Deadline ? now + timeLimit : batch.Deadline;
         if (now >= until || !waits.TryAdd(isReady, resumeAt < until ? resumeAt.Value : until,
             batch.Commands.Bytes.Length, () => propose(batch)))
             batch.Failed(MovingRoutes.StillMoving(batch.Commands.Route));

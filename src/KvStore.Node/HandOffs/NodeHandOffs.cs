@@ -11,9 +11,9 @@ namespace KvStore.Node.HandOffs;
 public sealed class NodeHandOffs
 {
     private readonly HandOffServices _services;
-    private readonly HandOffLeaders _leaders;
+    private readonly HandOffScheduler _leaders;
 
-    internal NodeHandOffs(HandOffServices services, HandOffLeaders leaders) =>
+    internal NodeHandOffs(HandOffServices services, HandOffScheduler leaders) =>
         (_services, _leaders) = (services, leaders);
 
     internal HandOffServices Services => _services;

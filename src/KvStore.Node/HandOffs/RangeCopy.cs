@@ -12,7 +12,7 @@ namespace KvStore.Node.HandOffs;
 /// Brings the target's copy of a range up to date with this leader's replica. The target keeps the position, so a new
 /// leader continues where the previous one stopped. Only the <see cref="HandOffWorker"/> uses it.
 /// </summary>
-internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, StepCalls steps,
+internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, HandOffStepSender steps,
     HandOffServices services) : IDisposable
 {
     /// <summary>
@@ -25,7 +25,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
     private readonly ChunkPipeline _chunks = new(source.HandOff, steps, services.Worker, services.Calls.RoundTrips);
     private readonly CopyGuard _guard = new(source, steps, services);
     private readonly HandOffWorker _worker = services.Worker;
-    private readonly CopyPace _pace = services.Pace;
+    private readonly CopyRateLimiter _pace = services.Pace;
     private HandOffProgress _target = new();
     /// <summary>The index of the last step in the target's log.</summary>
     private LogIndex _targetIndex;
@@ -35,7 +35,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
     private int _slowdown;
 
     /// <summary>How long the target may leave a step unanswered.</summary>
-    public required TimeSpan Patience { get; set; }
+    public required TimeSpan TimeLimit { get; set; }
 
     /// <summary>Thread-safe.</summary>
     public long BytesCopied => Volatile.Read(ref _bytesCopied);
@@ -48,7 +48,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
     public async Task ReadPositionAsync()
     {
         await SendAsync(HandOffSteps.Stage(HandOff));
-        await _guard.AwaitCopiesAsync(_targetIndex, Patience);
+        await _guard.AwaitCopiesAsync(_targetIndex, TimeLimit);
     }
 
     /// <summary>Copies in rounds until one round is so small that the next one fits into the write pause.</summary>
@@ -61,7 +61,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
             var hadLeases = _target.UnsettledLeases > 0;
             await SettleLeasesAsync();
             // The target's slowest replica catches up here, so that it does not prolong the write pause.
-            await _guard.AwaitCopiesAsync(_targetIndex, Patience);
+            await _guard.AwaitCopiesAsync(_targetIndex, TimeLimit);
             // The first round and the first registration of leases may take a long time, even with little data.
             if (bytes <= _chunks.Capacity && (round > 0 || !hadLeases)) return;
             if (bytes > previous / 4 * 3) SlowWriters();
@@ -87,18 +87,18 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
     /// <summary>Sends the rest of a closed range. Afterwards the hand-off may be committed.</summary>
     public async Task SealAsync(OutgoingHandOff closed)
     {
-        var until = _worker.Now + Patience;
+        var until = _worker.Now + TimeLimit;
         while (!_target.Sealed)
         {
             var before = _target;
             await CopyRoundAsync(CopySpeed.Unlimited);
             await SettleLeasesAsync();
             await SendAsync(HandOffSteps.Seal(closed, _target.StateBytes, SourceTime));
-            if (!_target.Equals(before)) until = _worker.Now + Patience;
+            if (!_target.Equals(before)) until = _worker.Now + TimeLimit;
             else if (_worker.Now >= until)
                 throw new StepFailedException(StepFailure.Refused, "the target group did not accept the closed range");
         }
-        await _guard.AwaitCopiesAsync(_targetIndex, Patience);
+        await _guard.AwaitCopiesAsync(_targetIndex, TimeLimit);
     }
 
     public void StopSlowingWriters()
@@ -120,7 +120,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
             ? _pace.ChunkBytes(HandOffSteps.ChunkBytes, _worker.Now) : HandOffSteps.ChunkBytes);
         var bytes = chunk.Records.Sum(record => record.Length);
         _pace.Sent(bytes, _worker.Now);
-        _chunks.Send(chunk, bytes, Patience);
+        _chunks.Send(chunk, bytes, TimeLimit);
     }
 
     private async Task TakeAnswerAsync()
@@ -140,14 +140,14 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
         {
             return _reader.Read(from, SourceTime, bytesMax);
         }
-        catch (RecordDamagedException damage)
+        catch (RecordCorruptException corruption)
         {
             // The replica now transfers its leadership, and the next leader continues the copy. Only a replica that
             // still leads after the delay can abort the hand-off.
-            replica.ReportDamage(damage);
-            await _worker.DelayAsync(services.Options.LeaderPatience);
+            replica.ReportCorruption(corruption);
+            await _worker.DelayAsync(services.Options.LeaderTimeout);
             throw new StepFailedException(StepFailure.Refused,
-                $"no replica has taken over from the corrupt one on node {services.Options.Id}: {damage.Message}");
+                $"no replica has taken over from the corrupt one on node {services.Options.Id}: {corruption.Message}");
         }
     }
 
@@ -166,13 +166,13 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
             await SendAsync(HandOffSteps.AdmitLeases(HandOff, asked, ended));
             (asked, ended) = ([.. _target.Announced], []);
             foreach (var (owner, command) in HandOffSteps.RegisterLeases(HandOff, asked))
-                ended.AddRange(HandOffSteps.EndedLeases(await steps.RunAsync(owner, command, Patience)));
+                ended.AddRange(HandOffSteps.EndedLeases(await steps.RunAsync(owner, command, TimeLimit)));
         }
     }
 
     private async Task SendAsync(GroupCommand step)
     {
-        _target = HandOffSteps.ProgressOf(await steps.RunAsync(HandOff.TargetGroup, step, Patience));
+        _target = HandOffSteps.ProgressOf(await steps.RunAsync(HandOff.TargetGroup, step, TimeLimit));
         _targetIndex = steps.LastIndex;
     }
 }

@@ -7,7 +7,7 @@ namespace KvStore.Node.Keyspaces;
 /// <summary>Chooses the nodes for the group of a new etcd keyspace.</summary>
 public static class EtcdPlacement
 {
-    private static readonly TimeSpan NodePatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Prefers the nodes that respond, unless they are too few for all replicas of a group.</summary>
     public static async Task<IReadOnlyList<ulong>> ChooseNodesAsync(KvNode node, ClusterMap map)
@@ -20,12 +20,12 @@ public static class EtcdPlacement
         {
             var done = new TaskCompletionSource<NodeId>(TaskCreationOptions.RunContinuationsAsynchronously);
             services.Calls.CheckAt(asked.Id, new RangeCheck { AwaitedMapRevision = 0 },
-                services.Worker.Now + NodePatience,
+                services.Worker.Now + NodeTimeout,
                 (_, _, error) => done.SetResult(error is null ? asked.Id : NodeId.None));
             return done.Task;
         }));
-        var onLive = NewGroups.Place(map, id => Array.IndexOf(responding, id) >= 0, PlacementPolicy.None).Nodes;
-        var onAny = NewGroups.Place(map, static _ => true, PlacementPolicy.None).Nodes;
+        var onLive = NewGroupPlanner.Place(map, id => Array.IndexOf(responding, id) >= 0, PlacementPolicy.None).Nodes;
+        var onAny = NewGroupPlanner.Place(map, static _ => true, PlacementPolicy.None).Nodes;
         return onLive.Count == onAny.Count ? onLive : onAny;
     }
 }

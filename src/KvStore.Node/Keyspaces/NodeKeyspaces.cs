@@ -18,7 +18,7 @@ namespace KvStore.Node.Keyspaces;
 public sealed class NodeKeyspaces
 {
     /// <summary>How long a change waits for a node that does not confirm that it has the new map.</summary>
-    private static readonly TimeSpan NodePatience = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(1.5);
 
     private readonly Func<NodeView> _view;
     private readonly GroupCalls _calls;
@@ -127,7 +127,7 @@ public sealed class NodeKeyspaces
     /// <summary>Answers another node when this node's map has reached a revision.</summary>
     internal async ValueTask<CommandResult> ConfirmMapAsync(ulong revision) => new(CommandStatus.Ok, default)
     {
-        Succeeded = await _waits.WaitAsync(() => _view().Map?.Revision >= revision, _time.Now + NodePatience),
+        Succeeded = await _waits.WaitAsync(() => _view().Map?.Revision >= revision, _time.Now + NodeTimeout),
     };
 
     /// <summary>Returns when this node's map has the change.</summary>
@@ -168,7 +168,7 @@ public sealed class NodeKeyspaces
         map.Nodes.Where(node => node is { IsExpected: false, IsGivenUp: false }).Select(async node =>
         {
             var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _calls.CheckAt(node.Id, new RangeCheck { AwaitedMapRevision = map.Revision }, _time.Now + NodePatience,
+            _calls.CheckAt(node.Id, new RangeCheck { AwaitedMapRevision = map.Revision }, _time.Now + NodeTimeout,
                 (_, _, _) => done.SetResult());
             await done.Task;
         }));

@@ -45,10 +45,10 @@ internal sealed class FenceRegistrations(Func<NodeView> view, GroupCalls calls, 
     {
         switch (Join((replica.Group, fence), completed))
         {
-            case Place.First:
+            case JoinResult.First:
                 Begin(replica, fence, time.Now + Timeout);
                 break;
-            case Place.None:
+            case JoinResult.None:
                 completed(
                     new NodeError(NodeErrorCode.ResourceExhausted,
                         $"{WaitingMax} writes are already waiting for their fences to be registered; try again later")
@@ -59,21 +59,21 @@ internal sealed class FenceRegistrations(Func<NodeView> view, GroupCalls calls, 
         }
     }
 
-    private enum Place { First, Later, None }
+    private enum JoinResult { First, Later, None }
 
-    private Place Join((GroupId, WriteFence) registration, Action<NodeError?> completed)
+    private JoinResult Join((GroupId, WriteFence) registration, Action<NodeError?> completed)
     {
         lock (_lock)
         {
-            if (_waiting >= WaitingMax) return Place.None;
+            if (_waiting >= WaitingMax) return JoinResult.None;
             _waiting++;
             if (_underWay.TryGetValue(registration, out var others))
             {
                 others.Add(completed);
-                return Place.Later;
+                return JoinResult.Later;
             }
             _underWay.Add(registration, [completed]);
-            return Place.First;
+            return JoinResult.First;
         }
     }
 

@@ -11,7 +11,7 @@ public sealed record LockAcquisition(string Lock, LeaseId Lease)
     /// The value that is shown in the lock's description, at most <see cref="LockLimits.ValueBytesMax"/> bytes.
     /// </summary>
     public ReadOnlyMemory<byte> Value { get; init; }
-    public LockPatience Patience { get; init; }
+    public LockWaitMode TimeLimit { get; init; }
     /// <summary>
     /// The client session that identifies retries. Without a session, a retry is recognized only by its lease, and only
     /// while the claim exists.
@@ -22,7 +22,7 @@ public sealed record LockAcquisition(string Lock, LeaseId Lease)
 }
 
 /// <summary>Specifies whether a claim waits if the lock is not free.</summary>
-public enum LockPatience
+public enum LockWaitMode
 {
     Queue = 0,
     OnlyIfFree = 1,

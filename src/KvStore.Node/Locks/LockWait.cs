@@ -11,14 +11,14 @@ namespace KvStore.Node.Locks;
 public sealed class LockWait
 {
     private readonly LockWaits _owner;
-    private readonly Action<LockAnswer, NodeError?> _completed;
+    private readonly Action<LockClaimResult, NodeError?> _completed;
     /// <summary>The events, in order, that arrived before the index of the claim's entry was known.</summary>
     private List<(LogIndex Index, LockEvent Event)>? _early;
     private LogIndex? _claimed;
     private bool _done;
 
     internal LockWait(LockWaits owner, GroupId group, string name, ulong lease,
-        Action<LockAnswer, NodeError?> completed)
+        Action<LockClaimResult, NodeError?> completed)
     {
         (_owner, Group, Lock, Lease, _completed) = (owner, group, name, lease, completed);
     }
@@ -52,12 +52,12 @@ public sealed class LockWait
     {
         if (result.IsGranted)
         {
-            Complete(new LockAnswer(LockOutcome.Held, result.Token), null);
+            Complete(new LockClaimResult(LockOutcome.Held, result.Token), null);
             return;
         }
         if (result.QueuePosition == 0)
         {
-            Complete(new LockAnswer(LockOutcome.NotHeld), null);
+            Complete(new LockClaimResult(LockOutcome.NotHeld), null);
             return;
         }
         List<(LogIndex, LockEvent)>? seen;
@@ -80,11 +80,11 @@ public sealed class LockWait
             }
         }
         if (index < _claimed) return;
-        if (what.Kind == LockEventKind.Granted) Complete(new LockAnswer(LockOutcome.Held, what.Token), null);
-        else Complete(new LockAnswer(LockOutcome.NotHeld), null);
+        if (what.Kind == LockEventKind.Granted) Complete(new LockClaimResult(LockOutcome.Held, what.Token), null);
+        else Complete(new LockClaimResult(LockOutcome.NotHeld), null);
     }
 
-    internal void Complete(LockAnswer answer, NodeError? error)
+    internal void Complete(LockClaimResult answer, NodeError? error)
     {
         lock (_owner.Gate)
         {

@@ -15,7 +15,7 @@ internal sealed class LockWaits
     /// <summary>Guards this object and the state of each <see cref="LockWait"/>.</summary>
     internal Lock Gate { get; } = new();
 
-    public LockWait Add(GroupId group, string name, ulong lease, Action<LockAnswer, NodeError?> completed)
+    public LockWait Add(GroupId group, string name, ulong lease, Action<LockClaimResult, NodeError?> completed)
     {
         var wait = new LockWait(this, group, name, lease, completed);
         lock (Gate)

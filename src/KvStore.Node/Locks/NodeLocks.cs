@@ -43,7 +43,7 @@ public sealed class NodeLocks
     /// </summary>
     /// <returns>The wait, or null if the callback has already been called with an error.</returns>
     public LockWait? Acquire(LockAcquisition acquisition, MonotonicTime deadline,
-        Action<LockAnswer, NodeError?> completed)
+        Action<LockClaimResult, NodeError?> completed)
     {
         ArgumentNullException.ThrowIfNull(acquisition);
         ArgumentNullException.ThrowIfNull(completed);
@@ -58,8 +58,8 @@ public sealed class NodeLocks
         {
             failure ??= LockErrors.Of(result, acquisition.Lock);
             if (failure is not null) wait.Complete(default, failure);
-            else if (acquisition.Patience == LockPatience.OnlyIfFree && result.QueuePosition > 0)
-                wait.Complete(new LockAnswer(LockOutcome.Waiting), null);
+            else if (acquisition.TimeLimit == LockWaitMode.OnlyIfFree && result.QueuePosition > 0)
+                wait.Complete(new LockClaimResult(LockOutcome.Waiting), null);
             else wait.Claimed(index, result);
         });
         return wait;
@@ -75,13 +75,14 @@ public sealed class NodeLocks
     /// otherwise NotHeld.
     /// </summary>
     public void Withdraw(string name, LeaseId lease, MonotonicTime deadline,
-        Action<LockAnswer, NodeError?> completed) =>
+        Action<LockClaimResult, NodeError?> completed) =>
         Call(name, new GroupCommand
         {
             WithdrawClaim = new WithdrawClaim { Lock = name, Lease = lease.Value },
         }, deadline, (result, error) =>
             completed(result.Token != 0
-                ? new LockAnswer(LockOutcome.Held, result.Token) : new LockAnswer(LockOutcome.NotHeld), error));
+                ? new LockClaimResult(LockOutcome.Held, result.Token) : new LockClaimResult(LockOutcome.NotHeld),
+                error));
 
     /// <summary>Replaces the value that the lock's holder publishes.</summary>
     /// <param name="name">The name of the lock.</param>
@@ -151,7 +152,7 @@ public sealed class NodeLocks
     /// </summary>
     /// <exception cref="NodeException">The name is invalid, or this node has no replica of the lock's
     /// group.</exception>
-    public bool HearsOf(string name) =>
+    public bool KnowsLeaderOf(string name) =>
         ValidateLocal(name, out var home) is { } error
             ? throw new NodeException(error) : _replicas.View.Find(home)!.View.Leader != NodeId.None;
 
@@ -226,7 +227,7 @@ public sealed class NodeLocks
         {
             Lock = acquisition.Lock, Lease = acquisition.Lease.Value,
             Value = Google.Protobuf.ByteString.CopyFrom(acquisition.Value.Span),
-            Waiting = (LockWaiting)acquisition.Patience,
+            Waiting = (LockWaiting)acquisition.TimeLimit,
             SessionGroup = acquisition.Session.Group.Value, SessionIndex = acquisition.Session.Index,
             Sequence = acquisition.Sequence, LowestAwaited = acquisition.LowestAwaited,
         },

@@ -13,7 +13,7 @@ internal sealed class FollowerReports(GroupReplica replica, DriverServices servi
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    private readonly CatchUpMarks _marks = new(Interval);
+    private readonly CatchUpTracker _marks = new(Interval);
     private Term _term;
     private MonotonicTime _next;
 
@@ -38,7 +38,7 @@ internal sealed class FollowerReports(GroupReplica replica, DriverServices servi
     {
         // Entries that the log no longer contains do not count as lag, because a snapshot replaces them.
         var held = LogIndex.Max(followers.Of(member), raft.FirstIndex.Previous);
-        var isBehind = !followers.IsHeard(member, now, services.Options.ElectionTimeoutMax)
+        var isBehind = !followers.HasRespondedWithin(member, now, services.Options.ElectionTimeoutMax)
             || !_marks.IsCloseBehind(followers.Of(member), new LogIndex(1), now);
         return new FollowerStatus(services.Addresses.NodeOf(replica.Group, member),
             (long)(raft.LastIndex.Value - Math.Min(held.Value, raft.LastIndex.Value)), isBehind);

@@ -4,7 +4,7 @@ namespace KvStore.Node.Measures;
 /// <param name="Cuts">The permitted split points, in key order.</param>
 /// <param name="LargePrefixes">The largest colocation units that could be spread, each with its fraction of the
 /// bytes.</param>
-internal sealed record RangeProfile(IReadOnlyList<RangeCut> Cuts,
+internal sealed record RangeProfile(IReadOnlyList<SplitPoint> Cuts,
     IReadOnlyList<(ReadOnlyMemory<byte> Prefix, double Fraction)> LargePrefixes)
 {
     public static readonly RangeProfile Empty = new([], []);

@@ -50,7 +50,7 @@ internal static class RangeProfiler
             below += bytes / total;
         }
         return new RangeProfile(
-            [.. Nearest(borders, ByteSteps).Select(cut => new RangeCut(cut.Key, cut.Below, cut.Below, false))],
+            [.. Nearest(borders, ByteSteps).Select(cut => new SplitPoint(cut.Key, cut.Below, cut.Below, false))],
             [.. units.OrderByDescending(unit => unit.Fraction).Take(PrefixesMax)]);
     }
 
@@ -68,14 +68,14 @@ internal static class RangeProfiler
         for (var i = 1; i < all.Length; i++)
             if (rule.CutBetween(all[i - 1], all[i]) is { } cut) borders.Add((cut, (double)i / all.Length));
         var cuts = Nearest(borders, Enumerable.Range(1, LoadSteps - 1).Select(i => (double)i / LoadSteps))
-            .Select(cut => new RangeCut(cut.Key, BytesBelow(buckets, cut.Key), 0, false))
+            .Select(cut => new SplitPoint(cut.Key, BytesBelow(buckets, cut.Key), 0, false))
             .Concat(size.Cuts).Select(Weigh).ToList();
         cuts.Sort((a, b) => a.Key.Span.SequenceCompareTo(b.Key.Span));
         var isDivisible =
             cuts.Exists(cut => cut is { IsLoadSteady: true, LoadBelow: >= UsefulLoad and <= 1 - UsefulLoad });
         return size with { Cuts = cuts, Hotspot = isDivisible ? null : Diagnose(rule, all, earlier, later) };
 
-        RangeCut Weigh(RangeCut cut)
+        SplitPoint Weigh(SplitPoint cut)
         {
             var (before, now) = (FractionBelow(earlier, cut.Key.Span), FractionBelow(later, cut.Key.Span));
             var isSteady = Math.Abs(before - now) <= DriftMax;

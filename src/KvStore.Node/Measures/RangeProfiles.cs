@@ -77,7 +77,7 @@ internal sealed class RangeProfiles
         {
             return KeyHistogram.Of(store);
         }
-        catch (Exception failure) when (failure is SnapshotEndedException or RecordDamagedException)
+        catch (Exception failure) when (failure is SnapshotEndedException or RecordCorruptException)
         {
             return null;
         }

@@ -21,7 +21,7 @@ internal static class RangeStatisticsRecords
             (range.Hotspot, range.HotspotPrefix) = ((uint)hotspot.Kind, ByteString.CopyFrom(hotspot.Prefix.Span));
     }
 
-    private static RangeCut ToCut(CutStatistics cut) =>
+    private static SplitPoint ToCut(CutStatistics cut) =>
         new(cut.Key.Memory, cut.BytesBelow, cut.LoadBelow, cut.LoadSteady);
 
     public static RangeReport ToReport(RangeStatistics range, GroupStatistics group) =>

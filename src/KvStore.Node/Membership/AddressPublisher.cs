@@ -32,7 +32,7 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
     }
 
     /// <summary>An empty setting keeps the stored value, because a node needs the settings only to join.</summary>
-    private static ChangeClusterMap? NewLocation(ClusterMap map, Founder own, NodeDescriptor known)
+    private static ChangeClusterMap? NewLocation(ClusterMap map, InitialNode own, NodeDescriptor known)
     {
         var region = own.Region.Length > 0 ? own.Region : known.Region;
         var zone = own.Zone.Length > 0 ? own.Zone : known.Zone;
@@ -40,7 +40,7 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
             : new() { SetNodeLocation = new() { NodeId = own.Id.Value, Region = region, Zone = zone } };
     }
 
-    private ChangeClusterMap? NewAddresses(ClusterMap map, Founder own, NodeDescriptor known)
+    private ChangeClusterMap? NewAddresses(ClusterMap map, InitialNode own, NodeDescriptor known)
     {
         var etcdPorts = map.ClusterVersion >= ClusterVersions.Etcd ? options.EtcdPorts : "";
         if ((known.ClientAddress, known.PeerAddress, known.EtcdPorts)

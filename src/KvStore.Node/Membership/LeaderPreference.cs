@@ -16,14 +16,14 @@ internal sealed class LeaderPreference(DriverServices services, FollowerProgress
     private MonotonicTime _next;
 
     /// <summary>Call it on the leader while the group's members are not changing.</summary>
-    public void Run(RaftNode raft, GroupDescriptor group, CatchUpMarks marks, MonotonicTime now)
+    public void Run(RaftNode raft, GroupDescriptor group, CatchUpTracker marks, MonotonicTime now)
     {
         if (group.Placement.LeaderRegions.Count == 0 || now < _next || services.Map() is not { } map
             || RankOf(map, group, services.Options.Id) is not (> 0 and var own))
             return;
         var successor = group.Voters
             .Where(voter => RankOf(map, group, voter.Node) < own && raft.Configuration.IsVoter(voter.Id)
-                && followers.IsHeard(voter.Id, now, services.Options.ElectionTimeoutMin)
+                && followers.HasRespondedWithin(voter.Id, now, services.Options.ElectionTimeoutMin)
                 && !followers.DeclinesLeadership(voter.Id)
                 && marks.IsCloseBehind(followers.Of(voter.Id), raft.ConfigurationIndexAt(raft.Commit), now))
             .MinBy(voter => (RankOf(map, group, voter.Node), followers.LedByNodeOf(voter.Id)));

@@ -14,7 +14,7 @@ namespace KvStore.Node.Membership;
 /// </summary>
 internal static class LostGroup
 {
-    public static bool CanRestart(ClusterMap map, GroupId id, RecoveryMark recovery) =>
+    public static bool CanRestart(ClusterMap map, GroupId id, QuorumRecovery recovery) =>
         map.ClusterVersion >= ClusterVersions.Reconciling && id != GroupId.Meta && map.Find(id) is { } group
         && group.Replicas.All(replica => replica.Kind == ReplicaKind.Learner || IsLost(replica, map, recovery))
         && map.Ranges.All(range => range.Group != id);
@@ -23,7 +23,8 @@ internal static class LostGroup
     /// Makes the map list a learner of the group on this node, and returns its id. Every step can be repeated.
     /// </summary>
     /// <exception cref="NodeException">The meta group has refused a step or has not answered.</exception>
-    public static async Task<ReplicaId> AddLearnerAsync(KvNode node, ClusterMap map, GroupId id, RecoveryMark recovery,
+    public static async Task<ReplicaId> AddLearnerAsync(KvNode node, ClusterMap map, GroupId id,
+        QuorumRecovery recovery,
         MonotonicTime deadline)
     {
         var group = map.Find(id)!;
@@ -63,6 +64,6 @@ internal static class LostGroup
         }
     }
 
-    private static bool IsLost(ReplicaDescriptor replica, ClusterMap map, RecoveryMark recovery) =>
+    private static bool IsLost(ReplicaDescriptor replica, ClusterMap map, QuorumRecovery recovery) =>
         map.IsLost(replica) || recovery.LostNodes.Contains(replica.Node);
 }

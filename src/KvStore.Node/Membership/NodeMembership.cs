@@ -21,7 +21,7 @@ public sealed class NodeMembership
     private readonly ITransport _transport;
     private readonly BackgroundWorker _background;
     private readonly NodeFailure _failure;
-    private readonly FounderGreetings _greetings;
+    private readonly BootstrapHandshake _greetings;
     private readonly Action<GroupDescriptor> _createMeta;
     /// <summary>
     /// If set, the next message from the meta group's leader creates this node's replica of that group.
@@ -37,7 +37,7 @@ public sealed class NodeMembership
     {
         (_options, _directory, _registry, _transport) = (options, directory, registry, transport);
         (_background, _failure, _createMeta) = (background, failure, createMeta);
-        _greetings = new FounderGreetings(options, transport, background, peers, ReplaceLostNode);
+        _greetings = new BootstrapHandshake(options, transport, background, peers, ReplaceLostNode);
     }
 
     /// <summary>The current state.</summary>
@@ -65,7 +65,7 @@ public sealed class NodeMembership
         _ => null,
     };
 
-    /// <inheritdoc cref="FounderGreetings.CommonVersion"/>
+    /// <inheritdoc cref="BootstrapHandshake.CommonVersion"/>
     internal uint? InitialMembersVersion => _greetings.CommonVersion;
 
     /// <summary>Records that the cluster has admitted this node as the replacement of a lost node.</summary>
@@ -103,7 +103,7 @@ public sealed class NodeMembership
     /// <summary>Starts bootstrapping if the node has no cluster map.</summary>
     internal void Start()
     {
-        _acceptsMetaReplica = !_directory.IsAsFounded && _registry.View.Find(GroupId.Meta) is null;
+        _acceptsMetaReplica = !_directory.HasInitialMetaReplica && _registry.View.Find(GroupId.Meta) is null;
         if (_registry.View.Map is null) Bootstrap();
     }
 
@@ -151,7 +151,7 @@ public sealed class NodeMembership
     /// <summary>Without a map, the node knows only the initial members. A joining node knows no other node.</summary>
     private void Bootstrap()
     {
-        var meta = FirstMap.MetaGroup(_options.Founders);
+        var meta = InitialClusterMap.MetaGroup(_options.Founders);
         foreach (var replica in meta.Replicas) _registry.Addresses.Learn(GroupId.Meta, replica.Id, replica.Node);
         var others = _options.Founders.Where(founder => founder.Id != _options.Id).ToList();
         _transport.SetPeers(

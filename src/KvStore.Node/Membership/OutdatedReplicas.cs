@@ -24,7 +24,7 @@ internal sealed class OutdatedReplicas
     private readonly Func<NodeView> _view;
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
-    private volatile Finding _finding = new(ReplicaId.None, "");
+    private volatile OutdatedMarker _finding = new(ReplicaId.None, "");
     /// <summary>
     /// The highest outdated replica id in the file. It is lower than the id in memory only after a failed write.
     /// </summary>
@@ -42,13 +42,13 @@ internal sealed class OutdatedReplicas
             var lines = ChecksummedText.Decode(FirstLine, content);
             if (lines is not [[var last], var reason]) throw new InvalidDataException("expected two lines");
             _stored = new ReplicaId(ulong.Parse(last, CultureInfo.InvariantCulture));
-            _finding = new Finding(_stored, string.Join(' ', reason));
+            _finding = new OutdatedMarker(_stored, string.Join(' ', reason));
         }
-        catch (Exception damage) when (damage is InvalidDataException or FormatException or OverflowException)
+        catch (Exception corruption) when (corruption is InvalidDataException or FormatException or OverflowException)
         {
             throw new NodeStartException(
-                $"{path} is corrupted ({damage.Message}): start this node with an empty data directory, then run "
-                + "kvctl node replace", damage);
+                $"{path} is corrupted ({corruption.Message}): start this node with an empty data directory, then run "
+                + "kvctl node replace", corruption);
         }
     }
 
@@ -127,7 +127,7 @@ internal sealed class OutdatedReplicas
     private bool Stop(ReplicaId last, string reason)
     {
         if (last <= _finding.Last) return false;
-        _finding = new Finding(last, reason);
+        _finding = new OutdatedMarker(last, reason);
         foreach (var replica in _view().Replicas) StopIfOutdated(replica);
         return true;
     }
@@ -141,5 +141,5 @@ internal sealed class OutdatedReplicas
         _stored = finding.Last;
     }
 
-    private sealed record Finding(ReplicaId Last, string Reason);
+    private sealed record OutdatedMarker(ReplicaId Last, string Reason);
 }

@@ -19,6 +19,6 @@ internal sealed class RemovalDetector
             return raft.IsRemoved;
         raft.LearnRemoval(new LogIndex(group.ConfigurationIndex));
         // A replica whose move was cancelled before it learned of its membership has never voted, and can be deleted.
-        return raft.IsRemoved || !raft.KnowsOfMembership;
+        return raft.IsRemoved || !raft.HasBeenMember;
     }
 }

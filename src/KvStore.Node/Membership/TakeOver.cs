@@ -11,7 +11,7 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Membership;
 
 /// <summary>A request that a replica continue without the voters of permanently lost nodes.</summary>
-internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap? currentMap)
+internal sealed class TakeOver(GroupId group, QuorumRecovery recovery, ClusterMap? currentMap)
 {
     /// <summary>
     /// The number of lease ids to skip, because the lost nodes may have issued them. It covers 10,000 leases per second
@@ -30,13 +30,13 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
     private ReplicaId? OnlyMember { get; init; }
 
     /// <summary>The command that the meta group must apply, whether it is recovered or has kept its quorum.</summary>
-    public static GroupCommand MarkOf(RecoveryMark recovery) =>
+    public static GroupCommand MarkOf(QuorumRecovery recovery) =>
         new() { ChangeClusterMap = new() { GiveUpNodes = ClusterMapRecords.ToRecord(recovery) } };
 
     /// <summary>Asks this node's replica to take its group over. Returns why nothing has changed, or null.</summary>
     /// <exception cref="NodeException">The current map or a new replica is not available yet.</exception>
     public static async Task<string?> RequestAsync(KvNode node, ReplicaRegistry replicas, ReadPath reads, GroupId group,
-        RecoveryMark recovery, MonotonicTime now)
+        QuorumRecovery recovery, MonotonicTime now)
     {
         var map = group == GroupId.Meta ? null : await ReadCurrentMapAsync(replicas, reads, recovery);
         var startsAgain = map is not null && LostGroup.CanRestart(map, group, recovery);
@@ -94,7 +94,7 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
     /// case too.
     /// </summary>
     private static async Task<ClusterMap?> ReadCurrentMapAsync(
-        ReplicaRegistry replicas, ReadPath reads, RecoveryMark recovery)
+        ReplicaRegistry replicas, ReadPath reads, QuorumRecovery recovery)
     {
         try
         {

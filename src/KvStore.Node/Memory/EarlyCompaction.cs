@@ -18,7 +18,7 @@ internal sealed class EarlyCompaction
     /// <summary>
     /// The delay before compacting at the Tight level. A shortage caused by slow watchers ends within this time.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(5);
 
     /// <summary>The newest revision at each of the recent seconds, oldest first.</summary>
     private readonly List<(MonotonicTime Time, Revision Revision)> _samples = [];
@@ -32,7 +32,7 @@ internal sealed class EarlyCompaction
         while (_samples.Count > 1 && now - _samples[1].Time >= KeptWhenTight) _samples.RemoveAt(0);
         _shortSince = level == MemoryLevel.Normal ? null : _shortSince ?? now;
         if (_shortSince is not { } since || store.HistoryBytes < HistoryBytesMin) return null;
-        if (level == MemoryLevel.Tight && now - since < Patience) return null;
+        if (level == MemoryLevel.Tight && now - since < TimeLimit) return null;
         var old = NewestBefore(now, level == MemoryLevel.Tight ? KeptWhenTight : KeptWhenFull);
         var compacted = store.CompactRevision;
         if (old <= compacted) return null;

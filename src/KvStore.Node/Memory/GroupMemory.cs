@@ -100,7 +100,8 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
         var usable = 0;
         for (var i = 0; i < voters.Count; i++)
             if (voters[i] == replica.Id
-                || (followers.IsHeard(voters[i], now, services.Options.ElectionTimeoutMax) && !IsBehind(voters[i])))
+                || (followers.HasRespondedWithin(voters[i], now, services.Options.ElectionTimeoutMax)
+                && !IsBehind(voters[i])))
                 usable++;
         return usable > voters.Count / 2;
     }
@@ -111,7 +112,7 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
         Case.CreateRange or Case.CompareHash or Case.SetKeyspaceQuota or Case.StartAbove => true,
         Case.HoldHistory or Case.HoldSnapshot => true,
         Case.HandOffStep => command.HandOffStep.Stage is null,
-        _ => ReserveRules.Permits(DiskLevel.NearlyFull, command),
+        _ => DiskReserveRules.Permits(DiskLevel.NearlyFull, command),
     };
 
     private static MemoryLevel LevelOf(uint number) => (MemoryLevel)Math.Min(number, (uint)MemoryLevel.Full);

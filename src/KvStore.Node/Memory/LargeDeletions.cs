@@ -66,7 +66,7 @@ internal sealed class LargeDeletions
         long keys = level >= MemoryLevel.NearlyFull && !commands.StoresValues ? commands.Count : 0;
         try
         {
-            if (!commands.OnlyStore)
+            if (!commands.HasOnlyBlindWrites)
                 keys = Math.Max(keys, RangeCommands.Parser.ParseFrom(commands.Bytes.Span).Commands.Sum(command =>
                     command.Transaction is { } each ? DeletionEstimate.Of(each, owned, finalAbove) : 0));
         }

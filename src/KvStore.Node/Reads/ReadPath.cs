@@ -19,15 +19,15 @@ namespace KvStore.Node.Reads;
 /// was committed when it arrived. Other reads wait for a ReadIndex round on the replica's loop. A read that this node
 /// cannot serve now throws <see cref="NodeException"/>.
 /// </summary>
-internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, LockedReads lockedReads,
-    HandOffWaits handOffWaits, NodeFailure nodeFailure, TimeSpan lockPatience, ITimeSource time)
+internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTrust, LockedReads lockedReads,
+    HandOffWaits handOffWaits, NodeFailure nodeFailure, TimeSpan lockTimeout, ITimeSource time)
 {
     /// <summary>Returns the keys whose write locks a query must wait for, or null if it need not wait.</summary>
     private delegate (RangeRoute Route, AwaitedKeys Keys)? KeysOf<in TQuery>(ReadPath path, TQuery query);
 
-    private readonly AwaitedKeys _wholeRange = new([KeySpan.All], lockPatience);
+    private readonly AwaitedKeys _wholeRange = new([KeySpan.All], lockTimeout);
 
-    public AwaitedKeys Awaited(KeySpan keys) => new([keys], lockPatience);
+    public AwaitedKeys Awaited(KeySpan keys) => new([keys], lockTimeout);
 
     private ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query, Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read,
@@ -45,7 +45,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read, KeysOf<TQuery> keysOf, CallTrace? trace,
         CancellationToken cancellationToken)
     {
-        var until = time.Now + lockPatience;
+        var until = time.Now + lockTimeout;
         while (true)
         {
             if (!IsSettled() && !await handOffWaits.WaitAsync(IsSettled, until))
@@ -361,8 +361,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                 {
                     RetryAfter = TimeSpan.FromMilliseconds(10),
                 };
-            case RecordDamagedException damage:
-                replica.ReportDamage(damage);
+            case RecordCorruptException corruption:
+                replica.ReportCorruption(corruption);
                 return new NodeError(NodeErrorCode.Unavailable, failure.Message);
             default:
                 return null;

@@ -52,7 +52,7 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
     /// <returns>When to call again for reads that wait only for the spacing of rounds; otherwise null.</returns>
     public MonotonicTime? Begin(RaftNode raft, MonotonicTime now)
     {
-        RefuseThoseBehind(now);
+        FailLaggingReads(now);
         while (_rounds.Count > 0 && now - _rounds[0].Began >= roundTrips.Stretch(_retryAfter)) RepeatOldest(raft, now);
         if (_arrived.Count == 0 || _rounds.Count > roundTrips.Overlap) return null;
         if (_rounds.Count > 0 && _rounds[^1].Began + RoundTrips.Spacing is var due && now < due) return due;
@@ -66,10 +66,10 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
         var round = _rounds[0];
         _rounds.RemoveAt(0);
         round.Waiters.RemoveAll(static waiter => waiter.IsDone);
-        if (now - round.Since >= options.LeaderPatience)
+        if (now - round.Since >= options.LeaderTimeout)
             Refuse(round.Waiters,
                 $"no leader of group {replica.Group} has answered this node for "
-                + $"{options.LeaderPatience.TotalSeconds:0.#} s");
+                + $"{options.LeaderTimeout.TotalSeconds:0.#} s");
         if (round.Waiters.Count > 0) Request(raft, round.Waiters, round.Since, now);
     }
 
@@ -80,11 +80,11 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
         raft.ReadIndex(_requestId, now, needsQuorum ? ReadProof.Quorum : ReadProof.Lease);
     }
 
-    private void RefuseThoseBehind(MonotonicTime now)
+    private void FailLaggingReads(MonotonicTime now)
     {
         while (_behind.TryPeek(out var oldest))
         {
-            var isLate = now - oldest.Since >= options.LeaderPatience;
+            var isLate = now - oldest.Since >= options.LeaderTimeout;
             if (!isLate && !oldest.Waiters.All(static waiter => waiter.IsDone)) return;
             _behind.Dequeue();
             foreach (var waiter in oldest.Waiters)

@@ -17,7 +17,7 @@ namespace KvStore.Node.Reads;
 /// them until it has found such a revision, and a scan on a follower takes a shared lock.
 /// </remarks>
 internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTransactions transactions,
-    TimeSpan patience, ITimeSource time)
+    TimeSpan timeLimit, ITimeSource time)
 {
     /// <exception cref="NodeException">This node cannot serve the scan now.</exception>
     public async ValueTask<ScanAnswer> ScanAsync(ScanQuery query, CancellationToken cancellationToken) =>
@@ -36,7 +36,7 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
         var map = replicas.View.Map!;
         var range = map.Find(query.Route.Range) ?? throw new NodeException(Ownership.Unknown(map, query.Route));
         var keys = KeysOf(query).Within(range);
-        var deadline = time.Now + patience;
+        var deadline = time.Now + timeLimit;
         using var barrier = replicas.View.Find(range.Group) is { View.IsLeader: true } leader
             ? transactions.HoldBackWriters(leader, range.Keyspace, keys) : null;
         while (time.Now < deadline)

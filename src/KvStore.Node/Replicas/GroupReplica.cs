@@ -76,7 +76,7 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
 
     /// <summary>
     /// Describes a corrupt record that a reader has found, or is null. The replica still votes and applies entries, but
-    /// gives up its leadership (<see cref="MemberDuties"/>) and is rebuilt (<see cref="DamagedReplicas"/>).
+    /// gives up its leadership (<see cref="MembershipTasks"/>) and is rebuilt (<see cref="CorruptReplicas"/>).
     /// </summary>
     public string? Corruption { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
@@ -197,10 +197,10 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// Stops the replica if its store has failed. One corrupt record only sets <see cref="Corruption"/>, because the
     /// group may need this replica for its quorum, and every read checks its record anyway. Thread-safe.
     /// </summary>
-    public void ReportDamage(RecordDamagedException damage)
+    public void ReportCorruption(RecordCorruptException corruption)
     {
-        if (damage.IsConfined) Corruption = damage.Message;
-        else Loop.Post(LoopInput.StoreDamaged(this, damage.Message));
+        if (corruption.IsConfined) Corruption = corruption.Message;
+        else Loop.Post(LoopInput.StoreCorrupt(this, corruption.Message));
     }
 
     public NodeError NotLeaderError() =>

@@ -24,15 +24,15 @@ namespace KvStore.Node.Replicas;
 internal sealed class ReplicaFactory(
     NodeOptions options, NodeServices services, DataDirectory directory, Wal wal, ReplicaRegistry registry,
     ReplicaWorkers workers, NodeMembership membership, ReplicaRemoval removal, OutdatedReplicas outdated,
-    BackgroundWorker background, DiskRoom room, SeededRandom random, ILogger logger)
+    BackgroundWorker background, DiskSpaceGuard room, SeededRandom random, ILogger logger)
 {
     /// <summary>Registers a replica that was found on disk. Call it before the workers start.</summary>
     public void AddRecovered(RecoveredReplica recovered)
     {
-        if (recovered.Damage is { } corruption)
+        if (recovered.Corruption is { } cause)
         {
-            NodeLog.ReplicaStopped(logger, recovered.Group, recovered.Id, corruption);
-            AddCorrupt(recovered.Group, recovered.Id, corruption);
+            NodeLog.ReplicaStopped(logger, recovered.Group, recovered.Id, cause);
+            AddCorrupt(recovered.Group, recovered.Id, cause);
             return;
         }
         var (group, store, state) = (recovered.Group, recovered.Store!, recovered.State!);
@@ -41,7 +41,7 @@ internal sealed class ReplicaFactory(
         {
             machine = new GroupStateMachine(group, store, state);
         }
-        catch (RecordDamagedException damage) when (damage.IsRepairedByReopening)
+        catch (RecordCorruptException corruption) when (corruption.IsRepairedByReopening)
         {
             // The search for keys with a lease or a TTL is the first operation that reads the index pages, so it may
             // find them corrupt.
@@ -89,7 +89,7 @@ internal sealed class ReplicaFactory(
         !own.Joins && outdated.Last != ReplicaId.None && own.Id > outdated.Last
         && own.Id < registry.View.Find(GroupId.Meta)?.Id;
 
-    /// <summary>The tombstone makes <see cref="DamagedReplicas"/> request a replica with a new id.</summary>
+    /// <summary>The tombstone makes <see cref="CorruptReplicas"/> request a replica with a new id.</summary>
     private void Abandon(GroupId group, ReplicaId id)
     {
         directory.Removed.Add(group, id);

@@ -70,7 +70,7 @@ internal sealed class Scrubber : NodeWorker
 
     public ScrubStatus Status => _status;
 
-    public override bool GivesWay => true;
+    public override bool IsLowPriority => true;
 
     private long UnixTime => _services.WallClock().ToUnixTimeSeconds();
 

@@ -22,7 +22,7 @@ internal static class ChunkChecksum
         if (chunk.State is { } state) Add(ref crc, state.ToByteArray());
         foreach (var record in chunk.Records)
         {
-            Add(ref crc, record.Stay);
+            Add(ref crc, record.Incarnation);
             Add(ref crc, record.Revision);
             Add(ref crc, record.Sub);
             Add(ref crc, (ulong)record.Record.Length);

@@ -14,7 +14,7 @@ internal sealed class IncomingSnapshot : IDisposable
     private readonly SnapshotInstall _install;
     private readonly long _bytesExpected;
     /// <summary>The position of the newest record of each range.</summary>
-    private readonly Dictionary<Stay, (ulong Revision, uint Sub)> _newest = [];
+    private readonly Dictionary<RangeIncarnation, (ulong Revision, uint Sub)> _newest = [];
     private long _bytes;
     private MonotonicTime _loggedAt;
 
@@ -56,10 +56,11 @@ internal sealed class IncomingSnapshot : IDisposable
         }
         foreach (var record in chunk.Records)
         {
-            var id = new RecordId(new Stay(record.Stay), new Revision(record.Revision), record.Sub);
-            var range = _install.Store.FindRange(id.Stay)
+            var id = new RecordId(new RangeIncarnation(record.Incarnation), new Revision(record.Revision), record.Sub);
+            var range = _install.Store.FindRange(id.Incarnation)
                 ?? throw new InvalidDataException(
-                    $"a snapshot record belongs to range incarnation {record.Stay}, which the snapshot's state does "
+                    $"a snapshot record belongs to range incarnation {record.Incarnation}, which the snapshot's "
+                    + "state does "
                     + "not list");
             CheckOrder(record);
             range.Restore(id, record.Record.Span);
@@ -90,12 +91,13 @@ internal sealed class IncomingSnapshot : IDisposable
     /// </summary>
     public GroupStore Commit()
     {
-        var stays = State.Ranges.Select(range => new Stay(range.Stay)).ToHashSet();
-        foreach (var dropped in _install.Store.Ranges.Where(range => !stays.Contains(range.Stay)).ToList())
-            _install.Store.DropRange(dropped.Stay);
+        var incarnations = State.Ranges.Select(range => new RangeIncarnation(range.Incarnation)).ToHashSet();
+        foreach (var dropped in _install.Store.Ranges.Where(range => !incarnations.Contains(range.Incarnation))
+            .ToList())
+            _install.Store.DropRange(dropped.Incarnation);
         foreach (var range in State.Ranges)
         {
-            var store = _install.Store.FindRange(new Stay(range.Stay))!;
+            var store = _install.Store.FindRange(new RangeIncarnation(range.Incarnation))!;
             store.Publish(new Revision(range.Revision));
             store.Compact(new Revision(range.CompactRevision));
         }
@@ -108,22 +110,23 @@ internal sealed class IncomingSnapshot : IDisposable
     /// </summary>
     private void CheckOrder(SnapshotRecord record)
     {
-        var (stay, position) = (new Stay(record.Stay), (record.Revision, record.Sub));
-        if (_newest.TryGetValue(stay, out var previous) && position.CompareTo(previous) <= 0)
+        var (incarnation, position) = (new RangeIncarnation(record.Incarnation), (record.Revision, record.Sub));
+        if (_newest.TryGetValue(incarnation, out var previous) && position.CompareTo(previous) <= 0)
             throw new InvalidDataException(
                 $"the snapshot's records are out of order: record {record.Sub} of revision {record.Revision} follows "
                 + $"record {previous.Sub} of revision {previous.Revision}");
-        _newest[stay] = position;
+        _newest[incarnation] = position;
     }
 
     /// <summary>Runs before the old store is closed, while the snapshot can still be refused.</summary>
     private void CheckRevisions()
     {
-        if (State.Ranges.DistinctBy(range => range.Stay).Count() != State.Ranges.Count)
+        if (State.Ranges.DistinctBy(range => range.Incarnation).Count() != State.Ranges.Count)
             throw new InvalidDataException("the snapshot's state lists a range twice");
         foreach (var range in State.Ranges)
         {
-            var needed = Math.Max(range.CompactRevision, _newest.GetValueOrDefault(new Stay(range.Stay)).Revision);
+            var needed = Math.Max(range.CompactRevision,
+                _newest.GetValueOrDefault(new RangeIncarnation(range.Incarnation)).Revision);
             if (needed > range.Revision)
                 throw new InvalidDataException(
                     $"the snapshot's state ends a range at revision {range.Revision}, but its records or its compacted "
@@ -134,9 +137,9 @@ internal sealed class IncomingSnapshot : IDisposable
     private void CreateRanges()
     {
         foreach (var range in State.Ranges)
-            if (_install.Store.FindRange(new Stay(range.Stay)) is null)
+            if (_install.Store.FindRange(new RangeIncarnation(range.Incarnation)) is null)
                 _install.Store.CreateRange(
-                    RangeDescription.New(new Stay(range.Stay)) with
+                    RangeDescription.New(new RangeIncarnation(range.Incarnation)) with
                     {
                         CompactRevision = new Revision(range.CompactRevision),
                     });

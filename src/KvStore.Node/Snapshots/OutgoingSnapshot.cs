@@ -11,9 +11,9 @@ namespace KvStore.Node.Snapshots;
 
 /// <summary>
 /// A Raft snapshot that is being sent to a follower in chunks. It consists of the records of pinned range snapshots and
-/// the state at one applied index. A <see cref="FlightWindow"/> limits the chunks in flight. The follower acknowledges
-/// with the number of the next chunk that it expects, and lost chunks are sent again. If sending a part took a long
-/// time, the writes made meanwhile follow in another part, so that the log need not retain them.
+/// the state at one applied index. A <see cref="TransferWindow"/> limits the chunks in flight. The follower
+/// acknowledges with the number of the next chunk that it expects, and lost chunks are sent again. If sending a part
+/// took a long time, the writes made meanwhile follow in another part, so that the log need not retain them.
 /// </summary>
 internal sealed class OutgoingSnapshot : IDisposable
 {
@@ -31,8 +31,8 @@ internal sealed class OutgoingSnapshot : IDisposable
     private readonly GroupReplica _replica;
     private IReadOnlyList<RangeSnapshot> _ranges;
     private IEnumerator<(RecordId Id, byte[] Record)> _records;
-    private readonly FlightWindow _window = new(ChunksUnderWayMin);
-    private readonly Queue<(SnapshotChunk Chunk, Flight Flight, MonotonicTime At)> _underWay = new();
+    private readonly TransferWindow _window = new(ChunksUnderWayMin);
+    private readonly Queue<(SnapshotChunk Chunk, InFlightPiece Flight, MonotonicTime At)> _underWay = new();
     /// <summary>The unacknowledged chunks that follow those in <see cref="_underWay"/>.</summary>
     private Queue<SnapshotChunk> _presumedLost = new();
     private readonly long _bytes;
@@ -101,7 +101,7 @@ internal sealed class OutgoingSnapshot : IDisposable
     }
 
     /// <exception cref="SnapshotEndedException">The pin on the ranges' history has ended.</exception>
-    public void SendMore(ITransport transport, CopyPace pace, MonotonicTime now)
+    public void SendMore(ITransport transport, CopyRateLimiter pace, MonotonicTime now)
     {
         while (HasMoreToSend)
         {
@@ -171,7 +171,7 @@ internal sealed class OutgoingSnapshot : IDisposable
             chunk.Records.Add(
                 new SnapshotRecord
                 {
-                    Stay = id.Stay.Value, Revision = id.Revision.Value, Sub = id.Sub,
+                    Incarnation = id.Incarnation.Value, Revision = id.Revision.Value, Sub = id.Sub,
                     Record = UnsafeByteOperations.UnsafeWrap(record),
                 });
             bytes += record.Length + 32;

@@ -48,7 +48,7 @@ internal sealed class SnapshotReceiver
     private readonly ITimeSource _time;
     private readonly MaintenanceQueue _maintenance;
     private readonly Func<ReplicaApplier, SnapshotInstall> _beginInstall;
-    private readonly DiskRoom _room;
+    private readonly DiskSpaceGuard _room;
     private readonly ILogger _logger;
     private readonly SortedDictionary<GroupId, (IncomingSnapshot Stream, GroupReplica Replica)> _streams = [];
     /// <summary>
@@ -56,7 +56,7 @@ internal sealed class SnapshotReceiver
     /// </summary>
     private readonly Dictionary<GroupId, ulong> _waiting = [];
 
-    private enum Verdict { Taken, Refused, Held }
+    private enum ChunkOutcome { Taken, Refused, Held }
 
     /// <summary>Called when a group's old store is no longer in use.</summary>
     public Action<GroupId>? Replaced { get; init; }
@@ -64,7 +64,8 @@ internal sealed class SnapshotReceiver
     public required MemoryPressure Memory { get; init; }
 
     public SnapshotReceiver(BackgroundWorker background, ITransport transport, ITimeSource time,
-        MaintenanceQueue maintenance, Func<ReplicaApplier, SnapshotInstall> beginInstall, DiskRoom room, ILogger logger)
+        MaintenanceQueue maintenance, Func<ReplicaApplier, SnapshotInstall> beginInstall, DiskSpaceGuard room,
+        ILogger logger)
     {
         (_background, _transport, _time, _maintenance, _beginInstall, _room, _logger) = (background, transport, time,
             maintenance, beginInstall, room, logger);
@@ -100,20 +101,21 @@ internal sealed class SnapshotReceiver
             {
                 // The leader may not know that the snapshot was installed, because the acknowledgement was lost or this
                 // node restarted. It must be told here, because without writes it has no newer state to send.
-                Acknowledge(chunk, from, chunk.Number, IsHeld(chunk, applier) ? Verdict.Held : Verdict.Refused);
+                Acknowledge(chunk, from, chunk.Number, IsHeld(chunk, applier)
+                    ? ChunkOutcome.Held : ChunkOutcome.Refused);
                 return;
             }
         }
         if (applier.Replica.Applied >= stream.Index)
         {
             Drop(stream, applier.Replica);
-            Acknowledge(chunk, from, stream.Expected, Verdict.Held);
+            Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Held);
             return;
         }
         if (!HasRoom(group, stream.BytesLeft))
         {
             Drop(stream, applier.Replica);
-            Acknowledge(chunk, from, stream.Expected, Verdict.Refused);
+            Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Refused);
             return;
         }
         try
@@ -122,13 +124,13 @@ internal sealed class SnapshotReceiver
             applier.Replica.Receiving = stream.Progress;
             if (stream.IsLogDue(_time.Now)) NodeLog.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
             if (isWhole) Install(stream, applier);
-            else Acknowledge(chunk, from, stream.Expected, Verdict.Taken);
+            else Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Taken);
         }
-        catch (Exception refused) when (refused is InvalidDataException or RecordDamagedException)
+        catch (Exception refused) when (refused is InvalidDataException or RecordCorruptException)
         {
             NodeLog.SnapshotRefused(_logger, group, refused.Message);
             Drop(stream, applier.Replica);
-            Acknowledge(chunk, from, stream.Expected, Verdict.Refused);
+            Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Refused);
         }
     }
 
@@ -190,7 +192,7 @@ internal sealed class SnapshotReceiver
             if (detached.Replica.StoppedReason is not null || detached.Machine.Applied >= stream.Index)
             {
                 // In the meantime, the replica has stopped, or has caught up with the snapshot from the log.
-                _background.Post(() => End(stream, detached, Verdict.Refused));
+                _background.Post(() => End(stream, detached, ChunkOutcome.Refused));
                 return;
             }
             detached.Detach();
@@ -217,7 +219,7 @@ internal sealed class SnapshotReceiver
             detached.Replica.Loop.Post(LoopInput.SnapshotInstalled(detached.Replica, installed));
         }));
         NodeLog.SnapshotInstalled(_logger, applier.Replica.Group, stream.Index);
-        End(stream, applier, Verdict.Taken);
+        End(stream, applier, ChunkOutcome.Taken);
     }
 
     /// <summary>
@@ -228,7 +230,7 @@ internal sealed class SnapshotReceiver
         if (_streams.TryGetValue(group, out var arriving)) Drop(arriving.Stream, arriving.Replica);
     }
 
-    private void End(IncomingSnapshot stream, ReplicaApplier applier, Verdict verdict)
+    private void End(IncomingSnapshot stream, ReplicaApplier applier, ChunkOutcome verdict)
     {
         Drop(stream, applier.Replica);
         Acknowledge(stream.LastChunk, stream.Node, stream.Expected, verdict);
@@ -244,13 +246,13 @@ internal sealed class SnapshotReceiver
         stream.Dispose();
     }
 
-    private void Acknowledge(SnapshotChunk chunk, NodeId to, ulong wanted, Verdict verdict)
+    private void Acknowledge(SnapshotChunk chunk, NodeId to, ulong wanted, ChunkOutcome verdict)
     {
         var frame = new PeerFrame();
         frame.Acknowledgements.Add(new SnapshotAcknowledgement
         {
             GroupId = chunk.GroupId, From = chunk.To, To = chunk.From, StreamId = chunk.StreamId, Number = wanted,
-            Failed = verdict != Verdict.Taken, Held = verdict == Verdict.Held,
+            Failed = verdict != ChunkOutcome.Taken, Held = verdict == ChunkOutcome.Held,
             TakesMore = true,
         });
         _transport.Send(to, frame);

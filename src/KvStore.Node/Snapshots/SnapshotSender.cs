@@ -46,7 +46,7 @@ internal sealed class SnapshotSender
     private readonly BackgroundWorker _background;
     private readonly ITransport _transport;
     private readonly ITimeSource _time;
-    private readonly CopyPace _pace;
+    private readonly CopyRateLimiter _pace;
     private readonly RoundTrips _roundTrips;
     private readonly SeededRandom _random;
     private readonly ILogger _logger;
@@ -62,7 +62,7 @@ internal sealed class SnapshotSender
         public (GroupId, ReplicaId) Key => (Applier.Replica.Group, To);
     }
 
-    public SnapshotSender(BackgroundWorker background, ITransport transport, ITimeSource time, CopyPace pace,
+    public SnapshotSender(BackgroundWorker background, ITransport transport, ITimeSource time, CopyRateLimiter pace,
         RoundTrips roundTrips, SeededRandom random, ILogger logger)
     {
         (_background, _transport, _time, _pace, _random, _logger) = (background, transport, time, pace, random, logger);
@@ -125,7 +125,8 @@ internal sealed class SnapshotSender
         var state = pinned.CaptureState();
         var bytes = pinned.Store.Ranges.Sum(range => range.RecordBytes);
         var ranges =
-            pinned.Store.Ranges.OrderBy(range => range.Stay).Select(range => range.Snapshot(null, SnapshotHistory.All))
+            pinned.Store.Ranges.OrderBy(range => range.Incarnation).Select(range =>
+                range.Snapshot(null, SnapshotHistory.All))
                 .ToArray();
         _background.Post(
             () => Begin(pinned,
@@ -171,11 +172,11 @@ internal sealed class SnapshotSender
         {
             End(key, SnapshotOutcome.Failed, ended.Message);
         }
-        catch (RecordDamagedException damage)
+        catch (RecordCorruptException corruption)
         {
             var replica = _streams[key].Applier.Replica;
-            End(key, SnapshotOutcome.Failed, damage.Message);
-            replica.ReportDamage(damage);
+            End(key, SnapshotOutcome.Failed, corruption.Message);
+            replica.ReportCorruption(corruption);
             _pausedUntil[replica.Group] = _time.Now + PauseAfterCorruption;
         }
     }
@@ -189,12 +190,12 @@ internal sealed class SnapshotSender
         {
             if (pinned.Replica.StoppedReason is not null) return;
             var state = pinned.CaptureState();
-            var earlier = stream.Ranges.ToDictionary(range => range.Description.Stay);
+            var earlier = stream.Ranges.ToDictionary(range => range.Description.Incarnation);
             var parts = new List<(RangeSnapshot, IEnumerable<(RecordId, byte[])>)>();
             var isWhole = true;
-            foreach (var range in pinned.Store.Ranges.OrderBy(range => range.Stay))
+            foreach (var range in pinned.Store.Ranges.OrderBy(range => range.Incarnation))
             {
-                if (!earlier.TryGetValue(range.Stay, out var before))
+                if (!earlier.TryGetValue(range.Incarnation, out var before))
                 {
                     var all = range.Snapshot(null, SnapshotHistory.All);
                     parts.Add((all, all.Records(Revision.Zero)));
@@ -228,16 +229,16 @@ internal sealed class SnapshotSender
         foreach (var (key, (stream, applier)) in _streams.ToArray())
         {
             // Resending a large chunk that is merely slow would fill the link and delay the heartbeats.
-            var patience = _roundTrips.Stretch(SendAgainAfter) * (1 + (stream.AwaitedBytes >> 20));
+            var timeLimit = _roundTrips.Stretch(SendAgainAfter) * (1 + (stream.AwaitedBytes >> 20));
             if (applier.Replica.StoppedReason is not null) End(key, SnapshotOutcome.Failed, "this replica has stopped");
             else if (now - stream.LastProgress >= FailAfter)
                 End(key, SnapshotOutcome.Failed, $"the follower has not answered for {FailAfter.TotalMinutes} minutes");
             else if (now - stream.LastProgress >= StalledAfter && !_waiting.TrueForAll(HasMemoryFor))
                 End(key, SnapshotOutcome.Failed, "the follower does not answer, and another snapshot needs the memory");
-            else if (now - stream.LastProgress >= patience && now - stream.LastSent >= patience) stream.PresumeLoss();
+            else if (now - stream.LastProgress >= timeLimit && now - stream.LastSent >= timeLimit) stream.PresumeLoss();
         }
         BeginWaiting(now);
-        if (SendInTurns()) return _pace.Next;
+        if (SendRoundRobin()) return _pace.Next;
         return _streams.Count + _waiting.Count == 0 ? null : now + SendAgainAfter;
     }
 
@@ -245,7 +246,7 @@ internal sealed class SnapshotSender
     /// Sends chunks, starting with the stream that has waited longest. Returns true if the rate limit keeps any stream
     /// waiting.
     /// </summary>
-    private bool SendInTurns()
+    private bool SendRoundRobin()
     {
         foreach (var (key, (stream, _)) in _streams.OrderBy(each => each.Value.Stream.LastSent.Nanoseconds).ToArray())
             SendMore(key, stream);

@@ -77,11 +77,11 @@ internal static class ClusterSeparation
             return cluster == Convert.ToHexStringLower(directory.Identity.ClusterId.Span)
                 ? [.. lines.Skip(1).Select(Parse)] : [];
         }
-        catch (Exception damage) when (damage is InvalidDataException or FormatException or OverflowException)
+        catch (Exception corruption) when (corruption is InvalidDataException or FormatException or OverflowException)
         {
             throw new NodeStartException(
-                $"{path} is corrupted ({damage.Message}): start this node with an empty data directory, then run "
-                + "kvctl node replace", damage);
+                $"{path} is corrupted ({corruption.Message}): start this node with an empty data directory, then run "
+                + "kvctl node replace", corruption);
         }
     }
 
@@ -90,7 +90,7 @@ internal static class ClusterSeparation
         if (line is not [var node, var client, var peer, var copyClient, var copyPeer])
             throw new InvalidDataException("expected a node id and four addresses");
         var id = new NodeId(ulong.Parse(node, CultureInfo.InvariantCulture));
-        return new Relocation(new Founder(id, client, peer), new Founder(id, copyClient, copyPeer));
+        return new Relocation(new InitialNode(id, client, peer), new InitialNode(id, copyClient, copyPeer));
     }
 
     private static NodeStartException Refusal(DataDirectory directory, string reason) =>

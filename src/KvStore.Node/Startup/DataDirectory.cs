@@ -24,11 +24,11 @@ internal sealed class DataDirectory : IDisposable
     public Tombstones Removed { get; }
 
     /// <summary>Whether the node is an initial member that still has its original replica of the meta group.</summary>
-    public bool IsAsFounded =>
+    public bool HasInitialMetaReplica =>
         Identity.Admission == AdmissionState.InitialMember && !Removed.HasAny(GroupId.Meta);
 
     /// <exception cref="NodeStartException">The directory is in use or belongs to another node.
-    /// <see cref="FirstStart"/> checks whether it belongs to another cluster.</exception>
+    /// <see cref="BootstrapSettingsCheck"/> checks whether it belongs to another cluster.</exception>
     /// <exception cref="IOException">The directory cannot be created, read or written.</exception>
     public static DataDirectory Open(NodeOptions options, IFileSystem fileSystem, SeededRandom random)
     {
@@ -36,7 +36,8 @@ internal sealed class DataDirectory : IDisposable
         var held = Hold(path, fileSystem);
         try
         {
-            if (fileSystem.DirectoryExists($"{path}/{DoomedName}")) fileSystem.DeleteDirectory($"{path}/{DoomedName}");
+            if (fileSystem.DirectoryExists($"{path}/{TrashDirectoryName}"))
+                fileSystem.DeleteDirectory($"{path}/{TrashDirectoryName}");
             return new DataDirectory(fileSystem, path, held, OpenIdentity(options, fileSystem, random));
         }
         catch
@@ -172,7 +173,7 @@ internal sealed class DataDirectory : IDisposable
                 && ulong.TryParse(word, CultureInfo.InvariantCulture, out var id)
                 ? new ReplicaId(id) : ReplicaId.None;
         }
-        catch (Exception damage) when (damage is InvalidDataException or IOException)
+        catch (Exception corruption) when (corruption is InvalidDataException or IOException)
         {
             return ReplicaId.None;
         }
@@ -186,14 +187,14 @@ internal sealed class DataDirectory : IDisposable
     /// </summary>
     public void Delete(GroupId group)
     {
-        var doomed = $"{Path}/{DoomedName}";
+        var doomed = $"{Path}/{TrashDirectoryName}";
         _fileSystem.Rename(Group(group), doomed);
         _fileSystem.SyncDirectory($"{Path}/groups");
         _fileSystem.SyncDirectory(Path);
         _fileSystem.DeleteDirectory(doomed);
     }
 
-    private const string DoomedName = "removed";
+    private const string TrashDirectoryName = "removed";
 
     public void Dispose() => _lock.Dispose();
 }

@@ -17,7 +17,7 @@ internal static class LoggedMaps
     /// <returns>An empty list if the node has no map.</returns>
     public static IReadOnlyList<ClusterMap> Read(IReadOnlyList<RecoveredReplica> recovered)
     {
-        if (FirstStart.FindMap(recovered) is not { } stored) return [];
+        if (BootstrapSettingsCheck.FindMap(recovered) is not { } stored) return [];
         var meta = recovered.First(replica => replica.Group == GroupId.Meta);
         List<ClusterMap> maps = [stored];
         if (meta.LogIsDiscarded) return maps;

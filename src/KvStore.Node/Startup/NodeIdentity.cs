@@ -56,12 +56,13 @@ public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, R
                 Admission = admission, LostReplica = lost,
             };
         }
-        catch (Exception damage) when (damage is InvalidDataException or FormatException or KeyNotFoundException
+        catch (Exception corruption) when (corruption is InvalidDataException or FormatException or KeyNotFoundException
             or IndexOutOfRangeException or OverflowException or ArgumentException)
         {
             throw new NodeStartException(
-                $"{path} is corrupted ({damage.Message}): start this node with an empty data directory, then run kvctl "
-                + "node replace", damage);
+                $"{path} is corrupted ({corruption.Message}): start this node with an empty data directory, "
+                + "then run kvctl "
+                + "node replace", corruption);
         }
     }
 

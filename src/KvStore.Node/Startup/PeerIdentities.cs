@@ -43,12 +43,13 @@ public sealed class PeerIdentities
                 _known.Add(new NodeId(Number(line[0])),
                     new Peer(Convert.FromHexString(line[1]), new ReplicaId(line.Length > 2 ? Number(line[2]) : 0)));
         }
-        catch (Exception damage) when (damage is InvalidDataException or FormatException or IndexOutOfRangeException
+        catch (Exception corruption) when (
+            corruption is InvalidDataException or FormatException or IndexOutOfRangeException
             or OverflowException or ArgumentException)
         {
             throw new NodeStartException(
-                $"{path} is corrupted ({damage.Message}): delete the file, but only if no node of this cluster was "
-                + "ever wiped", damage);
+                $"{path} is corrupted ({corruption.Message}): delete the file, but only if no node of this cluster was "
+                + "ever wiped", corruption);
         }
     }
 

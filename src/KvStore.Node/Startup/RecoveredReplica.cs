@@ -6,11 +6,11 @@ using KvStore.Storage.Wal;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// The state of one replica, as recovered from its group's directory and the WAL. If <see cref="Damage"/> is set, the
-/// store is unusable, the store and state are null, and only this replica is stopped.
+/// The state of one replica, as recovered from its group's directory and the WAL. If <see cref="Corruption"/> is set,
+/// the store is unusable, the store and state are null, and only this replica is stopped.
 /// </summary>
 internal sealed record RecoveredReplica(GroupId Group, GroupStore? Store, GroupState? State, WalGroupRecovery Log,
-    string? Damage)
+    string? Corruption)
 {
     /// <summary>
     /// Whether the log must be discarded, because it ends before the state of an installed Raft snapshot or contradicts

@@ -30,7 +30,7 @@ internal static class Recovery
         ReportProgress(loaded);
         // Recover the meta group first, because its map determines how many replicas share the record memory.
         var recovered = RecoverAll(found.Where(log => log.Group == GroupId.Meta));
-        var map = FirstStart.FindMap(recovered);
+        var map = BootstrapSettingsCheck.FindMap(recovered);
         services.RecordStores.ShareAmong(map is null ? options.DataGroups : NodeBudgets.SharesOf(options.Id, map));
         recovered.AddRange(RecoverAll(found.Where(log => log.Group != GroupId.Meta)));
         foreach (var log in logs.Values.Where(log => log.IsUsed).OrderBy(log => log.Group))
@@ -42,13 +42,14 @@ internal static class Recovery
         return
         [
             .. recovered.Where(replica => !replica.IsRemoved).Select(
-                replica => replica.Damage is null || replica.Id != ReplicaId.None ? replica
+                replica => replica.Corruption is null || replica.Id != ReplicaId.None ? replica
                     : replica with { Id = FoundingReplica(Described(replica.Group), directory.Identity.Node) }),
         ];
 
-        // Without a map, FirstStart verifies that the initial members are the same as at the first start.
+        // Without a map, BootstrapSettingsCheck verifies that the initial members are the same as at the first start.
         GroupDescriptor? Described(GroupId group) =>
-            group == GroupId.Meta && directory.IsAsFounded ? FirstMap.MetaGroup(options.Founders) : map?.Find(group);
+            group == GroupId.Meta && directory.HasInitialMetaReplica
+                ? InitialClusterMap.MetaGroup(options.Founders) : map?.Find(group);
 
         List<RecoveredReplica> RecoverAll(IEnumerable<WalGroupRecovery> some)
         {
@@ -98,9 +99,9 @@ internal static class Recovery
         {
             store = GroupStore.Open(services.FileSystem, path, services.RecordStoresOf(log.Group), logger);
         }
-        catch (IOException damage)
+        catch (IOException corruption)
         {
-            return Damaged(directory, log, damage.Message);
+            return Corrupt(directory, log, corruption.Message);
         }
         if (store.RecoveredState is { } bytes)
         {
@@ -111,14 +112,14 @@ internal static class Recovery
         }
         store.Dispose();
         if (log.IsUsed)
-            return Damaged(directory, log, $"{path} contains no checkpoint, although the replica has a log");
+            return Corrupt(directory, log, $"{path} contains no checkpoint, although the replica has a log");
         // The node crashed before the first checkpoint of a new replica. The replica has never voted or stored
         // anything, so it is created again.
         services.FileSystem.DeleteDirectory(path);
         return null;
     }
 
-    private static RecoveredReplica Damaged(DataDirectory directory, WalGroupRecovery log, string what)
+    private static RecoveredReplica Corrupt(DataDirectory directory, WalGroupRecovery log, string what)
     {
         var id = directory.NameOf(log.Group);
         return new(log.Group, null, null, log, what) { Id = id, IsRemoved = directory.Removed.Has(id) };
@@ -127,15 +128,15 @@ internal static class Recovery
     private static RecoveredReplica Check(string path, GroupStore store, GroupState state, WalGroupRecovery log)
     {
         var applied = new LogIndex(state.AppliedIndex);
-        if (state.GroupId != log.Group.Value) return Damaged($"{path} contains the data of group {state.GroupId}");
+        if (state.GroupId != log.Group.Value) return Corrupt($"{path} contains the data of group {state.GroupId}");
         if (applied > LogIndex.None && log.HardState.Term == Term.None)
-            return Damaged(
+            return Corrupt(
                 $"{path} has applied entry {applied}, but the WAL has no term for group {log.Group}: the replica's "
                 + "votes are lost");
         if (applied < log.CompactedIndex)
         {
             // The replica had stopped, and the WAL discarded its entries because they would have filled the disk.
-            return Damaged(
+            return Corrupt(
                 $"{path} has applied entry {applied}, but the entries from there up to {log.CompactedIndex} are no "
                 + "longer in the WAL");
         }
@@ -144,11 +145,11 @@ internal static class Recovery
         if (fits || (applied == LogIndex.None && log.CompactedIndex == LogIndex.None))
             return new RecoveredReplica(log.Group, store, state, log, null);
         if (state.Installed) return new RecoveredReplica(log.Group, store, state, log, null) { LogIsDiscarded = true };
-        return Damaged(
+        return Corrupt(
             $"{path} has applied entry {applied} of term {state.AppliedTerm}, which is not in the WAL (the log ends at "
             + $"entry {log.Last})");
 
-        RecoveredReplica Damaged(string what)
+        RecoveredReplica Corrupt(string what)
         {
             store.Dispose();
             return new RecoveredReplica(log.Group, null, null, log, what) { Id = new ReplicaId(state.ReplicaId) };

@@ -3,7 +3,7 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Startup;
 
 /// <summary>A node of a separated copy, with its addresses in the original cluster and in the copy.</summary>
-internal sealed record Relocation(Founder Original, Founder Copy)
+internal sealed record Relocation(InitialNode Original, InitialNode Copy)
 {
     /// <summary>
     /// Replaces the addresses of the original cluster, which the copied map holds until the node updates them, so that

@@ -28,7 +28,7 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
 
     private bool IsFounder => directory.Identity.Admission == AdmissionState.InitialMember;
 
-    private IEnumerable<Founder> Configured =>
+    private IEnumerable<InitialNode> Configured =>
         options.Founders.Count == 0 && options.Own is { } own ? [own] : options.Founders;
 
     private Hashes Current => new(Hash(options.Token),
@@ -64,14 +64,14 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
 
     private Token Compare(Hashes? stored)
     {
-        var mapped = map?.Nodes.Select(node => new Founder(node.Id, node.ClientAddress, node.PeerAddress)).ToList();
+        var mapped = map?.Nodes.Select(node => new InitialNode(node.Id, node.ClientAddress, node.PeerAddress)).ToList();
         if (GivesClusterId(options.Founders) || (mapped is not null && GivesClusterId(mapped))) return Token.Same;
         if (stored is not null) return stored.Token == Current.Token ? Token.Same : Token.Changed;
         // A map that cannot change still has the first addresses.
         return IsFounder && map is { ClusterVersion: < ClusterVersions.ChangingMap } ? Token.Changed : Token.Unknown;
     }
 
-    private bool GivesClusterId(IReadOnlyList<Founder> founders) =>
+    private bool GivesClusterId(IReadOnlyList<InitialNode> founders) =>
         ClusterId.Compute(options.Token, founders).Span.SequenceEqual(directory.Identity.ClusterId.Span);
 
     private NodeStartException Refusal() => new(
@@ -89,10 +89,11 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
                 ? new Hashes(token, addresses)
                 : throw new InvalidDataException("expected the lines 'token' and 'addresses'");
         }
-        catch (InvalidDataException damage)
+        catch (InvalidDataException corruption)
         {
             throw new NodeStartException(
-                $"{path} is corrupted ({damage.Message}): delete it, and start the node with its usual Token", damage);
+                $"{path} is corrupted ({corruption.Message}): delete it, and start the node with its usual Token",
+                corruption);
         }
     }
 

@@ -29,12 +29,14 @@ internal sealed class Tombstones
             foreach (var line in ChecksummedText.Decode(FirstLine, content))
                 _removed.Add(new ReplicaId(Number(line[0])), new GroupId(Number(line[1])));
         }
-        catch (Exception damage) when (damage is InvalidDataException or FormatException or IndexOutOfRangeException
+        catch (Exception corruption) when (
+            corruption is InvalidDataException or FormatException or IndexOutOfRangeException
             or OverflowException or ArgumentException)
         {
             throw new NodeStartException(
-                $"{path} is corrupted ({damage.Message}): start this node with an empty data directory, then run kvctl "
-                + "node replace", damage);
+                $"{path} is corrupted ({corruption.Message}): start this node with an empty data directory, "
+                + "then run kvctl "
+                + "node replace", corruption);
         }
     }
 

@@ -4,8 +4,8 @@ namespace KvStore.Node.Transactions;
 
 /// <summary>The keys whose write locks a read must wait for, and how long it may wait.</summary>
 /// <param name="Keys">Enumerated only if the group has write locks, and possibly more than once.</param>
-/// <param name="Patience">After this time the read fails with <see cref="NodeError.LockedKeys"/>.</param>
-public readonly record struct AwaitedKeys(IEnumerable<KeySpan> Keys, TimeSpan Patience)
+/// <param name="TimeLimit">After this time the read fails with <see cref="NodeError.LockedKeys"/>.</param>
+public readonly record struct AwaitedKeys(IEnumerable<KeySpan> Keys, TimeSpan TimeLimit)
 {
     /// <summary>For reads of history, which open transactions cannot change.</summary>
     public static AwaitedKeys None => new([], TimeSpan.Zero);

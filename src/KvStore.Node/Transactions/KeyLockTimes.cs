@@ -7,7 +7,7 @@ namespace KvStore.Node.Transactions;
 internal static class KeyLockTimes
 {
     /// <summary>How long an operation on a locked key may hold up the other operations of its batch.</summary>
-    public static readonly TimeSpan BatchPatience = TimeSpan.FromMilliseconds(50);
+    public static readonly TimeSpan BatchTimeout = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The age at which a prepared part asks its coordinator for the outcome.</summary>
     public static readonly TimeSpan AskAfter = TimeSpan.FromMilliseconds(200);

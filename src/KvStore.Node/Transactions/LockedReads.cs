@@ -48,7 +48,7 @@ internal sealed class LockedReads
         }
         if (locks is null) return null;
         var now = _time.Now;
-        var read = new LockedRead(locks, now, now + awaited.Patience);
+        var read = new LockedRead(locks, now, now + awaited.TimeLimit);
         var (holder, first) = locks[0];
         read.Waiter.Conflict = first.End is { } end
             ? LockConflict.Of(holder, new KeyBounds(first.Key, end)) : LockConflict.Of(holder, first.Key);

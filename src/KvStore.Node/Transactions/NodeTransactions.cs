@@ -104,10 +104,10 @@ internal sealed class NodeTransactions : ICallInterceptor
     /// <summary>Takes over responding to a batch in which a command was blocked by a key lock. Thread-safe.</summary>
     public void Park(GroupReplica replica, WriteBatch batch, CommandResult[] results) => _calls.Post(() =>
     {
-        var patience =
-            results.Length > 1 ? _calls.RoundTrips.Stretch(KeyLockTimes.BatchPatience) : _options.LeaderPatience;
+        var timeLimit =
+            results.Length > 1 ? _calls.RoundTrips.Stretch(KeyLockTimes.BatchTimeout) : _options.LeaderTimeout;
         if (_view().Map?.Find(batch.Commands.Route.Range) is not { } range) batch.Applied(results);
-        else QueueOf(replica).Add(new ParkedWrite(batch, range.Keyspace, results, _time.Now, patience));
+        else QueueOf(replica).Add(new ParkedWrite(batch, range.Keyspace, results, _time.Now, timeLimit));
     });
 
     /// <summary>Keeps new transactions from locking the keys for writing, until disposed. Thread-safe.</summary>

@@ -29,19 +29,19 @@ internal sealed class ParkedWrite : LockWaiter
     private KeyLocks? _locks;
 
     public ParkedWrite(WriteBatch batch, KeyspaceId keyspace, CommandResult[] results, MonotonicTime now,
-        TimeSpan patience) : base(now)
+        TimeSpan timeLimit) : base(now)
     {
         (_batch, _keyspace, _results) = (batch, keyspace, results);
         (_head, _commands) = Cut(batch.Commands.Bytes.Span);
         _pending = [.. Enumerable.Range(0, results.Length).Where(IsLocked)];
-        Patience = patience;
-        GivesUpAt = now + Patience;
+        TimeLimit = timeLimit;
+        GivesUpAt = now + TimeLimit;
     }
 
     /// <summary>The caller's batch.</summary>
     public WriteBatch Batch => _batch;
 
-    public TimeSpan Patience { get; }
+    public TimeSpan TimeLimit { get; }
 
     /// <summary>The time after which commands whose keys are still locked fail.</summary>
     public MonotonicTime GivesUpAt { get; }

@@ -31,7 +31,7 @@ internal static class PrepareWaits
     /// <summary>Returns the lock wait of a successful Prepare, which is zero if the result names none.</summary>
     public static CallStages Read(in CommandResult result, KeyspaceId keyspace)
     {
-        var waits = new PartEnumerator(result.Response, Tag);
+        var waits = new RepeatedFieldEnumerator(result.Response, Tag);
         if (!waits.MoveNext()) return default;
         var wait = PrepareWait.Parser.ParseFrom(waits.Current);
         return new CallStages

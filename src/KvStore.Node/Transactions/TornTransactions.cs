@@ -17,7 +17,7 @@ namespace KvStore.Node.Transactions;
 /// "Abort" may result from a lost Decide or a lost Finish, and "no such part" from a lost Prepare.
 /// </summary>
 /// <remarks>
-/// Every group records a recovery at the log index <see cref="ReconciliationAgenda.Round"/>. A recovered group gives
+/// Every group records a recovery at the log index <see cref="PendingReconciliation.Round"/>. A recovered group gives
 /// neither answer to a group that has not confirmed that record (<see cref="NodeTransactions"/>), so the receiver
 /// always knows of the recovery. Only the <c>GroupCalls</c> worker reports transactions.
 /// </remarks>

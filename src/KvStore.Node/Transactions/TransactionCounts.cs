@@ -22,11 +22,11 @@ internal sealed class TransactionCounts
     /// <summary>Prepares and plain writes that had to wait for a key lock.</summary>
     public long LockConflicts => Interlocked.Read(ref _lockConflicts);
 
-    public DurationCounts PrepareWaits { get; } = new();
+    public DurationHistogram PrepareWaits { get; } = new();
 
-    public DurationCounts WriteWaits { get; } = new();
+    public DurationHistogram WriteWaits { get; } = new();
 
-    public DurationCounts ReadWaits { get; } = new();
+    public DurationHistogram ReadWaits { get; } = new();
 
     public void CountCommit() => Interlocked.Increment(ref _commits);
 

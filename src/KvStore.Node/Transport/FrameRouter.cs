@@ -15,7 +15,7 @@ namespace KvStore.Node.Transport;
 /// <summary>Delivers each part of a received frame to the worker that handles it. Runs on transport threads.</summary>
 internal sealed class FrameRouter(
     PeerIdentities peers, NodeMembership membership, ReplicaRegistry registry, ReplicaWorkers workers,
-    DamagedReplicas damaged, GroupCalls calls, SnapshotSender sender, SnapshotReceiver receiver,
+    CorruptReplicas corrupt, GroupCalls calls, SnapshotSender sender, SnapshotReceiver receiver,
     BackgroundWorker background, RoundTripMeter roundTrips, ITimeSource time) : IFrameReceiver
 {
     public void Received(NodeId from, PeerFrame frame)
@@ -44,7 +44,7 @@ internal sealed class FrameRouter(
     private void MetaLeaderAddressed(ReplicaId addressee, NodeId leader)
     {
         if (membership.MetaLeaderAddressed(addressee) is { } outdated)
-            background.Post(() => damaged.MetaLeaderCalls(outdated, addressee, leader, time.Now));
+            background.Post(() => corrupt.MetaLeaderCalls(outdated, addressee, leader, time.Now));
     }
 
     private void PostToLoops(NodeId from, PeerFrame frame)

@@ -22,13 +22,13 @@ internal sealed class RoundTrips
     /// </summary>
     private const int OverlapMax = 200;
 
-    private volatile Measured _measured = new([], TimeSpan.Zero, TimeSpan.Zero);
+    private volatile RoundTripSummary _measured = new([], TimeSpan.Zero, TimeSpan.Zero);
 
     /// <summary>Sorted by node.</summary>
     public IReadOnlyList<PeerRoundTrip> Peers => _measured.Peers;
 
     /// <summary>Every sample since the node's start, by peer.</summary>
-    public ConcurrentDictionary<NodeId, DurationCounts> Samples { get; } = [];
+    public ConcurrentDictionary<NodeId, DurationHistogram> Samples { get; } = [];
 
     /// <summary>The round trip to the most distant peer, without queueing.</summary>
     public TimeSpan Distance => _measured.Distance;
@@ -48,9 +48,9 @@ internal sealed class RoundTrips
     public TimeSpan Stretch(TimeSpan timeout, int steps = 1) =>
         TimeSpan.FromTicks(Math.Max(timeout.Ticks, _measured.Greatest.Ticks * PerTimeout * steps));
 
-    public void Publish(IReadOnlyList<PeerRoundTrip> peers) => _measured = new Measured(peers,
+    public void Publish(IReadOnlyList<PeerRoundTrip> peers) => _measured = new RoundTripSummary(peers,
         peers.Select(peer => peer.Smoothed).DefaultIfEmpty().Max(),
         peers.Select(peer => peer.Least).DefaultIfEmpty().Max());
 
-    private sealed record Measured(IReadOnlyList<PeerRoundTrip> Peers, TimeSpan Greatest, TimeSpan Distance);
+    private sealed record RoundTripSummary(IReadOnlyList<PeerRoundTrip> Peers, TimeSpan Greatest, TimeSpan Distance);
 }

@@ -7,5 +7,5 @@ public interface IWatchSink
     /// Called when the watch has a batch. It is not called again until <see cref="Watch.TryTake"/> has returned false.
     /// It runs on a worker of the node, so it must return immediately and must not throw.
     /// </summary>
-    void HasNews(Watch watch);
+    void OnBatchAvailable(Watch watch);
 }

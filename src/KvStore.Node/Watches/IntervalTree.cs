@@ -32,16 +32,16 @@ internal sealed class IntervalTree<T> where T : class
 
     private static void Find(Node? node, ReadOnlySpan<byte> key, List<T> found)
     {
-        while (node is not null && EndsBehind(node.Farthest, key))
+        while (node is not null && EndsAfter(node.Farthest, key))
         {
             Find(node.Left, key, found);
             if (node.Start.Span.SequenceCompareTo(key) > 0) return;
-            if (EndsBehind(node.End, key)) found.Add(node.Item);
+            if (EndsAfter(node.End, key)) found.Add(node.Item);
             node = node.Right;
         }
     }
 
-    private static bool EndsBehind(ReadOnlyMemory<byte> end, ReadOnlySpan<byte> key) =>
+    private static bool EndsAfter(ReadOnlyMemory<byte> end, ReadOnlySpan<byte> key) =>
         KeyBounds.IsBefore(key, end.Span);
 
     private static int Compare(Node node, ReadOnlySpan<byte> start, ulong number)

@@ -102,7 +102,7 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
     /// <exception cref="CompactedException">The revisions that the watcher needs have been compacted.</exception>
     public void CatchUp(Watcher watcher, int pagesMax, MonotonicTime now)
     {
-        if (!watcher.Watch.HasRoomOrStarves())
+        if (!watcher.Watch.HasRoomOrMarkFull())
         {
             watcher.State = WatcherState.Starved;
             return;
@@ -130,13 +130,13 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
     {
         // The watcher stopped being live earlier in this page, and will read these events with its own cursor.
         if (watcher.State != WatcherState.Live) return;
-        if (!watcher.Watch.HasRoomOrStarves())
+        if (!watcher.Watch.HasRoomOrMarkFull())
         {
             Leave(watcher, _reader!.Cursor.Fork());
             watcher.State = WatcherState.Starved;
             return;
         }
-        watcher.LastTold = _now;
+        watcher.LastSentAt = _now;
         watcher.Watch.Add(batch);
     }
 

@@ -10,7 +10,7 @@ namespace KvStore.Node.Watches;
 /// </summary>
 public sealed class Watch
 {
-    private const int LooksUntakenMax = 2;
+    private const int StalledChecksMax = 2;
 
     private readonly Lock _lock = new();
     private readonly Queue<WatchBatch> _queue = new();
@@ -23,7 +23,7 @@ public sealed class Watch
     /// The number of calls of <see cref="TryDiscardStalled"/> that found a non-empty queue since the consumer last took
     /// a batch.
     /// </summary>
-    private int _looksUntaken;
+    private int _stalledChecks;
     /// <summary>Whether the sink has been notified and has not yet found the queue empty.</summary>
     private bool _told;
     /// <summary>Whether the worker has found the queue full and is waiting for room.</summary>
@@ -50,7 +50,7 @@ public sealed class Watch
     internal Watcher? Watcher { get; set; }
 
     /// <summary>
-    /// Called outside any lock when the queue has room again after <see cref="HasRoomOrStarves"/> returned false, and
+    /// Called outside any lock when the queue has room again after <see cref="HasRoomOrMarkFull"/> returned false, and
     /// when the consumer cancels.
     /// </summary>
     internal Action? Woken { get; set; }
@@ -87,7 +87,7 @@ public sealed class Watch
                 _told = false;
                 return false;
             }
-            (_taken, _looksUntaken) = (batch.Revision, 0);
+            (_taken, _stalledChecks) = (batch.Revision, 0);
             _bytes -= batch.Bytes;
             _budget.Release(batch.Bytes);
             hasRoom = _starved && _bytes <= _budget.BytesPerWatch / 2;
@@ -117,7 +117,7 @@ public sealed class Watch
     }
 
     /// <summary>Whether events may be added. If not, <see cref="Woken"/> is called when there is room again.</summary>
-    internal bool HasRoomOrStarves()
+    internal bool HasRoomOrMarkFull()
     {
         lock (_lock)
         {
@@ -149,7 +149,7 @@ public sealed class Watch
     {
         lock (_lock)
         {
-            if (_queue.Count == 0 || ++_looksUntaken <= LooksUntakenMax) return false;
+            if (_queue.Count == 0 || ++_stalledChecks <= StalledChecksMax) return false;
             _queue.Clear();
             _budget.Release(_bytes);
             (_bytes, _closed) = (0, true);
@@ -174,6 +174,6 @@ public sealed class Watch
             tell = !_told;
             _told = true;
         }
-        if (tell) _sink.HasNews(this);
+        if (tell) _sink.OnBatchAvailable(this);
     }
 }

@@ -15,9 +15,9 @@ namespace KvStore.Node.Watches;
 /// </summary>
 internal sealed class WatchHub : NodeWorker
 {
-    private const int FeedPagesATurn = 64;
-    private const int CatchUpStepsATurn = 4;
-    private const int CatchUpPagesAStep = 4;
+    private const int FeedPagesPerIteration = 64;
+    private const int CatchUpStepsPerIteration = 4;
+    private const int CatchUpPagesPerStep = 4;
     /// <summary>A node that is short of memory still admits this many watches, because locks need them.</summary>
     private const int WatchesMaxWhenShort = 1000;
     /// <summary>The memory of a live watch without events, including its part of a stream.</summary>
@@ -176,7 +176,7 @@ internal sealed class WatchHub : NodeWorker
             if (feed.Watchers.Count == 0) Drop(feed);
         }
         CatchUp(now);
-        TellProgress(now);
+        SendRequestedBookmarks(now);
         return isDone && _behind.Count == 0 ? _nextTick : now;
     }
 
@@ -240,7 +240,7 @@ internal sealed class WatchHub : NodeWorker
             feed.Detach();
             _feeds[range.Id] = feed = new RangeFeed(range);
         }
-        watcher.LastTold = now;
+        watcher.LastSentAt = now;
         feed.Add(watcher);
         Enqueue(feed, watcher);
     }
@@ -305,7 +305,7 @@ internal sealed class WatchHub : NodeWorker
         {
             if (watcher is not null) return CatchUp(feed, watcher, now);
             if (!feed.IsAttachedTo(store)) Attach(feed, store);
-            return feed.Advance(FeedPagesATurn, now);
+            return feed.Advance(FeedPagesPerIteration, now);
         }
         catch (Exception gone) when (gone is SnapshotEndedException or ObjectDisposedException)
         {
@@ -318,10 +318,10 @@ internal sealed class WatchHub : NodeWorker
             else End(feed, watcher, noMemory.Error);
             return true;
         }
-        catch (RecordDamagedException damage)
+        catch (RecordCorruptException corruption)
         {
-            _view().Find(feed.Range.Group)?.ReportDamage(damage);
-            EndAll(feed, new NodeError(NodeErrorCode.Unavailable, damage.Message));
+            _view().Find(feed.Range.Group)?.ReportCorruption(corruption);
+            EndAll(feed, new NodeError(NodeErrorCode.Unavailable, corruption.Message));
             return true;
         }
         catch (IOException failure)
@@ -342,7 +342,7 @@ internal sealed class WatchHub : NodeWorker
 
     private void CatchUp(MonotonicTime now)
     {
-        for (var steps = Math.Min(CatchUpStepsATurn, _behind.Count); steps > 0; steps--)
+        for (var steps = Math.Min(CatchUpStepsPerIteration, _behind.Count); steps > 0; steps--)
         {
             var (feed, watcher) = _behind.Dequeue();
             watcher.IsQueued = false;
@@ -356,7 +356,7 @@ internal sealed class WatchHub : NodeWorker
     {
         try
         {
-            feed.CatchUp(watcher, CatchUpPagesAStep, now);
+            feed.CatchUp(watcher, CatchUpPagesPerStep, now);
         }
         catch (CompactedException gone)
         {
@@ -403,13 +403,13 @@ internal sealed class WatchHub : NodeWorker
         foreach (var watcher in feed.Watchers)
         {
             if (watcher.Reader is not null && now >= watcher.ReaderExpires) watcher.DropReader();
-            if (!feed.IsAttached || now - watcher.LastTold < _options.WatchBookmarkInterval || !watcher.Watch.IsEmpty)
+            if (!feed.IsAttached || now - watcher.LastSentAt < _options.WatchBookmarkInterval || !watcher.Watch.IsEmpty)
                 continue;
             Bookmark(feed, watcher, now);
         }
     }
 
-    private void TellProgress(MonotonicTime now) => _wanting.RemoveAll(entry =>
+    private void SendRequestedBookmarks(MonotonicTime now) => _wanting.RemoveAll(entry =>
     {
         var (feed, watcher) = entry;
         if (watcher.State == WatcherState.Gone) return true;
@@ -421,7 +421,7 @@ internal sealed class WatchHub : NodeWorker
 
     private static void Bookmark(RangeFeed feed, Watcher watcher, MonotonicTime now)
     {
-        watcher.LastTold = now;
+        watcher.LastSentAt = now;
         watcher.Watch.Add(
             new WatchBatch(WatchBatchKind.Bookmark, [], feed.PositionOf(watcher)) { Bytes = BookmarkBytes });
     }

@@ -47,7 +47,7 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
         {
             var more = Cursor.ReadPage(through);
             Select(matcher);
-            var goesOn = Gather(matcher, page < pagesMax ? StepEnd.WhenUnwanted : StepEnd.AtNextBorder);
+            var goesOn = Gather(matcher, page < pagesMax ? ReadStopMode.WhenUnwanted : ReadStopMode.AtNextBorder);
             // A watcher that waits for its consumer would otherwise keep a page of values outside every budget.
             _values.AsSpan(0, _selectedCount).Clear();
             if (!goesOn) return false;
@@ -81,13 +81,13 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
         if (from < _selectedCount) _readTo += Cursor.Read(_selected.AsSpan(from.._selectedCount), _values, largeMax: 1);
     }
 
-    private enum StepEnd { WhenUnwanted, AtNextBorder }
+    private enum ReadStopMode { WhenUnwanted, AtNextBorder }
 
     /// <summary>
     /// Collects the events of the current page. Returns false if the step must end, in which case the writes after the
     /// last delivery are read again later.
     /// </summary>
-    private bool Gather(IWatchMatcher matcher, StepEnd end)
+    private bool Gather(IWatchMatcher matcher, ReadStopMode end)
     {
         int next = 0, first = 0;
         for (var i = 0; i < Cursor.Count; i++)
@@ -95,11 +95,11 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
             var revision = Cursor.Revision(i);
             var isBorder = revision != _open && _open > Cursor.Position;
             if (isBorder
-                && (end == StepEnd.AtNextBorder || _gatheredBytes >= GatheredBytesMax
+                && (end == ReadStopMode.AtNextBorder || _gatheredBytes >= GatheredBytesMax
                     || _gatheredEvents >= GatheredEventsMax))
             {
                 Deliver(matcher, _open);
-                if (end == StepEnd.AtNextBorder || !matcher.GoesOn)
+                if (end == ReadStopMode.AtNextBorder || !matcher.GoesOn)
                 {
                     Cursor.Rewind();
                     return false;

@@ -30,9 +30,9 @@ internal sealed class Watcher(Watch watch, ulong number, WriteCursor cursor, Mon
 
     /// <summary>The minimum revision of a requested bookmark, or null if none is pending.</summary>
     public Revision? ProgressWanted { get; set; }
-    public MonotonicTime LastTold { get; set; }
+    public MonotonicTime LastSentAt { get; set; }
 
-    bool IWatchMatcher.GoesOn => Watch.HasRoomOrStarves();
+    bool IWatchMatcher.GoesOn => Watch.HasRoomOrMarkFull();
 
     public bool HasGathered => _gathered.Count > 0;
 

@@ -19,7 +19,7 @@ public interface IWorker
     bool IsBrief => false;
 
     /// <summary>Whether the worker should run at a low CPU priority, because its iterations may take seconds.</summary>
-    bool GivesWay => false;
+    bool IsLowPriority => false;
 
     /// <summary>
     /// Does all pending work. Returns the latest time at which to run again, or null to run only when woken. An

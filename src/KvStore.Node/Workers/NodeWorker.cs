@@ -17,7 +17,7 @@ internal abstract class NodeWorker(string name, NodeFailure failure) : IWorker, 
 
     public virtual bool IsBrief => false;
 
-    public virtual bool GivesWay => false;
+    public virtual bool IsLowPriority => false;
 
     /// <summary>Starts the worker. Earlier wake-ups are not lost, because the first iteration always runs.</summary>
     public void StartOn(IWorkerHost host)

@@ -168,7 +168,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             };
         if (map.Find(route.Range) is not { } range) return Ownership.Unknown(map, route);
         if (Ownership.HasMoved(range, route)) return Ownership.Replaced(map, route, range);
-        if (batch.Commands.GivesVersions && map.ClusterVersion < ClusterVersions.Restoring)
+        if (batch.Commands.SetsVersions && map.ClusterVersion < ClusterVersions.Restoring)
             return VersionTooLow(
                 $"the cluster version is {map.ClusterVersion}, but a put with an explicit version requires cluster "
                 + $"version {ClusterVersions.Restoring}: run kvctl cluster upgrade");
@@ -194,7 +194,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
                 $"the cluster version is {map.ClusterVersion}, but a load requires version {ClusterVersions.Loads}: "
                 + "run kvctl cluster upgrade");
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
-        if (wal.Disk is var disk && !ReserveRules.Permits(disk, batch.Commands))
+        if (wal.Disk is var disk && !DiskReserveRules.Permits(disk, batch.Commands))
             return FullDisk.Error(options.Id, disk);
         if (replica!.Machine is not { } machine) return replica.NotLeaderError();
         if (machine.Reconciliation.BlocksRequests) return replica.ReconcilingError();

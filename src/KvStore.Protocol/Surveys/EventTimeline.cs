@@ -9,8 +9,8 @@ namespace KvStore.Protocol.Surveys;
 internal sealed record EventTimeline(IReadOnlyList<ClusterEvent> Events, int Omitted,
     IReadOnlyList<MissingNode> Missing)
 {
-    /// <inheritdoc cref="AllNodes.AskAsync"/>
-    public static async Task<EventTimeline> ReadAsync(AllNodes nodes, EventQuery query, TimeSpan timeout,
+    /// <inheritdoc cref="NodeFanOut.AskAsync"/>
+    public static async Task<EventTimeline> ReadAsync(NodeFanOut nodes, EventQuery query, TimeSpan timeout,
         CancellationToken cancellationToken)
     {
         var answers = await nodes.AskAsync(async node =>

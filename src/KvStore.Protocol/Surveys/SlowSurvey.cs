@@ -15,7 +15,7 @@ internal sealed record SlowSurvey(IReadOnlyList<ExplainedCall> Calls, IReadOnlyL
 {
     /// <param name="since">The maximum age of the calls and syncs to report.</param>
     /// <exception cref="RpcException">No node answered, and one refused the caller.</exception>
-    public static async Task<SlowSurvey> ReadAsync(AllNodes nodes, TimeSpan since, TimeSpan timeout,
+    public static async Task<SlowSurvey> ReadAsync(NodeFanOut nodes, TimeSpan since, TimeSpan timeout,
         CancellationToken cancellationToken)
     {
         var asked = await nodes.AskAsync(AskAsync, timeout, cancellationToken).ConfigureAwait(false);
@@ -55,7 +55,7 @@ internal sealed record SlowSurvey(IReadOnlyList<ExplainedCall> Calls, IReadOnlyL
             ], asked.Missing);
     }
 
-    private static async Task<(SlowResponse Report, DateTimeOffset Received)> AskAsync(AskedNode node)
+    private static async Task<(SlowResponse Report, DateTimeOffset Received)> AskAsync(QueriedNode node)
     {
         var report = await node.CallAsync(static (invoker, options) =>
             new Diagnostics.DiagnosticsClient(invoker).SlowAsync(new SlowRequest(), options)).ConfigureAwait(false);

@@ -14,23 +14,23 @@ internal sealed record TopSurvey(TopResponse Top, IReadOnlyList<(ulong Node, Cal
     /// Each node is asked for more rows than the limit, because a top row of the cluster may rank lower on a single
     /// node.
     /// </summary>
-    private const int RowsPerRow = 5, RowsMin = 50;
+    private const int OverfetchFactor = 5, RowsMin = 50;
 
     /// <param name="request">Its limit must be at least 1.</param>
     /// <exception cref="RpcException">No node answered, and one refused the caller or the request.</exception>
-    public static async Task<TopSurvey> ReadAsync(AllNodes nodes, TopRequest request, TimeSpan timeout,
+    public static async Task<TopSurvey> ReadAsync(NodeFanOut nodes, TopRequest request, TimeSpan timeout,
         CancellationToken cancellationToken)
     {
         var limit = (int)Math.Min(request.Limit, TopLists.LimitMax);
         var wider = request.Clone();
-        wider.Limit = (uint)Math.Clamp(RowsPerRow * limit, RowsMin, TopLists.LimitMax);
+        wider.Limit = (uint)Math.Clamp(OverfetchFactor * limit, RowsMin, TopLists.LimitMax);
         RpcException? rejection = null;
         var asked = await nodes.AskAsync(AskAsync, timeout, cancellationToken).ConfigureAwait(false);
         if (asked.Answers.Count == 0 && rejection is not null) throw rejection;
         return new TopSurvey(Merge([.. asked.Answers.Select(answer => answer.Value)], request.Order, limit),
             [.. asked.Answers.Select(answer => (answer.Node, answer.Value.Total))], asked.Missing);
 
-        async Task<TopResponse> AskAsync(AskedNode node)
+        async Task<TopResponse> AskAsync(QueriedNode node)
         {
             try
             {

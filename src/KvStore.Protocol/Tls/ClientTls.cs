@@ -31,14 +31,14 @@ internal sealed class ClientTls(CredentialSource? source, Func<X509Certificate2,
         },
         // A resumed TLS session would skip the verification of the peer's certificate.
         AllowTlsResume = false,
-        RemoteCertificateValidationCallback = refuse is null ? MustFitAddress : Accepts,
+        RemoteCertificateValidationCallback = refuse is null ? ValidateWithHostName : Accepts,
     };
 
     /// <summary>
     /// Validates the certificate and its host name. It throws instead of returning false, because only an exception
     /// passes the reason to the failing call.
     /// </summary>
-    private static bool MustFitAddress(object sender, X509Certificate? certificate, X509Chain? chain,
+    private static bool ValidateWithHostName(object sender, X509Certificate? certificate, X509Chain? chain,
         SslPolicyErrors errors) => CertificateCheck.Refusal(certificate, chain, errors) is { } refusal
         ? throw new UntrustedNodeException(refusal) : true;
 

@@ -19,7 +19,7 @@ internal sealed record CredentialFiles(string Authority, string Certificate, str
 
     public string KeyOrCertificate => Key.Length > 0 ? Key : Certificate;
 
-    /// <exception cref="UnreadableException">A file cannot be read.</exception>
+    /// <exception cref="UnreadableCredentialException">A file cannot be read.</exception>
     public CredentialTexts Read() => new(Read(Authority), Read(Certificate), Read(KeyOrCertificate));
 
     private static string Read(string file)
@@ -31,7 +31,7 @@ internal sealed record CredentialFiles(string Authority, string Certificate, str
         }
         catch (TextInputException e)
         {
-            throw new UnreadableException($"{file} cannot be read: {e.Message}");
+            throw new UnreadableCredentialException($"{file} cannot be read: {e.Message}");
         }
     }
 }
@@ -49,4 +49,4 @@ internal sealed record CredentialTexts(string Authority, string Certificate, str
 internal class CredentialException(string message) : Exception(message);
 
 /// <summary>A credential file is missing or cannot be read.</summary>
-internal sealed class UnreadableException(string message) : CredentialException(message);
+internal sealed class UnreadableCredentialException(string message) : CredentialException(message);

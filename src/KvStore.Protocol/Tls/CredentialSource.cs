@@ -14,7 +14,7 @@ internal sealed class CredentialSource : IDisposable
     /// An expiry warning is logged once per day during this final fraction of a certificate's lifetime, but no earlier
     /// than <see cref="WarningMax"/> before the expiry.
     /// </summary>
-    private const double LastPart = 0.25;
+    private const double WarningFraction = 0.25;
     private static readonly TimeSpan WarningMax = TimeSpan.FromDays(30);
     private readonly CredentialFiles _files;
     private readonly CredentialUse _use;
@@ -28,7 +28,7 @@ internal sealed class CredentialSource : IDisposable
     /// The state of the files that was last loaded or rejected. The next field holds the state at the previous poll.
     /// Both are guarded by <see cref="_lock"/>.
     /// </summary>
-    private string _judged;
+    private string _lastProcessedState;
     private string? _seen;
     private DateTimeOffset _warnedAt;
 
@@ -43,9 +43,9 @@ internal sealed class CredentialSource : IDisposable
     {
         (_files, _use, _refuse, _logger, _time) = (files, use, refuse, logger, time ?? TimeProvider.System);
         var texts = files.Read();
-        _judged = texts.Digest();
+        _lastProcessedState = texts.Digest();
         _current = Load(texts);
-        WarnOfEnd(_current);
+        WarnOfExpiry(_current);
         _timer = _time.CreateTimer(_ => Look(), null, Interval, Interval);
     }
 
@@ -62,18 +62,18 @@ internal sealed class CredentialSource : IDisposable
     {
         lock (_lock)
         {
-            WarnOfEnd(_current);
+            WarnOfExpiry(_current);
             try
             {
                 var texts = _files.Read();
-                if (!HeldStill(texts.Digest())) return;
+                if (!HasStabilized(texts.Digest())) return;
                 _current = Load(texts);
                 TlsLog.Taken(_logger, _current.Certificate?.Subject ?? _files.Authority, _current.Ends);
                 Changed?.Invoke();
             }
-            catch (UnreadableException e)
+            catch (UnreadableCredentialException e)
             {
-                if (HeldStill(e.Message)) TlsLog.Refused(_logger, e.Message);
+                if (HasStabilized(e.Message)) TlsLog.Refused(_logger, e.Message);
             }
             catch (CredentialException e)
             {
@@ -87,15 +87,15 @@ internal sealed class CredentialSource : IDisposable
     /// <summary>
     /// Returns true exactly once for each new state of the files, when a second consecutive poll sees it.
     /// </summary>
-    private bool HeldStill(string state)
+    private bool HasStabilized(string state)
     {
-        if (state == _judged || state != _seen)
+        if (state == _lastProcessedState || state != _seen)
         {
             _seen = state;
             return false;
         }
 
-        _judged = state;
+        _lastProcessedState = state;
         return true;
     }
 
@@ -105,11 +105,11 @@ internal sealed class CredentialSource : IDisposable
         return _refuse(credentials) is { } refusal ? throw new CredentialException(refusal) : credentials;
     }
 
-    private void WarnOfEnd(Credentials credentials)
+    private void WarnOfExpiry(Credentials credentials)
     {
         var now = _time.GetUtcNow();
-        if (credentials.FirstToEnd is not { } certificate || now - _warnedAt < TimeSpan.FromDays(1)) return;
-        var part = (certificate.NotAfter - certificate.NotBefore) * LastPart;
+        if (credentials.FirstToExpire is not { } certificate || now - _warnedAt < TimeSpan.FromDays(1)) return;
+        var part = (certificate.NotAfter - certificate.NotBefore) * WarningFraction;
         if (now < certificate.NotAfter - (part < WarningMax ? part : WarningMax)) return;
         _warnedAt = now;
         var ends = certificate.NotAfter.ToUniversalTime();

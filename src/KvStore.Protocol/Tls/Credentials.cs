@@ -36,8 +36,8 @@ internal sealed class Credentials
         Check(Certificate, files.CertificateName, use, now);
         // Only a node's chain is validated here, because a client's certificate may come from a different CA than the
         // nodes' certificates.
-        FirstToEnd = use.HasFlag(CredentialUse.Server) && _authorities.Count > 0
-            ? WayToAuthority(Certificate, chain, files).MinBy(link => link.NotAfter) : Certificate;
+        FirstToExpire = use.HasFlag(CredentialUse.Server) && _authorities.Count > 0
+            ? ValidatedChain(Certificate, chain, files).MinBy(link => link.NotAfter) : Certificate;
         Context = SslStreamCertificateContext.Create(Certificate, chain, offline: true);
     }
 
@@ -52,12 +52,12 @@ internal sealed class Credentials
     /// The certificate whose expiry makes these credentials unusable. For a node with a CA file, it is the first
     /// certificate in the chain to expire. Otherwise it is the program's own certificate.
     /// </summary>
-    public X509Certificate2? FirstToEnd { get; }
+    public X509Certificate2? FirstToExpire { get; }
 
     /// <summary>
     /// The time at which the credentials expire. Without a certificate, it is the latest expiry among the trusted CAs.
     /// </summary>
-    public DateTimeOffset? Ends => FirstToEnd?.NotAfter
+    public DateTimeOffset? Ends => FirstToExpire?.NotAfter
         ?? (_authorities.Count > 0 ? _authorities.Max(authority => authority.NotAfter) : null);
 
     /// <exception cref="CredentialException">The credentials cannot be used.</exception>
@@ -97,7 +97,7 @@ internal sealed class Credentials
         if (use.HasFlag(CredentialUse.Client)) MustAllow(certificate, ClientUsage, "clients", file);
     }
 
-    private List<X509Certificate2> WayToAuthority(X509Certificate2 certificate, X509Certificate2Collection between,
+    private List<X509Certificate2> ValidatedChain(X509Certificate2 certificate, X509Certificate2Collection between,
         CredentialFiles files)
     {
         using var chain = new X509Chain { ChainPolicy = NewPolicy() };

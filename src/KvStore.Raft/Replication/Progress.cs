@@ -67,7 +67,7 @@ internal sealed class Progress(ReplicaId replica, LogIndex next, MonotonicTime n
     /// </summary>
     public MonotonicTime RoundSent { get; private set; } = new(long.MinValue / 2);
 
-    public InFlight InFlight { get; } = new();
+    public InFlightAppends InFlight { get; } = new();
 
     public void BecomeProbe()
     {

@@ -4,7 +4,7 @@ namespace KvStore.Raft.Roles;
 /// The role of a replica that runs an election in a new term (Raft paper §5.2). Like any other vote, its own vote
 /// counts only once it is durable.
 /// </summary>
-internal sealed class Candidate(Replica replica, CampaignKind kind) : Campaigner(replica)
+internal sealed class Candidate(Replica replica, CampaignKind kind) : CandidateBase(replica)
 {
     public override RaftRole Kind => RaftRole.Candidate;
 

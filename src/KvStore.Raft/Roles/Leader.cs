@@ -9,10 +9,10 @@ namespace KvStore.Raft.Roles;
 internal sealed class Leader(Replica replica) : Role(replica)
 {
     private readonly ProgressTable _progress = new(replica.Self);
-    private readonly SentRounds _rounds = new();
+    private readonly HeartbeatSendTimes _rounds = new();
     private readonly PendingReads _reads = new(replica.Options.PendingReadsMax);
     private readonly LeadershipTransfer _transfer = new();
-    private readonly Appender _appender = new(replica);
+    private readonly AppendSender _appender = new(replica);
     private readonly LogIndex _termStart = replica.Log.Last.Next;
     /// <summary>
     /// The lease duration, measured from the send time of a heartbeat round that a quorum acknowledged.
@@ -23,15 +23,15 @@ internal sealed class Leader(Replica replica) : Role(replica)
     private MonotonicTime _stepDownNotBefore = replica.Now;
     private bool _unsent;
     /// <summary>Whether a follower has not yet been sent the current commit index.</summary>
-    private bool _owesCommit;
+    private bool _hasUnsentCommit;
     /// <summary>Whether the next flush must send the delayed commit index, because a tick has passed.</summary>
-    private bool _tellsCommit;
+    private bool _mustSendCommit;
 
     public override RaftRole Kind => RaftRole.Leader;
 
     public override bool HasUnsent => _unsent || (_reads.HasWaiting && HasCommittedInTerm);
 
-    public override LogIndex HeldEverywhere => _progress.LeastMatch(Log.Last);
+    public override LogIndex ReplicatedToAll => _progress.LeastMatch(Log.Last);
 
     public IReadOnlyList<Progress> Followers => _progress.Others;
 
@@ -78,12 +78,12 @@ internal sealed class Leader(Replica replica) : Role(replica)
             }
             if (Replica.IsDiskStalled)
             {
-                Abdicate();
+                StepDownAndTransfer();
                 return;
             }
         }
         if (now >= _heartbeatDue) StartRound();
-        if (_owesCommit) _unsent = _tellsCommit = true;
+        if (_hasUnsentCommit) _unsent = _mustSendCommit = true;
     }
 
     public override void Flush()
@@ -91,9 +91,9 @@ internal sealed class Leader(Replica replica) : Role(replica)
         if (_reads.HasWaiting && HasCommittedInTerm) StartRound();
         if (!_unsent) return;
         _unsent = false;
-        var tellsCommit = _tellsCommit || !Replica.Options.CommitWaitsForTick;
-        _tellsCommit = _owesCommit = false;
-        foreach (var progress in _progress.Others) _owesCommit |= _appender.Send(progress, tellsCommit);
+        var mustSendCommit = _mustSendCommit || !Replica.Options.CommitWaitsForTick;
+        _mustSendCommit = _hasUnsentCommit = false;
+        foreach (var progress in _progress.Others) _hasUnsentCommit |= _appender.Send(progress, mustSendCommit);
     }
 
     public override ProposeResult Propose(ReadOnlyMemory<byte> payload)
@@ -335,13 +335,13 @@ internal sealed class Leader(Replica replica) : Role(replica)
             Append(EntryKind.ConfigurationChange, next.Encode());
             CommitWhatQuorumHolds();
         }
-        else if (!configuration.IsVoter(Replica.Self)) Abdicate();
+        else if (!configuration.IsVoter(Replica.Self)) StepDownAndTransfer();
     }
 
     /// <summary>
     /// Steps down voluntarily, and transfers leadership to a voter that has the whole log if there is one.
     /// </summary>
-    private void Abdicate()
+    private void StepDownAndTransfer()
     {
         Flush();
         foreach (var progress in _progress.Others)

@@ -4,13 +4,13 @@ namespace KvStore.Raft.Roles;
 /// The role that runs a pre-vote, which checks whether the replica could win an election before it increments its term
 /// (Raft dissertation §9.6). This prevents a partitioned replica from disrupting the group.
 /// </summary>
-internal sealed class PreCandidate(Replica replica) : Campaigner(replica)
+internal sealed class PreCandidate(Replica replica) : CandidateBase(replica)
 {
     /// <summary>
     /// The time by which the responses to the latest pre-vote requests are expected. From then until its next requests,
     /// this replica does not claim priority over other pre-candidates.
     /// </summary>
-    private MonotonicTime _claimsUntil;
+    private MonotonicTime _priorityUntil;
 
     public override RaftRole Kind => RaftRole.PreCandidate;
 
@@ -18,13 +18,13 @@ internal sealed class PreCandidate(Replica replica) : Campaigner(replica)
     /// Breaks a tie between two pre-candidates that have the same log and request the same term: the replica with the
     /// lower id continues. If each granted the other's pre-vote, both would vote for themselves and split the vote.
     /// </summary>
-    public override bool ClaimsBefore(RaftMessage rival) =>
-        Replica.Now < _claimsUntil && rival.Term == Replica.Term.Next && rival.From > Replica.Self
-            && HoldsNoMore(rival);
+    public override bool HasPriorityOver(RaftMessage rival) =>
+        Replica.Now < _priorityUntil && rival.Term == Replica.Term.Next && rival.From > Replica.Self
+            && HasSameLog(rival);
 
     public override void OnPreVoteGranted() => Replica.BecomeFollower(Replica.Term, ReplicaId.None);
 
-    private bool HoldsNoMore(RaftMessage rival) => rival.LogTerm == Log.LastTerm && rival.Index == Log.Last;
+    private bool HasSameLog(RaftMessage rival) => rival.LogTerm == Log.LastTerm && rival.Index == Log.Last;
 
     public override void Enter()
     {
@@ -34,7 +34,7 @@ internal sealed class PreCandidate(Replica replica) : Campaigner(replica)
 
     protected override void AskAll()
     {
-        _claimsUntil = Replica.Now + (Replica.Options.HeartbeatInterval / 2);
+        _priorityUntil = Replica.Now + (Replica.Options.HeartbeatInterval / 2);
         base.AskAll();
     }
 

@@ -20,12 +20,12 @@ internal abstract class Role(Replica replica)
     /// <summary>
     /// Whether this replica is itself running a pre-vote and has priority over the sender of a competing request.
     /// </summary>
-    public virtual bool ClaimsBefore(RaftMessage rival) => false;
+    public virtual bool HasPriorityOver(RaftMessage rival) => false;
 
     /// <summary>
     /// The index up to which every replica that receives entries from this replica has stored the log.
     /// </summary>
-    public virtual LogIndex HeldEverywhere => Log.Last;
+    public virtual LogIndex ReplicatedToAll => Log.Last;
 
     public virtual bool HasUnsent => Replica.Reads.HasWaiting;
 

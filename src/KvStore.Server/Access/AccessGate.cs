@@ -2,7 +2,7 @@ using KvStore.Node;
 using KvStore.Node.Users;
 using KvStore.Server.Audit;
 using KvStore.Server.Configuration;
-using KvStore.Server.Shares;
+using KvStore.Server.RateLimits;
 using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
@@ -10,7 +10,7 @@ namespace KvStore.Server.Access;
 /// <summary>Makes all authorization decisions of a node (docs/internals/decisions/users.md). Thread-safe.</summary>
 /// <param name="mayBeEtcd">False only for a keyspace that is known not to be an etcd keyspace.</param>
 internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options, Func<string, bool> mayBeEtcd,
-    FairShares? shares = null, AuditLog? audit = null)
+    UserRateLimiter? shares = null, AuditLog? audit = null)
 {
     private static readonly NodeError
         CutOff = new(NodeErrorCode.Unavailable,
@@ -19,14 +19,14 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
         {
             RetryAfter = TimeSpan.FromMilliseconds(50),
         },
-        OwnersOnly = new(NodeErrorCode.PermissionDenied,
+        NodeCertificateOnly = new(NodeErrorCode.PermissionDenied,
             "administrators cannot be verified while the meta group has no quorum; present a node certificate instead "
             + "(--cert node-1.crt)"),
         NoCertificate = new(NodeErrorCode.Unauthenticated,
             "a client certificate is required because the cluster has no users");
 
     /// <summary>False if calls need neither authorization nor auditing, so that they can bypass the gate.</summary>
-    public bool IsOn => IsGuarding || audit is { IsAskedFor: true };
+    public bool IsOn => IsGuarding || audit is { IsExplicitlyEnabled: true };
 
     /// <summary>The last user table that this node has seen, which may be arbitrarily stale.</summary>
     public UserTable LastUsers => users.Last;
@@ -43,16 +43,16 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
     /// Returns the reason for denying the request, or null if it is allowed. The user table is refreshed before a
     /// denial, so that a new permission takes effect immediately.
     /// </summary>
-    public async ValueTask<NodeError?> DecideAsync(Caller caller, AccessRequest demand,
+    public async ValueTask<NodeError?> DecideAsync(Caller caller, AccessRequest access,
         CancellationToken cancellationToken)
     {
-        var refusal = Check(caller, demand);
+        var refusal = Check(caller, access);
         if (refusal is not null)
         {
             await RefreshAsync(cancellationToken).ConfigureAwait(false);
-            refusal = Check(caller, demand);
+            refusal = Check(caller, access);
         }
-        return Conclude(caller, demand, refusal);
+        return Conclude(caller, access, refusal);
     }
 
     /// <summary>
@@ -60,13 +60,13 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
     /// so a caller who passes is neither audited nor charged here.
     /// </summary>
     /// <exception cref="NodeException">The caller is refused.</exception>
-    public async ValueTask RequireUserAsync(Caller caller, string method, WhenCutOff whenCutOff,
+    public async ValueTask RequireUserAsync(Caller caller, string method, MetaGroupLossPolicy whenCutOff,
         CancellationToken cancellationToken)
     {
-        var demand = new AccessRequest(method, Scope.User) { WhenCutOff = whenCutOff };
-        if (Check(caller, demand) is null) return;
+        var access = new AccessRequest(method, Scope.User) { WhenCutOff = whenCutOff };
+        if (Check(caller, access) is null) return;
         await RefreshAsync(cancellationToken).ConfigureAwait(false);
-        if (Check(caller, demand) is { } refusal) throw new NodeException(Conclude(caller, demand, refusal)!);
+        if (Check(caller, access) is { } refusal) throw new NodeException(Conclude(caller, access, refusal)!);
     }
 
     /// <summary>
@@ -79,36 +79,37 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
         if ((known.IsEmpty && !known.Protects(keyspace)) || caller.Kind == CallerKind.Node) return true;
         if (EtcdAuthorizer.UserOf(known, caller) is not null) return caller.Keyspace == keyspace;
         return caller.Kind is CallerKind.Certificate or CallerKind.Token && known.RightsOf(caller.Name) is { } rights
-            && (rights.Admin != AdminRights.None || rights.HasKeysIn(keyspace));
+            && (rights.Admin != AdminPermissions.None || rights.HasKeysIn(keyspace));
     }
 
     /// <summary>Checks a request against the given user table only. The caller must already be admitted.</summary>
-    public static NodeError? RefusalBy(UserTable known, Caller caller, AccessRequest demand) => known.IsEmpty
-        ? EtcdAuthorizer.OpenClusterRefusal(known, caller, demand) : Authorizer.Refusal(known, caller, demand);
+    public static NodeError? RefusalBy(UserTable known, Caller caller, AccessRequest access) => known.IsEmpty
+        ? EtcdAuthorizer.OpenClusterRefusal(known, caller, access) : Authorizer.Refusal(known, caller, access);
 
     /// <summary>
     /// Returns the reason for denying the request based on this node's user table, or null if it is allowed. The check
     /// is neither audited nor charged to a rate limit.
     /// </summary>
-    public NodeError? Check(Caller caller, AccessRequest demand)
+    public NodeError? Check(Caller caller, AccessRequest access)
     {
         if (!IsGuarding) return null;
         var known = users.Recent()
-            ?? (caller.Kind == CallerKind.Node || demand.WhenCutOff == WhenCutOff.ByLastUsers ? users.Last : null);
+            ?? (caller.Kind == CallerKind.Node || access.WhenCutOff == MetaGroupLossPolicy.UseLastKnownUsers
+            ? users.Last : null);
         if (known is null)
         {
             // If the cluster accepts plain text and has no users, only an etcd keyspace can have become protected since
             // this node lost contact with the meta group.
             if (options.Tls != TlsMode.Required && users.Last.IsEmpty
-                && EtcdAuthorizer.FindKeyspace(caller, demand, mayBeEtcd, static (test, name) => test(name)) is null)
+                && EtcdAuthorizer.FindKeyspace(caller, access, mayBeEtcd, static (test, name) => test(name)) is null)
                 return null;
-            return demand.WhenCutOff == WhenCutOff.OwnersOnly ? OwnersOnly : CutOff;
+            return access.WhenCutOff == MetaGroupLossPolicy.NodeCertificateOnly ? NodeCertificateOnly : CutOff;
         }
-        var refusal = RefusalBy(known, caller, demand);
+        var refusal = RefusalBy(known, caller, access);
         if (refusal is not null || !known.IsEmpty || options.Tls != TlsMode.Required) return refusal;
         // On this node, only a caller with a certificate is identified as an etcd user.
         if (caller.Kind is CallerKind.Certificate or CallerKind.Node or CallerKind.EtcdUser
-            || demand.Scope == Scope.Anybody)
+            || access.Scope == Scope.Anybody)
             return null;
         if (users.Recent() is null) return CutOff;
         // While a cluster migrates to TLS, other nodes still admit plain-text callers and forward their calls.
@@ -119,16 +120,16 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
     /// Applies the rate limit and writes the audit record. It must be called once for every decision. Returns the error
     /// for the caller, or null if the request may proceed.
     /// </summary>
-    public NodeError? Conclude(Caller caller, AccessRequest demand, NodeError? refusal)
+    public NodeError? Conclude(Caller caller, AccessRequest access, NodeError? refusal)
     {
-        if (demand.IsRelayedUnseen && caller.IsForwarded) caller = caller with { IsForwarded = false };
-        refusal ??= shares?.Admit(caller, demand);
-        audit?.Note(caller, demand, refusal);
+        if (access.IsRelayedUnchecked && caller.IsForwarded) caller = caller with { IsForwarded = false };
+        refusal ??= shares?.Admit(caller, access);
+        audit?.Note(caller, access, refusal);
         return refusal;
     }
 
     /// <summary>The rate limiter to which the sizes of responses are charged, or null if no limit is set.</summary>
-    public FairShares? Shares => shares is { IsOn: true } ? shares : null;
+    public UserRateLimiter? Shares => shares is { IsOn: true } ? shares : null;
 
     /// <summary>Waits until the user table is current, or until reading it from the meta group has failed.</summary>
     public async ValueTask RefreshAsync(CancellationToken cancellationToken)

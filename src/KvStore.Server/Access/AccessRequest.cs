@@ -13,7 +13,7 @@ internal sealed class AccessRequest(string method, Scope scope)
 
     public Scope Scope { get; set; } = scope;
 
-    public WhenCutOff WhenCutOff { get; init; }
+    public MetaGroupLossPolicy WhenCutOff { get; init; }
 
     /// <summary>
     /// The call concerns only the caller's etcd keyspace, so that keyspace's root role is accepted in place of the
@@ -24,7 +24,7 @@ internal sealed class AccessRequest(string method, Scope scope)
     /// <summary>A description of the target of an administrative call, for the audit log.</summary>
     public string Subject { get; set; } = "";
 
-    public List<KeyDemand> Keys { get; } = [];
+    public List<KeyAccess> Keys { get; } = [];
 
     /// <summary>A keyspace in which the caller needs a permission on at least one key, or null.</summary>
     public string? Keyspace { get; set; }
@@ -45,7 +45,7 @@ internal sealed class AccessRequest(string method, Scope scope)
     /// A forwarding node relays this request without inspecting it, so the receiving node must audit it and charge it
     /// to the rate limit.
     /// </summary>
-    public bool IsRelayedUnseen { get; init; }
+    public bool IsRelayedUnchecked { get; init; }
 
     public int Operations { get; set; } = 1;
 
@@ -56,7 +56,8 @@ internal sealed class AccessRequest(string method, Scope scope)
 /// <summary>
 /// Access to a single key if End is null, and otherwise to [Key, End). An empty End means the end of the keyspace.
 /// </summary>
-internal readonly record struct KeyDemand(string Operation, KeyRights Rights, string Keyspace, ReadOnlyMemory<byte> Key,
+internal readonly record struct KeyAccess(string Operation, KeyPermissions Rights, string Keyspace,
+    ReadOnlyMemory<byte> Key,
     ReadOnlyMemory<byte>? End = null);
 
 /// <summary>The callers who may make a call.</summary>
@@ -76,14 +77,14 @@ internal enum Scope
 }
 
 /// <summary>How a node handles a call when it has lost contact with the meta group.</summary>
-internal enum WhenCutOff
+internal enum MetaGroupLossPolicy
 {
     /// <summary>The call fails, and the caller should try another node or retry later.</summary>
     Unavailable,
     /// <summary>
     /// The last known users apply. This is for diagnostic calls that access no keys and change nothing.
     /// </summary>
-    ByLastUsers,
+    UseLastKnownUsers,
     /// <summary>A node certificate is required. This is for recovery from a permanent loss of the meta group.</summary>
-    OwnersOnly,
+    NodeCertificateOnly,
 }

@@ -28,19 +28,19 @@ internal static class Authorizer
             "the client session belongs to another user; the write was not applied");
 
     /// <summary>Returns the reason for denying the request, or null if it is allowed.</summary>
-    public static NodeError? Refusal(UserTable users, Caller caller, AccessRequest demand)
+    public static NodeError? Refusal(UserTable users, Caller caller, AccessRequest access)
     {
-        if (demand.Scope == Scope.Nobody) return NoRule;
-        if (demand.ClaimUser is { } granter) return ClaimRefusal(users, granter, demand);
-        if (demand.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
-        if (caller.Kind == CallerKind.EtcdUser) return EtcdAuthorizer.UserRefusal(users, caller, demand);
+        if (access.Scope == Scope.Nobody) return NoRule;
+        if (access.ClaimUser is { } granter) return ClaimRefusal(users, granter, access);
+        if (access.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
+        if (caller.Kind == CallerKind.EtcdUser) return EtcdAuthorizer.UserRefusal(users, caller, access);
         if (caller.Kind == CallerKind.Nobody) return NotSignedIn;
         if (caller.Kind == CallerKind.BadToken) return TokenEnded;
         var rights = users.RightsOf(caller.Name);
         if (caller.Kind == CallerKind.Token
             && (rights?.User.Password is not { } password || Tokens.StampOf(password) != caller.Stamp))
             return TokenEnded;
-        return rights is not null ? Refusal(rights, demand)
+        return rights is not null ? Refusal(rights, access)
             : new NodeError(NodeErrorCode.Unauthenticated,
                 $"the certificate was issued to '{caller.Name}', which is not a user of this cluster")
             {
@@ -48,49 +48,53 @@ internal static class Authorizer
             };
     }
 
-    private static NodeError? ClaimRefusal(UserTable users, uint granter, AccessRequest demand) =>
-        users.FindUser(granter) is { } user && Refusal(users.RightsOf(user.Name)!, demand) is null ? null : ForeignLock;
+    private static NodeError? ClaimRefusal(UserTable users, uint granter, AccessRequest access) =>
+        users.FindUser(granter) is { } user && Refusal(users.RightsOf(user.Name)!, access) is null ? null : ForeignLock;
 
-    public static NodeError? Refusal(UserRights rights, AccessRequest demand)
+    public static NodeError? Refusal(UserPermissions rights, AccessRequest access)
     {
-        foreach (ref readonly var key in CollectionsMarshal.AsSpan(demand.Keys))
+        foreach (ref readonly var key in CollectionsMarshal.AsSpan(access.Keys))
             if (!rights.May(key.Rights, key.Keyspace, key.Key.Span, key.End))
-                return Denied(rights, Lack(key, demand));
-        if (Lack(rights, demand.Scope) is { } lack) return Denied(rights, lack);
-        if (demand.Keyspace is { } keyspace && !rights.HasKeysIn(keyspace))
+                return Denied(rights, Lack(key, access));
+        if (Lack(rights, access.Scope) is { } lack) return Denied(rights, lack);
+        if (access.Keyspace is { } keyspace && !rights.HasKeysIn(keyspace))
             return Denied(rights, $"has no permission on any key of the keyspace '{keyspace}'");
-        if (demand.LeaseUser is { } holder && holder != rights.User.Id && !rights.Admin.HasFlag(AdminRights.Cluster))
+        if (access.LeaseUser is { } holder && holder != rights.User.Id
+            && !rights.Admin.HasFlag(AdminPermissions.Cluster))
             return Denied(rights, "may not use this lease, which was granted by someone else");
-        return demand.SessionUser is { } opener && opener != rights.User.Id ? ForeignSession : null;
+        return access.SessionUser is { } opener && opener != rights.User.Id ? ForeignSession : null;
     }
 
-    private static string Lack(in KeyDemand key, AccessRequest demand)
+    private static string Lack(in KeyAccess key, AccessRequest access)
     {
-        var verb = key.Rights switch { KeyRights.Read => "read", KeyRights.Write => "write", _ => "read and write" };
-        var what = key.Operation == KeyDemands.LockOperation ? "this lock"
-            : demand.Keys.Count(other => other.Operation != KeyDemands.LockOperation) > 1 ? NameOf(key)
+        var verb = key.Rights switch { KeyPermissions.Read => "read", KeyPermissions.Write => "write", _ =>
+            "read and write" };
+        var what = key.Operation == KeyAccessBuilder.LockOperation ? "this lock"
+            : access.Keys.Count(other => other.Operation != KeyAccessBuilder.LockOperation) > 1 ? NameOf(key)
             : key.End is null ? "this key" : "all of these keys";
         return $"may not {verb} {what}";
     }
 
-    private static string NameOf(in KeyDemand key) => key.End switch
+    private static string NameOf(in KeyAccess key) => key.End switch
     {
         null => $"the key {KeyText.Of(key.Key.Span)}",
         { IsEmpty: true } => $"all keys from {KeyText.Of(key.Key.Span)} to the end of the keyspace",
         { } end => $"all keys from {KeyText.Of(key.Key.Span)} to {KeyText.Of(end.Span)}",
     };
 
-    private static string? Lack(UserRights rights, Scope scope) => scope switch
+    private static string? Lack(UserPermissions rights, Scope scope) => scope switch
     {
         Scope.User => null,
         Scope.Keys => rights.HasKeys ? null : "has no permission on any key",
-        Scope.Metrics => rights.Admin != AdminRights.None ? null : "lacks the admin permission on metrics",
-        Scope.Cluster => rights.Admin.HasFlag(AdminRights.Cluster) ? null : "lacks the admin permission on cluster",
-        Scope.Users => rights.Admin.HasFlag(AdminRights.Users) ? null : "lacks the admin permission on users",
-        Scope.Backups => rights.Admin.HasFlag(AdminRights.Backups) ? null : "lacks the admin permission on backups",
+        Scope.Metrics => rights.Admin != AdminPermissions.None ? null : "lacks the admin permission on metrics",
+        Scope.Cluster => rights.Admin.HasFlag(AdminPermissions.Cluster)
+            ? null : "lacks the admin permission on cluster",
+        Scope.Users => rights.Admin.HasFlag(AdminPermissions.Users) ? null : "lacks the admin permission on users",
+        Scope.Backups => rights.Admin.HasFlag(AdminPermissions.Backups)
+            ? null : "lacks the admin permission on backups",
         _ => throw new ArgumentOutOfRangeException(nameof(scope)),
     };
 
-    private static NodeError Denied(UserRights rights, string why) =>
+    private static NodeError Denied(UserPermissions rights, string why) =>
         new(NodeErrorCode.PermissionDenied, $"user {rights.User.Name} {why}");
 }

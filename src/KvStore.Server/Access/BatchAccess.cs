@@ -18,10 +18,10 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
     /// The maximum number of operations for which a denied batch is checked operation by operation. A larger batch,
     /// which the SDK never sends, is refused as a whole.
     /// </summary>
-    private const int SiftedMax = 1 << 17;
+    private const int FilteredOperationsMax = 1 << 17;
 
     /// <summary>The access request of the batch or operation that was checked last.</summary>
-    private readonly AccessRequest _demand = new(RawMessages.Session.FullName, Scope.Keys);
+    private readonly AccessRequest _access = new(RawMessages.Session.FullName, Scope.Keys);
     /// <summary>Whether the user table has been refreshed since the current request arrived.</summary>
     private bool _refreshed;
 
@@ -48,7 +48,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
         var refusal = Check(batch, header);
         AwaitsUsers = refusal is not null && !_refreshed;
         if (AwaitsUsers) return false;
-        if (refusal?.Code == NodeErrorCode.PermissionDenied && header.Count is > 1 and <= SiftedMax)
+        if (refusal?.Code == NodeErrorCode.PermissionDenied && header.Count is > 1 and <= FilteredOperationsMax)
         {
             batch = Sift(batch, header);
             header = BatchHeader.Read(batch.Span);
@@ -61,12 +61,12 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
     /// <summary>Returns the reason for refusing the batch as a whole, or null if it is allowed.</summary>
     private NodeError? Check(ReadOnlyMemory<byte> batch, in BatchHeader header)
     {
-        _demand.Keys.Clear();
-        (_demand.Scope, _demand.SessionUser, _demand.Keyspace) = (Scope.Keys, null, null);
-        (_demand.Operations, _demand.Bytes) = (header.Count, batch.Length);
+        _access.Keys.Clear();
+        (_access.Scope, _access.SessionUser, _access.Keyspace) = (Scope.Keys, null, null);
+        (_access.Operations, _access.Bytes) = (header.Count, batch.Length);
         try
         {
-            var keys = new KeyDemands(_demand, ranges.KeyspaceOf(ranges.Find(header.Range, header.Epoch)));
+            var keys = new KeyAccessBuilder(_access, ranges.KeyspaceOf(ranges.Find(header.Range, header.Epoch)));
             if (header.HasWrites) AddWrites(keys, batch);
             else AddReads(keys, batch, header);
         }
@@ -74,7 +74,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
         {
             return SessionReads.ErrorOf(e);
         }
-        return gate.Check(caller, _demand);
+        return gate.Check(caller, _access);
     }
 
     /// <summary>
@@ -82,7 +82,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
     /// </summary>
     private bool Conclude(in BatchHeader header, NodeError? refusal)
     {
-        if (gate.Conclude(caller, _demand, refusal) is not { } error) return true;
+        if (gate.Conclude(caller, _access, refusal) is not { } error) return true;
         Refused.Add((header, error));
         return false;
     }
@@ -111,14 +111,14 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
         }
     }
 
-    private void AddWrites(KeyDemands keys, ReadOnlyMemory<byte> batch)
+    private void AddWrites(KeyAccessBuilder keys, ReadOnlyMemory<byte> batch)
     {
         var view = RangeCommandsView.Read(batch.Span);
-        KeyDemands.Session(_demand, view.Session);
+        KeyAccessBuilder.Session(_access, view.Session);
         foreach (var command in view.Commands)
         {
             if (command.Fence.IsPresent)
-                KeyDemands.Lock(_demand, KeyRights.Write, Encoding.UTF8.GetString(command.Fence.Lock));
+                KeyAccessBuilder.Lock(_access, KeyPermissions.Write, Encoding.UTF8.GetString(command.Fence.Lock));
             var key = PartOf(batch, command.Key);
             switch (command.Kind)
             {
@@ -133,12 +133,12 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
                     foreach (var put in command.Puts) keys.Put(PartOf(batch, CommandView.ReadPut(put).Key));
                     break;
                 case CommandKind.None: break; // Validation rejects such a batch later.
-                default: _demand.Scope = Scope.Nobody; break;
+                default: _access.Scope = Scope.Nobody; break;
             }
         }
     }
 
-    private void AddReads(KeyDemands keys, ReadOnlyMemory<byte> batch, in BatchHeader header)
+    private void AddReads(KeyAccessBuilder keys, ReadOnlyMemory<byte> batch, in BatchHeader header)
     {
         if (SessionReads.Plain(batch.Span, header))
         {
@@ -152,7 +152,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
                 case Operation.OperationOneofCase.Get: keys.Get(operation.Get.Key.Memory); break;
                 case Operation.OperationOneofCase.Scan: keys.Scan(operation.Scan); break;
                 case Operation.OperationOneofCase.OpenSession or Operation.OperationOneofCase.None: break;
-                default: _demand.Scope = Scope.Nobody; break;
+                default: _access.Scope = Scope.Nobody; break;
             }
         }
     }

@@ -56,7 +56,7 @@ internal sealed class ClaimAccess(KvNode node, Router router, AccessGate gate, L
         {
             ClaimUser = granter == 0 ? null : granter, Operations = 0,
         };
-        foreach (var name in locks) KeyDemands.Lock(request, KeyRights.Write, name);
+        foreach (var name in locks) KeyAccessBuilder.Lock(request, KeyPermissions.Write, name);
         var caller = Caller.Of(context);
         // Only refusals reach the audit log, which would otherwise record every renewal.
         return gate.Check(caller, request) is null

@@ -14,23 +14,23 @@ internal static class EtcdAuthorizer
         && auth.FindUser(caller.EtcdName) is { } user && user.Stamp == caller.Stamp ? user : null;
 
     /// <summary>Returns the reason for denying an etcd user's request, or null if it is allowed.</summary>
-    public static NodeError? UserRefusal(UserTable users, Caller caller, AccessRequest demand)
+    public static NodeError? UserRefusal(UserTable users, Caller caller, AccessRequest access)
     {
         if (UserOf(users, caller) is not { } user) return Authorizer.TokenEnded;
-        var isForRoot = demand.AllowsEtcdRoot || (demand.LeaseUser is not null && demand.Keyspace == caller.Keyspace);
+        var isForRoot = access.AllowsEtcdRoot || (access.LeaseUser is not null && access.Keyspace == caller.Keyspace);
         return isForRoot && user.Roles.Contains(EtcdAuthTable.Root) ? null
-            : Authorizer.Refusal(users.EtcdAuthOf(caller.Keyspace)!.RightsOf(user), demand);
+            : Authorizer.Refusal(users.EtcdAuthOf(caller.Keyspace)!.RightsOf(user), access);
     }
 
     /// <summary>
     /// Authorizes a request in a cluster without users, where only protected etcd keyspaces are restricted.
     /// </summary>
-    public static NodeError? OpenClusterRefusal(UserTable users, Caller caller, AccessRequest demand)
+    public static NodeError? OpenClusterRefusal(UserTable users, Caller caller, AccessRequest access)
     {
-        if (!users.HasEtcdAuth || demand.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
+        if (!users.HasEtcdAuth || access.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
         if (caller.Kind == CallerKind.EtcdUser && users.Protects(caller.Keyspace))
-            return Authorizer.Refusal(users, caller, demand);
-        if (FindKeyspace(caller, demand, users, static (table, name) => table.Protects(name)) is not { } keyspace)
+            return Authorizer.Refusal(users, caller, access);
+        if (FindKeyspace(caller, access, users, static (table, name) => table.Protects(name)) is not { } keyspace)
             return null;
         return caller.Kind == CallerKind.BadToken ? Authorizer.TokenEnded : new NodeError(
             caller.Kind == CallerKind.Nobody ? NodeErrorCode.Unauthenticated : NodeErrorCode.PermissionDenied,
@@ -39,15 +39,15 @@ internal static class EtcdAuthorizer
     }
 
     /// <summary>Returns the first matching keyspace that the request would need an etcd user for, or null.</summary>
-    public static string? FindKeyspace<T>(Caller caller, AccessRequest demand, T state, Func<T, string, bool> matches)
+    public static string? FindKeyspace<T>(Caller caller, AccessRequest access, T state, Func<T, string, bool> matches)
     {
         if (caller.Keyspace is { } called)
         {
             if (matches(state, called)) return called;
         }
-        else if (IsPartOfBackup(demand.Method)) return null;
-        if (demand.Keyspace is { } named && matches(state, named)) return named;
-        foreach (ref readonly var key in CollectionsMarshal.AsSpan(demand.Keys))
+        else if (IsPartOfBackup(access.Method)) return null;
+        if (access.Keyspace is { } named && matches(state, named)) return named;
+        foreach (ref readonly var key in CollectionsMarshal.AsSpan(access.Keys))
             if (matches(state, key.Keyspace)) return key.Keyspace;
         return null;
     }

@@ -7,18 +7,18 @@ namespace KvStore.Server.Access;
 internal static class EtcdRules
 {
     /// <summary>Returns <see cref="Scope.Nobody"/> for a call that is not named here.</summary>
-    public static Rule Of(string service, string method) => (service, method) switch
+    public static MethodAccessRule Of(string service, string method) => (service, method) switch
     {
         // Each watch of the stream is authorized separately.
         ("etcdserverpb.Watch", "Watch") => new(Scope.User),
-        ("etcdserverpb.Maintenance", "Status" or "Alarm") => new(Scope.User, WhenCutOff.ByLastUsers),
+        ("etcdserverpb.Maintenance", "Status" or "Alarm") => new(Scope.User, MetaGroupLossPolicy.UseLastKnownUsers),
         // These calls make a scan, which needs read permission on the whole keyspace.
         ("etcdserverpb.Maintenance", "Hash" or "HashKV" or "Snapshot") => new(Scope.User),
         ("etcdserverpb.Maintenance", "Defragment") => new(Scope.Cluster) { AllowsEtcdRoot = true },
         // The keyspace's group may also hold other keyspaces.
         ("etcdserverpb.Maintenance", "MoveLeader") => new(Scope.Cluster),
         // This call only answers Unimplemented.
-        ("etcdserverpb.Maintenance", "Downgrade") => new(Scope.Anybody, WhenCutOff.ByLastUsers),
+        ("etcdserverpb.Maintenance", "Downgrade") => new(Scope.Anybody, MetaGroupLossPolicy.UseLastKnownUsers),
         _ => new(Scope.Nobody),
     };
 }

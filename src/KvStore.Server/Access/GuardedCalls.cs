@@ -7,7 +7,8 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Access;
 
 /// <summary>Authorizes every method of a service, and cancels long-running calls whose permission is revoked.</summary>
-internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDemands demands, RunningCalls running)
+internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers, AccessRequestBuilder demands,
+    RunningCalls running)
 {
     public ServerServiceDefinition Wrap(ServerServiceDefinition service)
     {
@@ -18,7 +19,7 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
 
     /// <param name="request">The request, or null if the requests arrive as a stream.</param>
     /// <exception cref="RpcException">The call is refused.</exception>
-    private async ValueTask<AccessRequest> AdmitAsync(IMethod method, Rule rule, object? request,
+    private async ValueTask<AccessRequest> AdmitAsync(IMethod method, MethodAccessRule rule, object? request,
         ServerCallContext context)
     {
         var http = context.GetHttpContext();
@@ -26,28 +27,29 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
         var isPart = context.Method != method.FullName;
         if (http.Features.Get<Caller>() is not { } caller || (!isPart && caller.Keyspace is null))
             http.Features.Set(caller = await callers.IdentifyAsync(http).ConfigureAwait(false));
-        var demand = new AccessRequest(method.FullName, rule.Scope)
+        var access = new AccessRequest(method.FullName, rule.Scope)
         {
             WhenCutOff = rule.WhenCutOff, Bytes = (request as IMessage)?.CalculateSize() ?? 0,
             // A node without a replica relays an etcd call as a whole.
-            IsRelayedUnseen = isPart,
+            IsRelayedUnchecked = isPart,
             AllowsEtcdRoot = rule.AllowsEtcdRoot,
         };
         NodeError? mistake = null;
         try
         {
-            if (request is not null) demands.Fill(demand, caller, request);
+            if (request is not null) demands.Fill(access, caller, request);
         }
         catch (NodeException e)
         {
             // A denial takes precedence, so that an unauthorized caller learns nothing from this error.
             mistake = e.Error;
         }
-        var refusal = await gate.DecideAsync(caller, demand, context.CancellationToken).ConfigureAwait(false);
-        return (refusal ?? mistake) is { } error ? throw Errors.ToRpc(error) : demand;
+        var refusal = await gate.DecideAsync(caller, access, context.CancellationToken).ConfigureAwait(false);
+        return (refusal ?? mistake) is { } error ? throw Errors.ToRpc(error) : access;
     }
 
-    private async Task<TResponse> AnswerAsync<TRequest, TResponse>(IMethod method, Rule rule, TRequest request,
+    private async Task<TResponse> AnswerAsync<TRequest,
+        TResponse>(IMethod method, MethodAccessRule rule, TRequest request,
         ServerCallContext context, UnaryServerMethod<TRequest, TResponse> handler)
         where TRequest : class
         where TResponse : class
@@ -58,7 +60,8 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
         return answer;
     }
 
-    private async Task<TResponse> WaitAsync<TRequest, TResponse>(IMethod method, Rule rule, TRequest request,
+    private async Task<TResponse> WaitAsync<TRequest,
+        TResponse>(IMethod method, MethodAccessRule rule, TRequest request,
         ServerCallContext context, UnaryServerMethod<TRequest, TResponse> handler)
         where TRequest : class
         where TResponse : class
@@ -68,15 +71,15 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
         return await answer!.ConfigureAwait(false);
     }
 
-    private async Task RunAsync(IMethod method, Rule rule, object? request, ServerCallContext context,
+    private async Task RunAsync(IMethod method, MethodAccessRule rule, object? request, ServerCallContext context,
         Func<ServerCallContext, Task> run)
     {
-        var demand = await AdmitAsync(method, rule, request, context).ConfigureAwait(false);
+        var access = await AdmitAsync(method, rule, request, context).ConfigureAwait(false);
         var caller = Caller.Of(context);
-        using var call = new EndableCall(context);
+        using var call = new CancellableCall(context);
         using var followed = running.Follow(() =>
         {
-            if (gate.Check(caller, demand) is { } refusal) call.End(refusal);
+            if (gate.Check(caller, access) is { } refusal) call.End(refusal);
         });
         try
         {
@@ -84,7 +87,7 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
         }
         catch (Exception e) when (call.EndedBy is { } refusal && e is OperationCanceledException or RpcException)
         {
-            gate.Conclude(caller, demand, refusal);
+            gate.Conclude(caller, access, refusal);
             // The call may already have taken effect while it was still permitted.
             throw Errors.ToRpc(refusal with { OutcomeUnknown = true });
         }
@@ -123,6 +126,6 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
             Func<ServerCallContext, Task> run) =>
             gate.IsOn ? calls.RunAsync(method, RuleOf(method), request, context, run) : run(context);
 
-        private static Rule RuleOf(IMethod method) => Rules.Of(method.ServiceName, method.Name);
+        private static MethodAccessRule RuleOf(IMethod method) => MethodAccessRules.Of(method.ServiceName, method.Name);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     /// <summary>The maximum number of cached lease owners, about 10 MiB. The cache is cleared at this limit.</summary>
     private const int KnownMax = 200_000;
 
-    private static readonly Routing AtLeader = new(ReplicaWanted.Leader, CallEffect.Reads, Forwarding.Again);
+    private static readonly Routing AtLeader = new(ReplicaRequirement.Leader, CallEffect.Reads, Forwarding.Again);
 
     /// <summary>
     /// The id of the granting user by lease id. Only ordinary leases are cached. Their ids are never reused, so an
@@ -45,16 +45,16 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
 
     public bool MayWrite(ServerCallContext context, string keyspace, IEnumerable<AttachedKey> keys)
     {
-        var demand = new AccessRequest("/kvstore.v1.Kv/Delete", Scope.Keys) { Keyspace = keyspace };
-        foreach (var key in keys) new KeyDemands(demand, keyspace).Delete(key.Key);
-        return !Lacks(context, demand);
+        var access = new AccessRequest("/kvstore.v1.Kv/Delete", Scope.Keys) { Keyspace = keyspace };
+        foreach (var key in keys) new KeyAccessBuilder(access, keyspace).Delete(key.Key);
+        return !Lacks(context, access);
     }
 
     public bool MaySee(ServerCallContext context, LeaseKey key) =>
         !gate.IsGuarding || !Lacks(context,
             new AccessRequest("/kvstore.v1.Kv/Get", Scope.Keys)
             {
-                Keys = { new KeyDemand("get", KeyRights.Read, key.Keyspace, key.Key.Memory) },
+                Keys = { new KeyAccess("get", KeyPermissions.Read, key.Keyspace, key.Key.Memory) },
             });
 
     public void Remember(ulong lease, uint user)
@@ -81,12 +81,12 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
                 return LeaseService.NotFound(lease).Error;
             // A lease that was granted before the cluster had users can still be renewed by its holder.
             if (user == 0 && use == LeaseUse.Renew) return null;
-            var demand =
+            var access =
                 new AccessRequest(method, Scope.Keys) { LeaseUser = user, Keyspace = keyspace?.Name, Operations = 0 };
-            if (keyspace is not null && (caller.Kind == CallerKind.EtcdUser || user == 0) && Lacks(context, demand)
+            if (keyspace is not null && (caller.Kind == CallerKind.EtcdUser || user == 0) && Lacks(context, access)
                 && await MayWriteKeysAsync(context, lease, keyspace).ConfigureAwait(false))
                 return null;
-            return await gate.DecideAsync(caller, demand, cancellationToken).ConfigureAwait(false);
+            return await gate.DecideAsync(caller, access, cancellationToken).ConfigureAwait(false);
         }
         catch (NodeException e)
         {
@@ -125,8 +125,8 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         gate.IsGuarding && Lacks(context, new AccessRequest(context.Method, scope));
 
     /// <summary>Whether the caller lacks a required permission. The gate must already have admitted the call.</summary>
-    private bool Lacks(ServerCallContext context, AccessRequest demand) =>
-        AccessGate.RefusalBy(gate.LastUsers, Caller.Of(context), demand) is not null;
+    private bool Lacks(ServerCallContext context, AccessRequest access) =>
+        AccessGate.RefusalBy(gate.LastUsers, Caller.Of(context), access) is not null;
 
     /// <summary>Returns the id of the user who granted the lease, or null if the lease does not exist.</summary>
     private async Task<uint?> FindUserAsync(ServerCallContext context, LeaseId lease, LeaseKeyspace? keyspace)

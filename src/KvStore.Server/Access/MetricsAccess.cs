@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 namespace KvStore.Server.Access;
 
 /// <summary>Authorizes metrics scrapers by certificate, token or HTTP Basic authentication (RFC 7617).</summary>
-internal sealed class MetricsAccess(AccessGate gate, Callers callers, SignIns signIns)
+internal sealed class MetricsAccess(AccessGate gate, CallerAuthenticator callers, PasswordAuthenticator signIns)
 {
     private const string Basic = "Basic ";
 
@@ -42,8 +42,9 @@ internal sealed class MetricsAccess(AccessGate gate, Callers callers, SignIns si
         {
             return e.Error;
         }
-        var demand = new AccessRequest("/metrics", Scope.Metrics) { WhenCutOff = WhenCutOff.ByLastUsers };
-        return await gate.DecideAsync(caller, demand, http.RequestAborted).ConfigureAwait(false);
+        var access =
+            new AccessRequest("/metrics", Scope.Metrics) { WhenCutOff = MetaGroupLossPolicy.UseLastKnownUsers };
+        return await gate.DecideAsync(caller, access, http.RequestAborted).ConfigureAwait(false);
     }
 
     private static string[] NameAndPassword(HttpRequest request)

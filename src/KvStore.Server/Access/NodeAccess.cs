@@ -5,7 +5,7 @@ using KvStore.Server.Accounts;
 using KvStore.Server.Audit;
 using KvStore.Server.Configuration;
 using KvStore.Server.Routes;
-using KvStore.Server.Shares;
+using KvStore.Server.RateLimits;
 
 namespace KvStore.Server.Access;
 
@@ -16,16 +16,17 @@ internal sealed class NodeAccess : IDisposable
     private readonly RunningCalls _running;
 
     public NodeAccess(KvNode node, RangeResolver ranges, Router router, KvStoreServerOptions options, ITimeSource time,
-        FairShares shares, AuditLog? audit, TimeProvider wallClock)
+        UserRateLimiter shares, AuditLog? audit, TimeProvider wallClock)
     {
         Gate = new AccessGate(node.Users, options, name => node.Map?.FindKeyspace(name) is not { IsEtcd: false },
             shares, audit);
         (_ranges, _running) = (ranges, new RunningCalls(node.Users));
         var (tokens, passwords) = (new Tokens(wallClock), new Passwords());
         EtcdTokens = new EtcdTokens(Gate, tokens, options);
-        var (callers, signIns) = (new Callers(Gate, tokens, EtcdTokens), new SignIns(Gate, node.Users, passwords));
+        var (callers, signIns) = (new CallerAuthenticator(Gate, tokens, EtcdTokens),
+            new PasswordAuthenticator(Gate, node.Users, passwords));
         Callers = callers;
-        Calls = new GuardedCalls(Gate, callers, new RequestDemands(ranges), _running);
+        Calls = new GuardedCalls(Gate, callers, new AccessRequestBuilder(ranges), _running);
         Leases = new LeaseAccess(node, router, Gate);
         Claims = new ClaimAccess(node, router, Gate, Leases);
         Metrics = new MetricsAccess(Gate, callers, signIns);
@@ -36,7 +37,7 @@ internal sealed class NodeAccess : IDisposable
     }
 
     public AccessGate Gate { get; }
-    public Callers Callers { get; }
+    public CallerAuthenticator Callers { get; }
     public GuardedCalls Calls { get; }
     public LeaseAccess Leases { get; }
     public ClaimAccess Claims { get; }

@@ -14,16 +14,17 @@ internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeRe
     public async ValueTask<AccessRequest> AdmitAsync(WatchQuery query, CancellationToken cancellationToken)
     {
         var range = ranges.Find(query.Route.Range.Value, query.Route.Epoch);
-        var demand = new AccessRequest(Method, Scope.Keys) { IsRelayedUnseen = true };
-        new KeyDemands(demand, ranges.KeyspaceOf(range)).Watch(query.Start, query.End.IsEmpty ? range.End : query.End);
-        return await gate.DecideAsync(caller, demand, cancellationToken).ConfigureAwait(false) is { } refusal
-            ? throw new NodeException(refusal) : demand;
+        var access = new AccessRequest(Method, Scope.Keys) { IsRelayedUnchecked = true };
+        new KeyAccessBuilder(access, ranges.KeyspaceOf(range)).Watch(query.Start, query.End.IsEmpty
+            ? range.End : query.End);
+        return await gate.DecideAsync(caller, access, cancellationToken).ConfigureAwait(false) is { } refusal
+            ? throw new NodeException(refusal) : access;
     }
 
     /// <inheritdoc cref="RunningCalls.Follow"/>
     public IDisposable Follow(Action check) => running.Follow(check);
 
     /// <summary>Returns the reason for cancelling an admitted watch, or null if it may continue.</summary>
-    public NodeError? Withdrawal(AccessRequest demand) =>
-        gate.Check(caller, demand) is { } refusal ? gate.Conclude(caller, demand, refusal) : null;
+    public NodeError? Withdrawal(AccessRequest access) =>
+        gate.Check(caller, access) is { } refusal ? gate.Conclude(caller, access, refusal) : null;
 }

@@ -43,7 +43,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
     public async Task ChangeAsync(string keyspace, ServerCallContext context, Action<EtcdAuthRecord> edit)
     {
         var caller = Caller.Of(context);
-        var demand = new AccessRequest(context.Method, Scope.Users)
+        var access = new AccessRequest(context.Method, Scope.Users)
         {
             AllowsEtcdRoot = caller.Keyspace == keyspace,
         };
@@ -51,7 +51,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
         {
             var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
             // The permission is checked against the same user table that the change is based on.
-            if (AccessGate.RefusalBy(users, caller, demand) is { } refusal) throw new NodeException(refusal);
+            if (AccessGate.RefusalBy(users, caller, access) is { } refusal) throw new NodeException(refusal);
             var before = RecordOf(users, keyspace);
             var after = new EtcdAuthRecord(before) { KeyspaceId = IdOf(keyspace) };
             edit(after);

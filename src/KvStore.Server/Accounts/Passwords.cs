@@ -69,14 +69,15 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
 
     /// <exception cref="NodeException">Too many hashes are queued.</exception>
     public Task<string> HashBcryptAsync(string password, int cost, CancellationToken cancellationToken) =>
-        InTurnAsync(() => BCrypt.Net.BCrypt.HashPassword(password, cost), cancellationToken);
+        RunBcryptAsync(() => BCrypt.Net.BCrypt.HashPassword(password, cost), cancellationToken);
 
     /// <exception cref="NodeException">Too many hashes are queued.</exception>
     public async Task<bool> MatchesBcryptAsync(string password, string hash, CancellationToken cancellationToken) =>
         hash.Length > 0
-        && await InTurnAsync(() => BCrypt.Net.BCrypt.Verify(password, hash), cancellationToken).ConfigureAwait(false);
+        && await RunBcryptAsync(() => BCrypt.Net.BCrypt.Verify(password, hash), cancellationToken)
+        .ConfigureAwait(false);
 
-    private async Task<T> InTurnAsync<T>(Func<T> hash, CancellationToken cancellationToken)
+    private async Task<T> RunBcryptAsync<T>(Func<T> hash, CancellationToken cancellationToken)
     {
         try
         {

@@ -25,7 +25,7 @@ namespace KvStore.Server.Accounts;
 internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time)
 {
     private const string IdHeader = "kvstore-change-id";
-    private static readonly TimeSpan NodePatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(2);
 
     /// <param name="scope">The permission that the caller needs at the revision that is being changed.</param>
     /// <exception cref="NodeException">Nothing has changed, unless the outcome is reported as unknown.</exception>
@@ -97,7 +97,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
             try
             {
                 var status = await new Cluster.ClusterClient(router.ChannelTo(other) ?? throw Silent(rule, other))
-                    .StatusAsync(new StatusRequest(), deadline: DateTime.UtcNow + NodePatience,
+                    .StatusAsync(new StatusRequest(), deadline: DateTime.UtcNow + NodeTimeout,
                         cancellationToken: context.CancellationToken).ResponseAsync.ConfigureAwait(false);
                 if (!satisfies(status)) throw TakesPlainText(rule, other);
             }

@@ -29,7 +29,7 @@ internal static class UserRules
             foreach (var role in user.Roles) RoleOf(after, role);
         }
         if (!after.State.Users.SelectMany(user => user.Roles)
-            .Any(role => ((AdminRights)RoleOf(after, role).Admin).HasFlag(AdminRights.Users)))
+            .Any(role => ((AdminPermissions)RoleOf(after, role).Admin).HasFlag(AdminPermissions.Users)))
             throw Impossible("this change would remove the last administrator; first grant another user the admin "
                 + "permission on users");
         if (after.State.Users.Sum(user => user.CalculateSize()) + after.State.Roles.Sum(role => role.CalculateSize())
@@ -40,11 +40,11 @@ internal static class UserRules
     public static void Check(RoleRecord role)
     {
         CheckName(role.Name, "role");
-        if (role.Admin > (uint)AdminRights.All)
+        if (role.Admin > (uint)AdminPermissions.All)
             throw Invalid($"admin: {role.Admin} is not a combination of known admin permissions");
         foreach (var permission in role.Permissions)
         {
-            if (permission.Rights is 0 or > (uint)KeyRights.ReadWrite)
+            if (permission.Rights is 0 or > (uint)KeyPermissions.ReadWrite)
                 throw Invalid("rights: must be read, write or both");
             if (Math.Max(permission.Start.Length, permission.End.Length) > CommandLimits.KeyBytesMax + 1)
                 throw Invalid($"start, end: a key is limited to {CommandLimits.KeyBytesMax} bytes");

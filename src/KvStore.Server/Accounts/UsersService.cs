@@ -15,7 +15,7 @@ namespace KvStore.Server.Accounts;
 /// Implements kvstore.v1.Users. Calls are never forwarded, so a password never leaves the node that received it.
 /// </summary>
 internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges changes, Passwords passwords,
-    SignIns signIns, Tokens tokens, EtcdAccounts etcd) : Users.UsersBase
+    PasswordAuthenticator signIns, Tokens tokens, EtcdAccounts etcd) : Users.UsersBase
 {
     public override Task<SignInResponse> SignIn(SignInRequest request, ServerCallContext context) =>
         AnswerAsync(async () =>
@@ -88,7 +88,7 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
     {
         var hash = request.HasPassword ? await HashAsync(request.Password, context).ConfigureAwait(false) : null;
         return await ChangeAsync(context, edits => edits.SetPassword(request.Name, hash),
-            RequestDemands.ScopeOf(request, Caller.Of(context))).ConfigureAwait(false);
+            AccessRequestBuilder.ScopeOf(request, Caller.Of(context))).ConfigureAwait(false);
     }
 
     public override Task<UsersChanged> DeleteUser(NameRequest request, ServerCallContext context) =>

@@ -15,7 +15,7 @@ namespace KvStore.Server.Audit;
 /// <param name="Request">The access that the caller requested.</param>
 /// <param name="Keys">The keys of the request that the line lists.</param>
 /// <param name="Refusal">The reason for the denial, or null if the request was allowed.</param>
-internal readonly record struct AuditLine(Caller Caller, AccessRequest Request, List<KeyDemand> Keys,
+internal readonly record struct AuditLine(Caller Caller, AccessRequest Request, List<KeyAccess> Keys,
     NodeError? Refusal)
 {
     /// <summary>

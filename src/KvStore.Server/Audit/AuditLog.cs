@@ -28,7 +28,7 @@ internal sealed class AuditLog : IDisposable
     private AuditLog(string directory, KvStoreServerOptions options, NodeId node, ILogger logger)
     {
         (_node, _logger, _audited) = (node, logger, new AuditedKeys(options.AuditPrefixes));
-        IsAskedFor = options.AuditDirectory.Length > 0;
+        IsExplicitlyEnabled = options.AuditDirectory.Length > 0;
         (_administration, _backups, _signIns, _refused, _data) =
             (Add("administration"), Add("backups"), Add("sign-ins"), Add("refused"), Add("data"));
 
@@ -42,7 +42,7 @@ internal sealed class AuditLog : IDisposable
     /// <summary>
     /// Whether auditing was configured explicitly. Calls then pass the gate even if it checks no permissions.
     /// </summary>
-    public bool IsAskedFor { get; }
+    public bool IsExplicitlyEnabled { get; }
 
     public long LinesLost => Volatile.Read(ref _lost);
 
@@ -74,13 +74,13 @@ internal sealed class AuditLog : IDisposable
     /// <summary>
     /// Records a decision. An error that only asks the caller to retry later or on another node is not recorded.
     /// </summary>
-    public void Note(Caller caller, AccessRequest demand, NodeError? refusal)
+    public void Note(Caller caller, AccessRequest access, NodeError? refusal)
     {
         if (refusal?.Code is NodeErrorCode.PermissionDenied or NodeErrorCode.Unauthenticated
             or NodeErrorCode.TokenExpired)
-            Write(_refused, new AuditLine(caller, demand, [.. demand.Keys.Take(RefusedKeysMax)], refusal));
+            Write(_refused, new AuditLine(caller, access, [.. access.Keys.Take(RefusedKeysMax)], refusal));
         // A forwarded call was already logged by the node that first received it.
-        else if (refusal is null && !caller.IsForwarded) NoteAllowed(caller, demand);
+        else if (refusal is null && !caller.IsForwarded) NoteAllowed(caller, access);
     }
 
     public void Dispose()
@@ -88,15 +88,15 @@ internal sealed class AuditLog : IDisposable
         foreach (var file in _files) file.Dispose();
     }
 
-    private void NoteAllowed(Caller caller, AccessRequest demand)
+    private void NoteAllowed(Caller caller, AccessRequest access)
     {
-        if (FileOf(demand) is { } file) Write(file, new AuditLine(caller, demand, demand.Keys, null));
-        else if (_audited is { IsEmpty: false } audited && demand.Keys.FindAll(audited.Touches) is [_, ..] keys)
-            Write(_data, new AuditLine(caller, demand, keys, null));
+        if (FileOf(access) is { } file) Write(file, new AuditLine(caller, access, access.Keys, null));
+        else if (_audited is { IsEmpty: false } audited && access.Keys.FindAll(audited.Touches) is [_, ..] keys)
+            Write(_data, new AuditLine(caller, access, keys, null));
     }
 
     /// <summary>Returns the file for a request that is always audited, or null for other requests.</summary>
-    private AuditFile? FileOf(AccessRequest demand) => demand switch
+    private AuditFile? FileOf(AccessRequest access) => access switch
     {
         { Scope: Scope.Cluster or Scope.Users } => _administration,
         { Scope: Scope.Backups } => _backups,

@@ -14,13 +14,13 @@ internal sealed class AuditedKeys(string setting)
     public bool IsEmpty => _prefixes.Length == 0;
 
     /// <summary>Whether the key, or any possible key in the interval, starts with an audited prefix.</summary>
-    public bool Touches(KeyDemand demand)
+    public bool Touches(KeyAccess access)
     {
-        var start = demand.Key.Span;
+        var start = access.Key.Span;
         foreach (var prefix in _prefixes)
         {
             if (start.StartsWith(prefix)) return true;
-            if (demand.End is { } end && start.SequenceCompareTo(prefix) < 0
+            if (access.End is { } end && start.SequenceCompareTo(prefix) < 0
                 && (end.IsEmpty || end.Span.SequenceCompareTo(prefix) > 0))
                 return true;
         }

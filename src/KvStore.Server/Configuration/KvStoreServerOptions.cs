@@ -469,7 +469,7 @@ public sealed record KvStoreServerOptions
         BackupHistoryBytesMax = (long)BackupHistoryMebibytesMax << 20,
     };
 
-    private Founder ToFounder(FounderOptions entry) => new(new Raft.NodeId(entry.NodeId), entry.ClientAddress,
+    private InitialNode ToFounder(FounderOptions entry) => new(new Raft.NodeId(entry.NodeId), entry.ClientAddress,
         entry.PeerAddress, entry.NodeId == NodeId && Zone.Length > 0 ? Zone : entry.Zone)
     {
         Region = entry.NodeId == NodeId && Region.Length > 0 ? Region : entry.Region,

@@ -1,7 +1,7 @@
 using System.Net;
 using KvStore.Node.Memory;
 using KvStore.Server.Membership;
-using KvStore.Server.Shares;
+using KvStore.Server.RateLimits;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Configuration;
@@ -130,8 +130,8 @@ public static class KvStoreServerOptionsReader
 
     private static void ValidateAuditAndShares(KvStoreServerOptions options, SettingReader reader)
     {
-        if (Share.ParseList(options.SharesOfUsers) is null)
-            throw reader.Bad(nameof(options.SharesOfUsers), Share.Expected);
+        if (UserRateLimit.ParseList(options.SharesOfUsers) is null)
+            throw reader.Bad(nameof(options.SharesOfUsers), UserRateLimit.Expected);
         if (options.Tls == TlsMode.Required) return;
         if (options is { AuditPrefixes.Length: > 0, AuditDirectory: "" })
             throw reader.Bad(nameof(options.AuditPrefixes), "requires AuditDirectory to be set, or Tls = required");

@@ -102,7 +102,7 @@ internal sealed class SettingReader(SettingSource source)
 
     private string Instead(SettingSource.Setting setting)
     {
-        if (NearestName.Of(setting.Key, _known) is not { } meant) return "--help lists all settings";
+        if (NameSuggester.Of(setting.Key, _known) is not { } meant) return "--help lists all settings";
         var isVariable = setting.Source.StartsWith("environment", StringComparison.Ordinal);
         return $"did you mean {(isVariable ? SettingSource.EnvironmentPrefix + meant.Replace(":", "__", StringComparison.Ordinal) : meant)}?";
     }

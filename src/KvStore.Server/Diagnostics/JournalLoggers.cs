@@ -8,7 +8,7 @@ namespace KvStore.Server.Diagnostics;
 /// Copies every log line at level info or above into the journal, regardless of the application's log level. Some
 /// messages are also recorded as events. This class does not dispose the wrapped factory.
 /// </summary>
-internal sealed class JournalLoggers(ILoggerFactory loggers, Journal journal) : ILoggerFactory
+internal sealed class JournalLoggers(ILoggerFactory loggers, EventJournal journal) : ILoggerFactory
 {
     /// <summary>The messages that are events, by the id and the name of their logging method.</summary>
     public static readonly FrozenDictionary<(int Id, string? Name), JournalKind> Events =
@@ -48,7 +48,7 @@ internal sealed class JournalLoggers(ILoggerFactory loggers, Journal journal) : 
     {
     }
 
-    private sealed class JournalLogger(ILogger logger, string category, Journal journal) : ILogger
+    private sealed class JournalLogger(ILogger logger, string category, EventJournal journal) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state) where TState : notnull => logger.BeginScope(state);
 

@@ -17,15 +17,15 @@ internal sealed class KeyDisclosure(AccessGate gate, Caller caller, string metho
     /// <summary>
     /// Only the beginning of a long key is known, so the caller needs read permission on that whole prefix.
     /// </summary>
-    public ReportedKey OfKey(KeptKey key) => Report(key, isPrefix: key.Hash != 0);
+    public ReportedKey OfKey(TruncatedKey key) => Report(key, isPrefix: key.Hash != 0);
 
-    public ReportedKey OfPrefix(KeptKey prefix) => Report(prefix, isPrefix: true);
+    public ReportedKey OfPrefix(TruncatedKey prefix) => Report(prefix, isPrefix: true);
 
     /// <summary>Returns why the caller may not read all keys with the prefix, or null.</summary>
     public NodeError? CheckPrefix(string keyspace, ByteString prefix) =>
         Check(keyspace, prefix, KeyBounds.Prefix(prefix.Span).End);
 
-    private ReportedKey Report(KeptKey key, bool isPrefix)
+    private ReportedKey Report(TruncatedKey key, bool isPrefix)
     {
         if (map?.Find(key.Keyspace)?.Name is not { } keyspace) return new ReportedKey { Hidden = true };
         return (isPrefix ? CheckPrefix(keyspace, key.Head) : Check(keyspace, key.Head, end: null)) is null
@@ -36,6 +36,6 @@ internal sealed class KeyDisclosure(AccessGate gate, Caller caller, string metho
     private NodeError? Check(string keyspace, ByteString key, ReadOnlyMemory<byte>? end) => gate.Check(caller,
         new AccessRequest(method, Scope.Keys)
         {
-            Keys = { new KeyDemand("scan", KeyRights.Read, keyspace, key.Memory, end) },
+            Keys = { new KeyAccess("scan", KeyPermissions.Read, keyspace, key.Memory, end) },
         });
 }

@@ -7,7 +7,7 @@ namespace KvStore.Server.Diagnostics;
 /// <summary>
 /// Records the events that have no log line, or whose log lines are suppressed when they are frequent.
 /// </summary>
-internal sealed class NodeEvents(Journal journal) : IClusterEvents
+internal sealed class NodeEvents(EventJournal journal) : IClusterEvents
 {
     private const string StartText = "The node started", StopText = "The node stopped on request";
 

@@ -7,7 +7,7 @@ using KvStore.Server.Metrics;
 namespace KvStore.Server.Diagnostics;
 
 /// <summary>Builds a node's reports on its own history and current state, without secrets and key names.</summary>
-internal sealed class NodeInspection(NodeId self, Journal journal, ShownSettings settings, MetricReader metrics)
+internal sealed class NodeInspection(NodeId self, EventJournal journal, RedactedSettings settings, MetricReader metrics)
 {
     public EventsResponse ListEvents(EventsRequest request) =>
         new() { Events = { journal.ReadEvents().Select(ToEvent).Where(each => Matches(each, request)) } };

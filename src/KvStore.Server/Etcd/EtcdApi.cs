@@ -25,7 +25,7 @@ internal sealed class EtcdApi
     /// <param name="native">The native handlers with their authorization, all registered already.</param>
     /// <param name="stopping">Cancelled when the server stops.</param>
     public EtcdApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
-        LocalServices native, CallsWhenFull whenFull, DiskSpace disk, CallRecorder recorder, ITimeSource time,
+        LocalServices native, LowMemoryCallLimiter whenFull, DiskSpace disk, CallRecorder recorder, ITimeSource time,
         CancellationToken stopping)
     {
         var ports = EtcdPortList.Parse(options.EtcdPorts)!;
@@ -67,7 +67,7 @@ internal sealed class EtcdApi
         Services =
         [
             .. services.Select(whenFull.Wrap).Select(service =>
-                EtcdCalls.Wrap(StreamsEndWithServer.Wrap(UnservableCalls.Wrap(service), stopping), callers, calls)),
+                EtcdCalls.Wrap(StreamShutdownBinder.Wrap(InvalidCallFilter.Wrap(service), stopping), callers, calls)),
         ];
         var methods = new GatewayMethods(Services, new GatewayAdmission(access.Gate, callers, options.ValueBytesMax));
         Gateway = new JsonGateway(methods, new EtcdProbes(node, keyspaces, alarms),

@@ -5,7 +5,8 @@ using KvStore.Server.Accounts;
 namespace KvStore.Server.Etcd;
 
 /// <summary>Identifies the caller of the etcd API, who is a user of the cluster or of the called keyspace.</summary>
-internal sealed class EtcdCallers(AccessGate gate, Callers callers, EtcdTokens tokens, EtcdKeyspaces keyspaces)
+internal sealed class EtcdCallers(AccessGate gate, CallerAuthenticator callers, EtcdTokens tokens,
+    EtcdKeyspaces keyspaces)
 {
     private const string TokenHeader = "token";
     private const string Bearer = "Bearer ";

@@ -10,7 +10,7 @@ namespace KvStore.Server.Etcd;
 /// keyspace and the relaying depend on the caller. It also translates errors and counts calls.
 /// </summary>
 internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCallers callers, CallMetrics metrics)
-    : PassingBinder(builder)
+    : PassThroughBinder(builder)
 {
     public static ServerServiceDefinition Wrap(ServerServiceDefinition service, EtcdCallers callers,
         CallMetrics metrics)

@@ -29,7 +29,7 @@ internal static class EtcdErrors
         return error.StatusCode switch
         {
             StatusCode.DeadlineExceeded => EtcdError.DeadlineExceeded.ToException(),
-            StatusCode.Unavailable when error.Status.Detail == StreamsEndWithServer.Stopped.Detail =>
+            StatusCode.Unavailable when error.Status.Detail == StreamShutdownBinder.Stopped.Detail =>
                 EtcdError.Stopped.ToException(),
             _ => error,
         };

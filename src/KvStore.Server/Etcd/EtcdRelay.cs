@@ -46,7 +46,8 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         Func<GrpcChannel, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there)
     {
         await RefuseAnonymousAsync(context).ConfigureAwait(false);
-        return await router.ServeAsync(context, new Routing(ReplicaWanted.Leader, effect), () => keyspaces.Of(context),
+        return await router.ServeAsync(context, new Routing(ReplicaRequirement.Leader, effect), () =>
+            keyspaces.Of(context),
             static found => found.Group, _ => here(request, context),
             (channel, options) => there(channel, request, With(options, keyspace)).ResponseAsync).ConfigureAwait(false);
     }
@@ -58,7 +59,7 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
     /// </summary>
     private ValueTask RefuseAnonymousAsync(ServerCallContext context) =>
         Caller.Of(context) is { Kind: CallerKind.Nobody or CallerKind.BadToken } caller
-            ? gate.RequireUserAsync(caller, context.Method, WhenCutOff.Unavailable, context.CancellationToken)
+            ? gate.RequireUserAsync(caller, context.Method, MetaGroupLossPolicy.Unavailable, context.CancellationToken)
             : ValueTask.CompletedTask;
 
     /// <param name="there">Runs the call on a replica. Its cancellation token source cancels the call.</param>
@@ -96,7 +97,8 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         return options;
     }
 
-    private sealed class UnaryBinder(ServerServiceDefinition.Builder builder, EtcdRelay relay) : PassingBinder(builder)
+    private sealed class UnaryBinder(ServerServiceDefinition.Builder builder, EtcdRelay relay)
+        : PassThroughBinder(builder)
     {
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
             UnaryServerMethod<TRequest, TResponse>? handler)
@@ -112,7 +114,8 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         }
     }
 
-    private sealed class StreamBinder(ServerServiceDefinition.Builder builder, EtcdRelay relay) : PassingBinder(builder)
+    private sealed class StreamBinder(ServerServiceDefinition.Builder builder, EtcdRelay relay)
+        : PassThroughBinder(builder)
     {
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
             DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>

@@ -74,11 +74,11 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
         });
         var saved = new SnapshotAccounts(auth.Enabled, auth.Revision, [.. users], [.. roles]);
         if (saved.IsEmpty) return saved;
-        var demand = new AccessRequest(context.Method, Scope.Backups)
+        var access = new AccessRequest(context.Method, Scope.Backups)
         {
-            AllowsEtcdRoot = true, IsRelayedUnseen = true, Operations = 0,
+            AllowsEtcdRoot = true, IsRelayedUnchecked = true, Operations = 0,
         };
-        return await gate.DecideAsync(keyspace.Caller, demand, context.CancellationToken).ConfigureAwait(false)
+        return await gate.DecideAsync(keyspace.Caller, access, context.CancellationToken).ConfigureAwait(false)
             is { } refusal ? throw new NodeException(refusal) : saved;
     }
 

@@ -31,12 +31,12 @@ internal sealed class ManualAlarms(KvNode node, AccessGate gate, ITimeSource tim
             throw Unsupported.Because("only NOSPACE can be raised; 'kvctl replica verify' finds corruption", context);
         var disarms = request.Action == AlarmAction.Deactivate && keyspace.RaisedAlarms.Contains(request.MemberID);
         if (request.Alarm != AlarmType.Nospace || !(raises || disarms)) return [];
-        var demand = new AccessRequest(context.Method, Scope.Cluster)
+        var access = new AccessRequest(context.Method, Scope.Cluster)
         {
             Subject = $"keyspace {keyspace.Name}", AllowsEtcdRoot = true,
         };
         if (gate.IsOn
-            && await gate.DecideAsync(keyspace.Caller, demand, context.CancellationToken).ConfigureAwait(false)
+            && await gate.DecideAsync(keyspace.Caller, access, context.CancellationToken).ConfigureAwait(false)
                 is { } refusal)
             throw new NodeException(refusal);
         var alarm = new SetSpaceAlarm

@@ -28,10 +28,10 @@ internal sealed class MemberRemoval(KvNode node, LocalServices native)
     {
         if (node.Map?.Find(id) is null) throw EtcdError.MemberNotFound.ToException();
         await _remove(new() { NodeId = id.Value, Drain = true }, context).ConfigureAwait(false);
-        var patience = CallTime.Left(context) - AnswerTime;
+        var timeLimit = CallTime.Left(context) - AnswerTime;
         for (var waited = Stopwatch.StartNew(); node.Map is not { } map || !HasLeft(map, id);)
         {
-            if (waited.Elapsed >= patience)
+            if (waited.Elapsed >= timeLimit)
                 throw new RpcException(new Status(StatusCode.Unavailable,
                     $"etcdserver: the removal of node {id} has begun, but the cluster still needs the node. Keep it "
                     + $"running until it has left the member list; 'kvctl node list' shows the progress"));

@@ -7,7 +7,8 @@ using KvStore.Server.Routes;
 namespace KvStore.Server.Grpc;
 
 /// <summary>Refuses requests that carry the id of another cluster. Requests without an id are served.</summary>
-internal sealed class ClusterIdCheck(ServerServiceDefinition.Builder builder, string clusterId) : PassingBinder(builder)
+internal sealed class ClusterIdCheck(ServerServiceDefinition.Builder builder, string clusterId)
+    : PassThroughBinder(builder)
 {
     public static ServerServiceDefinition Wrap(ServerServiceDefinition service, ReadOnlyMemory<byte> clusterId)
     {

@@ -15,7 +15,7 @@ internal sealed class OpenStreams
     public ServerServiceDefinition Count(ServerServiceDefinition service)
     {
         var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new Counted(builder, this));
+        service.BindService(new StreamCountingBinder(builder, this));
         return builder.Build();
     }
 
@@ -54,7 +54,8 @@ internal sealed class OpenStreams
         return Task.CompletedTask;
     }
 
-    private sealed class Counted(ServerServiceDefinition.Builder builder, OpenStreams streams) : PassingBinder(builder)
+    private sealed class StreamCountingBinder(ServerServiceDefinition.Builder builder, OpenStreams streams)
+        : PassThroughBinder(builder)
     {
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
             ServerStreamingServerMethod<TRequest, TResponse>? handler) =>

@@ -14,7 +14,8 @@ namespace KvStore.Server.Health;
 /// </summary>
 internal static class HttpEndpoints
 {
-    public static RequestDelegate Create(KvNode node, NodeMetrics metrics, OtherPort advice, MetricsAccess access,
+    public static RequestDelegate Create(KvNode node, NodeMetrics metrics, WrongPortResponse advice,
+        MetricsAccess access,
         ConsoleEndpoints? console)
     {
         var scrape = access.Guard(context => PrometheusText.WriteAsync(context.Response, metrics.Reader.Read()));
@@ -30,14 +31,15 @@ internal static class HttpEndpoints
     }
 
     /// <summary>The SDK reads these headers to explain that it was given the wrong port.</summary>
-    private static HttpContext WithAdvice(HttpContext context, OtherPort advice)
+    private static HttpContext WithAdvice(HttpContext context, WrongPortResponse advice)
     {
-        context.Response.Headers[OtherPort.PurposeHeader] = advice.Purpose;
-        context.Response.Headers[OtherPort.ClientPortHeader] = advice.ClientPort.ToString(CultureInfo.InvariantCulture);
+        context.Response.Headers[WrongPortResponse.PurposeHeader] = advice.Purpose;
+        context.Response.Headers[WrongPortResponse.ClientPortHeader] =
+            advice.ClientPort.ToString(CultureInfo.InvariantCulture);
         return context;
     }
 
-    private static Task NotFound(HttpContext context, OtherPort advice)
+    private static Task NotFound(HttpContext context, WrongPortResponse advice)
     {
         context.Response.StatusCode = StatusCodes.Status404NotFound;
         context.Response.ContentType = "text/plain; charset=utf-8";

@@ -27,7 +27,7 @@ internal sealed class HealthHost : IAsyncDisposable
     public HealthHost(Socket socket, Action<ListenOptions> configure, Func<string?> progress, ILoggerFactory loggers)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Services.AddPartOfNode(loggers);
+        builder.Services.AddNodeWebHost(loggers);
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromSeconds(1));
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.CreateBoundListenSocket = _ => socket);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>

@@ -26,7 +26,7 @@ internal sealed class WebHostFactory(
     {
         // The empty builder reads and watches no configuration files.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Services.AddPartOfNode(loggers);
+        builder.Services.AddNodeWebHost(loggers);
         builder.Services.AddGrpc(grpc => grpc.MaxReceiveMessageSize = RequestLimits.MessageBytesMax(options));
         builder.Services.AddNodeHealth(() => node.NotReadyReason);
         // Streams close when the host stops, so the timeout applies only to callers that do not read their response.

@@ -110,7 +110,7 @@ internal sealed class CopyDetection : IDisposable
     /// <param name="hello">The handshake of the connection.</param>
     /// <param name="frame">The frame.</param>
     /// <param name="run">The state of the connection, which is null before its first frame.</param>
-    public void Observe(Hello hello, PeerFrame frame, ref SeenRun? run)
+    public void Observe(Hello hello, PeerFrame frame, ref PeerRunProgress? run)
     {
         if (run is not null) run.Advance(frame.WalBatch, frame.LastReplicaId);
         else if (hello.Run != 0 && (hello.OutdatedReplicaId == 0 || frame.LastReplicaId > hello.OutdatedReplicaId))

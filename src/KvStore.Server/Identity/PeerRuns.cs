@@ -24,7 +24,7 @@ internal sealed class PeerRuns : IDisposable
     private readonly IFileSystem _fileSystem;
     private readonly string _directory;
     private readonly ILogger _logger;
-    private readonly ConcurrentDictionary<NodeId, SeenRun> _seen = new();
+    private readonly ConcurrentDictionary<NodeId, PeerRunProgress> _seen = new();
     private readonly Timer _timer;
     private readonly Lock _storing = new();
     // Guarded by _storing.
@@ -47,9 +47,10 @@ internal sealed class PeerRuns : IDisposable
     /// Replaces the evidence about a node when the first frame of a connection arrives. A node sends frames only after
     /// it has compared the previous evidence with its directory and has stored the result.
     /// </summary>
-    public SeenRun Begin(Hello hello, PeerFrame first)
+    public PeerRunProgress Begin(Hello hello, PeerFrame first)
     {
-        var (node, run) = (new NodeId(hello.NodeId), new SeenRun(hello.Incarnation, hello.Run, hello.ProcessId));
+        var (node, run) =
+            (new NodeId(hello.NodeId), new PeerRunProgress(hello.Incarnation, hello.Run, hello.ProcessId));
         run.Advance(first.WalBatch, first.LastReplicaId);
         // A process that was rolled back does not know all replicas that its predecessor had.
         if (_seen.TryGetValue(node, out var previous) && previous.Incarnation == run.Incarnation)
@@ -78,15 +79,15 @@ internal sealed class PeerRuns : IDisposable
             {
                 if (line is not [var node, var incarnation, var run, var process, var batch, var replica])
                     throw new InvalidDataException("expected six fields per line");
-                var seen = new SeenRun(
+                var seen = new PeerRunProgress(
                     ByteString.CopyFrom(Convert.FromHexString(incarnation)), Number(run), Number(process));
                 seen.Advance(Number(batch), Number(replica));
                 _seen[new NodeId(Number(node))] = seen;
             }
         }
-        catch (Exception damage) when (damage is InvalidDataException or FormatException or OverflowException)
+        catch (Exception corruption) when (corruption is InvalidDataException or FormatException or OverflowException)
         {
-            IdentityLog.Ignored(_logger, FileName, damage.Message);
+            IdentityLog.Ignored(_logger, FileName, corruption.Message);
         }
     }
 

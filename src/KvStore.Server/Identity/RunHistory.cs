@@ -93,9 +93,9 @@ internal sealed class RunHistory
         {
             return [.. ChecksummedText.Decode(FirstLine, content).Select(Parse)];
         }
-        catch (Exception damage) when (damage is InvalidDataException or FormatException or OverflowException)
+        catch (Exception corruption) when (corruption is InvalidDataException or FormatException or OverflowException)
         {
-            IdentityLog.Ignored(logger, FileName, damage.Message);
+            IdentityLog.Ignored(logger, FileName, corruption.Message);
             return [];
         }
     }

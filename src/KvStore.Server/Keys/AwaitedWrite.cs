@@ -6,11 +6,11 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 namespace KvStore.Server.Keys;
 
 /// <summary>Builds the response for a command that was applied.</summary>
-internal delegate TResponse Respond<out TResponse>(in CommandResult result, ResponseHeader? header);
+internal delegate TResponse ResponseFactory<out TResponse>(in CommandResult result, ResponseHeader? header);
 
 /// <summary>A unary write and the response that its caller awaits.</summary>
 internal sealed class AwaitedWrite<TResponse>(WriteCompletions completions, RangeDescriptor range,
-    Respond<TResponse> respond) : UnaryWrite(completions, range)
+    ResponseFactory<TResponse> respond) : UnaryWrite(completions, range)
 {
     private readonly TaskCompletionSource<TResponse> _response = new();
 

@@ -56,7 +56,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         limits.CheckKey(request.Key, request.Keyspace, request.Route);
         limits.CheckValue(request.Value, "value", request.Keyspace, request.Route);
         return Write(context,
-            new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
+            new CommonWriteFields(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
             new Operation
             {
                 Put = new PutRequest
@@ -73,7 +73,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     {
         limits.CheckKey(request.Key, request.Keyspace, request.Route);
         return Write(context,
-            new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
+            new CommonWriteFields(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
             new Operation { Delete = new DeleteRequest { Key = request.Key } },
             CommandResponses.Delete,
             (channel, options) => new Kv.KvClient(channel).DeleteAsync(request, options).ResponseAsync);
@@ -88,7 +88,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         var command = request.Clone();
         (command.Keyspace, command.Route, command.WriteId, command.Fence) = ("", null, null, null);
         return Write(context,
-            new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
+            new CommonWriteFields(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
             new Operation { CompareAndSwap = command },
             CommandResponses.CompareAndSwap,
             (channel, options) => new Kv.KvClient(channel).CompareAndSwapAsync(request, options).ResponseAsync);
@@ -98,7 +98,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     {
         limits.CheckKey(request.Key, request.Keyspace, request.Route);
         return Write(context,
-            new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
+            new CommonWriteFields(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
             new Operation
             {
                 Increment = new IncrementRequest
@@ -111,7 +111,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     }
 
     public override Task<LoadResponse> Load(LoadRequest request, ServerCallContext context) => Write(context,
-        new WriteHead(request.Keyspace, request.Puts.FirstOrDefault()?.Key ?? ByteString.Empty, request.Route,
+        new CommonWriteFields(request.Keyspace, request.Puts.FirstOrDefault()?.Key ?? ByteString.Empty, request.Route,
             request.WriteId, request.Fence),
         new Operation { Load = new LoadRequest { Puts = { request.Puts } } },
         CommandResponses.Load,
@@ -122,7 +122,8 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         var command = request.Clone();
         (command.Keyspace, command.Route, command.WriteId, command.Fence) = ("", null, null, null);
         return Write(context,
-            new WriteHead(request.Keyspace, TransactionKey.Of(request), request.Route, request.WriteId, request.Fence),
+            new CommonWriteFields(request.Keyspace, TransactionKey.Of(request), request.Route, request.WriteId,
+            request.Fence),
             new Operation { Transaction = command },
             CommandResponses.Transaction,
             (channel, options) => new Kv.KvClient(channel).TransactionAsync(request, options).ResponseAsync);
@@ -183,11 +184,11 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     }
 
     /// <summary>The fields that all write requests have in common.</summary>
-    private readonly record struct WriteHead(string Keyspace, ByteString Key, Route? Route, WriteId? WriteId,
+    private readonly record struct CommonWriteFields(string Keyspace, ByteString Key, Route? Route, WriteId? WriteId,
         Fence? Fence);
 
-    private Task<TResponse> Write<TResponse>(ServerCallContext context, WriteHead head, Operation operation,
-        Respond<TResponse> respond, Func<GrpcChannel, CallOptions, Task<TResponse>> forward) =>
+    private Task<TResponse> Write<TResponse>(ServerCallContext context, CommonWriteFields head, Operation operation,
+        ResponseFactory<TResponse> respond, Func<GrpcChannel, CallOptions, Task<TResponse>> forward) =>
         Serve(context, Consistency.Linearizable, head.Route,
             () => ranges.Resolve(head.Keyspace, head.Key.Span, head.Route), range =>
         {
@@ -211,7 +212,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     /// <summary>
     /// Builds a batch of one operation, because a batch has the same encoding as the commands in the log.
     /// </summary>
-    private ValidatedCommands CommandsOf(RangeDescriptor range, WriteHead head, Operation operation)
+    private ValidatedCommands CommandsOf(RangeDescriptor range, CommonWriteFields head, Operation operation)
     {
         var batch = new Batch { Route = new Route { RangeId = range.Id.Value, Epoch = range.Epoch } };
         if (head.WriteId is { } id)
@@ -226,7 +227,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         operation.Fence = head.Fence;
         batch.Operations.Add(operation);
         ReadOnlyMemory<byte> commands = batch.ToByteArray();
-        if (operation.Transaction is not null) commands = ImplicitCrossing.Mark(commands, range);
+        if (operation.Transaction is not null) commands = CrossRangeMarker.Mark(commands, range);
         return limits.Check(commands, range, out var validated) is not { } refusal
             ? validated
             : throw new NodeException(
@@ -284,7 +285,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         Func<GrpcChannel, CallOptions, Task<TResponse>> there, CallEffect effect = CallEffect.Reads)
     {
         var wanted = consistency is Consistency.Follower or Consistency.Bounded or Consistency.Stale
-            ? ReplicaWanted.Any : ReplicaWanted.Leader;
+            ? ReplicaRequirement.Any : ReplicaRequirement.Leader;
         var routing = new Routing(wanted, effect, AtDeadline: NotProposed) { FollowsMoves = route is null };
         return router.ServeAsync(context, routing, find, static range => range.Group, here, there);
     }

@@ -25,7 +25,7 @@ internal sealed class TurnService(KvNode node, RangeResolver ranges, Router rout
     {
         foreach (var key in request.PendingKeys.Prepend(request.Key))
             limits.CheckKey(key, request.Keyspace, route: null);
-        return router.ServeAsync(context, new Routing(ReplicaWanted.Leader, CallEffect.Reads),
+        return router.ServeAsync(context, new Routing(ReplicaRequirement.Leader, CallEffect.Reads),
             () => ranges.Resolve(request.Keyspace, request.Key.Span, null), static range => range.Group,
             range => HoldAsync(range, request, responses, context),
             async (channel, options) =>

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using KvStore.Node;
 using KvStore.Node.Transport;
 using KvStore.Raft;
-using KvStore.Server.Hosting.Turns;
+using KvStore.Server.Hosting.Workers;
 
 namespace KvStore.Server.Keys;
 
@@ -81,7 +81,7 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
     void IThreadPoolWorkItem.Execute()
     {
         Interlocked.Exchange(ref _isQueued, 0);
-        using var turns = BorrowedTurns.Collect();
+        using var turns = InlineIterations.Collect();
         // Propose only the writes that are queued now. Later writes schedule themselves, and must not delay the inline
         // run of the replica loop.
         for (var left = Volatile.Read(ref _waiting); left > 0 && _writes.TryDequeue(out var write); left--)

@@ -147,7 +147,8 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
 
     private Task<T> ServeAsync<T>(ServerCallContext context, CallEffect effect,
         Func<V1.Keyspaces.KeyspacesClient, CallOptions, AsyncUnaryCall<T>> forward, Func<ClusterMap, Task<T>> here) =>
-        router.ServeAsync(context, new Routing(ReplicaWanted.Leader, effect), () => ranges.Map, _ => GroupId.Meta, here,
+        router.ServeAsync(context, new Routing(ReplicaRequirement.Leader, effect), () => ranges.Map, _ =>
+            GroupId.Meta, here,
             (channel, options) => forward(new V1.Keyspaces.KeyspacesClient(channel), options).ResponseAsync);
 
     private MonotonicTime WaitUntil(ServerCallContext context) =>

@@ -152,7 +152,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         var lease = await node.Leases.FindAsync(group, new LeaseId(request.Lease),
             needsAll ? int.MaxValue : request.Keys ? KeysPerGroupMax : 0, context.CancellationToken)
             .ConfigureAwait(false);
-        if (lease is null || !IsMeant(lease, request) || (request.Group == 0 && lease.HasEnded))
+        if (lease is null || !MatchesKeyspace(lease, request) || (request.Group == 0 && lease.HasEnded))
             return request.Group == 0
                 ? throw NotFound(request.Lease) : new LeaseTimeToLiveResponse { Lease = request.Lease };
         var answer = new LeaseTimeToLiveResponse
@@ -186,7 +186,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     /// Backup clients of earlier releases look up the leases of saved keys without naming a keyspace. They find a
     /// keyspace's lease if the server assigned its id, because such an id identifies the owning group.
     /// </summary>
-    private bool IsMeant(LeaseView lease, LeaseTimeToLiveRequest request) =>
+    private bool MatchesKeyspace(LeaseView lease, LeaseTimeToLiveRequest request) =>
         LeaseKeyspace.Find(ranges, request.Keyspace) is { } keyspace
             ? lease.Keyspace == keyspace.Id : request.Group == 0 || lease.Keyspace == KeyspaceId.None;
 
@@ -195,7 +195,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     /// </summary>
     private Task<T> AtLeaderAsync<T>(GroupId group, ServerCallContext context, Func<Task<T>> here,
         Func<Proto.Lease.LeaseClient, CallOptions, Task<T>> there, Forwarding forwarding = Forwarding.Once) =>
-        router.ServeAsync(context, new Routing(ReplicaWanted.Leader, CallEffect.Reads, forwarding),
+        router.ServeAsync(context, new Routing(ReplicaRequirement.Leader, CallEffect.Reads, forwarding),
             () => ranges.Map.Find(group) ?? throw NotFound(group), static found => found.Id, _ => here(),
             (channel, options) => there(new Proto.Lease.LeaseClient(channel), options));
 

@@ -85,7 +85,7 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan leaderless
             while (true)
             {
                 await wake.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-                if (requests.Locks.HearsOf(name)) heardAt = requests.Now;
+                if (requests.Locks.KnowsLeaderOf(name)) heardAt = requests.Now;
                 else if (requests.Now - heardAt >= leaderlessMax) throw NoLeader();
                 if (Volatile.Read(ref changes) is var now && now == seen) continue;
                 seen = now;

@@ -40,7 +40,7 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
     /// </summary>
     public Task<TResponse> ServeAsync<TResponse>(ServerCallContext context, string name, CallEffect effect,
         Func<Task<TResponse>> here, Func<GrpcChannel, CallOptions, Task<TResponse>> there) =>
-        router.ServeAsync(context, new Routing(ReplicaWanted.Any, effect),
+        router.ServeAsync(context, new Routing(ReplicaRequirement.Any, effect),
             () => node.Locks.HomeOf(name) ?? throw NoMap(), static home => home, _ => here(), there);
 
     private static NodeException NoMap() =>
@@ -77,7 +77,7 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
         Action? waited = null)
     {
         await claims.AdmitClaimAsync(context, new LeaseId(request.Lease), request.Name).ConfigureAwait(false);
-        var completion = new TaskCompletionSource<LockAnswer>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = new TaskCompletionSource<LockClaimResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var claim =
             node.Locks.Acquire(AcquisitionOf(request), CallTime.Deadline(context, time), Completing(completion));
         try
@@ -99,7 +99,7 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
         return request.WaitEnd == WaitEnd.KeepPlace
             ? new AcquireLockResponse { Waiting = true }
             : Response(
-                await AnswerAsync<LockAnswer>(context,
+                await AnswerAsync<LockClaimResult>(context,
                     (deadline, completed) =>
                         node.Locks.Withdraw(request.Name, new LeaseId(request.Lease), deadline, completed))
                         .ConfigureAwait(false));
@@ -117,14 +117,15 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
         return left < TimeSpan.Zero ? TimeSpan.Zero : left < wait ? left : wait;
     }
 
-    private static AcquireLockResponse Response(LockAnswer answer) =>
+    private static AcquireLockResponse Response(LockClaimResult answer) =>
         new() { Acquired = answer.Outcome == LockOutcome.Held, Token = answer.Token };
 
     private static LockAcquisition AcquisitionOf(AcquireLockRequest request)
     {
         var acquisition = new LockAcquisition(request.Name, new LeaseId(request.Lease))
         {
-            Value = request.Value.Memory, Patience = request.WaitMs == 0 ? LockPatience.OnlyIfFree : LockPatience.Queue,
+            Value = request.Value.Memory, TimeLimit = request.WaitMs == 0
+                ? LockWaitMode.OnlyIfFree : LockWaitMode.Queue,
         };
         return request.WriteId is not { } id
             ? acquisition

@@ -34,7 +34,7 @@ internal sealed class LockService(LockRequests requests, AccessGate gate) : Lock
 
     public override async Task<WithdrawClaimResponse> Withdraw(WithdrawClaimRequest request, ServerCallContext context)
     {
-        var answer = await requests.AnswerAsync<LockAnswer>(context,
+        var answer = await requests.AnswerAsync<LockClaimResult>(context,
             (deadline, completed) =>
                 requests.Locks.Withdraw(request.Name, new LeaseId(request.Lease), deadline, completed))
                 .ConfigureAwait(false);
@@ -64,9 +64,10 @@ internal sealed class LockService(LockRequests requests, AccessGate gate) : Lock
 
         bool MayRead(string name)
         {
-            var demand = new AccessRequest(context.Method, Scope.Keys) { WhenCutOff = WhenCutOff.ByLastUsers };
-            KeyDemands.Lock(demand, KeyRights.Read, name);
-            return gate.Check(caller, demand) is null;
+            var access =
+                new AccessRequest(context.Method, Scope.Keys) { WhenCutOff = MetaGroupLossPolicy.UseLastKnownUsers };
+            KeyAccessBuilder.Lock(access, KeyPermissions.Read, name);
+            return gate.Check(caller, access) is null;
         }
     }
 
@@ -92,6 +93,6 @@ internal sealed class LockService(LockRequests requests, AccessGate gate) : Lock
         return response;
     }
 
-    private static Claimant ToProto(LockParty party) =>
+    private static Claimant ToProto(LockContender party) =>
         new() { Lease = party.Lease.Value, Value = ByteString.CopyFrom(party.Value.Span) };
 }

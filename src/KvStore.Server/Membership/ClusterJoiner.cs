@@ -63,7 +63,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         using var directory = JoiningDirectory.Open(options.DataDirectory, files, seed);
         if (directory is null) return;
         // A process that cannot run as this node must not take its identity.
-        if (options.NodeId > 0) tls?.MustBeOf(new NodeId(options.NodeId));
+        if (options.NodeId > 0) tls?.RequireCertificateFor(new NodeId(options.NodeId));
         var request = Request(options.NodeId, directory.Incarnation);
         for (int attempt = 0, refusals = 0; ; attempt++)
         {

@@ -216,7 +216,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
         Learner = replica.Kind == StateMachine.Placement.ReplicaKind.Learner, ReadReplica = replica.IsReadReplica,
     };
 
-    private static RecoveryDescriptor ToProto(StateMachine.Placement.RecoveryMark mark) =>
+    private static RecoveryDescriptor ToProto(StateMachine.Placement.QuorumRecovery mark) =>
         new() { LostNodes = { mark.LostNodes.Select(id => id.Value) }, UnixTimeMs = mark.UnixTimeMilliseconds };
 
     private static V1.NodeState StateOf(StateMachine.Placement.NodeDescriptor node) => (V1.NodeState)node.State switch

@@ -207,7 +207,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
     {
         try
         {
-            return await router.ServeAsync(context, new Routing(ReplicaWanted.Leader, CallEffect.Writes),
+            return await router.ServeAsync(context, new Routing(ReplicaRequirement.Leader, CallEffect.Writes),
                 static () => GroupId.Meta, static group => group, _ => here(),
                 (channel, options) => there(new Members.MembersClient(channel), options).ResponseAsync)
                 .ConfigureAwait(false);

@@ -21,7 +21,7 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
         if (lost.Contains(node.Id))
             throw Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument,
                 $"lost_nodes: node {node.Id} is the node that received this request, so it is not lost"));
-        var recovery = new RecoveryMark(lost, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        var recovery = new QuorumRecovery(lost, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         if (await TakeOverAsync(group, recovery).ConfigureAwait(false) is { } reason)
             throw Errors.ToRpc(
                 new NodeError(NodeErrorCode.FailedPrecondition, $"recovery of group {group} was refused: {reason}"));
@@ -43,7 +43,7 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
             new ListHeldRangesResponse { Ranges = { held.Select(range => Errors.ToProto(range.Descriptor, map)) } });
     }
 
-    private async Task<string?> TakeOverAsync(GroupId group, RecoveryMark recovery)
+    private async Task<string?> TakeOverAsync(GroupId group, QuorumRecovery recovery)
     {
         try
         {
@@ -58,7 +58,7 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
     /// <summary>
     /// Records the recovery in the meta group, which is not otherwise aware of it if that group kept its quorum.
     /// </summary>
-    private Task<NodeError?> MarkAsync(RecoveryMark recovery, ServerCallContext context)
+    private Task<NodeError?> MarkAsync(QuorumRecovery recovery, ServerCallContext context)
     {
         var done = new TaskCompletionSource<NodeError?>(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Writes.Propose(GroupId.Meta, Node.Membership.TakeOver.MarkOf(recovery), CallTime.Deadline(context, time),

@@ -15,7 +15,7 @@ internal sealed class ReplacementRequests(ITimeSource time)
     /// How long to wait for a request, because a new leader has not received any yet. The SDK abandons an attempt after
     /// 3 s, so the wait must end before that, or the caller never receives the answer.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();
@@ -33,7 +33,7 @@ internal sealed class ReplacementRequests(ITimeSource time)
     public async Task<NodeRecord?> FindAsync(
         NodeId node, ReadOnlyMemory<byte> holder, CancellationToken cancellationToken)
     {
-        for (var until = time.Now + Patience; ; await Task.Delay(Pause, cancellationToken).ConfigureAwait(false))
+        for (var until = time.Now + TimeLimit; ; await Task.Delay(Pause, cancellationToken).ConfigureAwait(false))
         {
             lock (_lock)
                 if (_newest.TryGetValue(node, out var found) && time.Now - found.At < Kept

@@ -10,12 +10,12 @@ namespace KvStore.Server.Metrics;
 /// </summary>
 internal sealed class HistogramReplay(Histogram<double> instrument, KeyValuePair<string, object?>[] labels)
 {
-    private readonly long[] _recorded = new long[DurationCounts.Bounds.Length + 1];
+    private readonly long[] _recorded = new long[DurationHistogram.Bounds.Length + 1];
     private double _recordedSum;
 
-    public void CatchUp(DurationCounts source)
+    public void CatchUp(DurationHistogram source)
     {
-        var bounds = DurationCounts.Bounds;
+        var bounds = DurationHistogram.Bounds;
         var added = source.Read();
         var (lowestSum, room) = (0.0, 0.0);
         for (var i = 0; i < added.Length; i++)
@@ -39,5 +39,6 @@ internal sealed class HistogramReplay(Histogram<double> instrument, KeyValuePair
         }
     }
 
-    private static double Lowest(int bucket) => bucket == 0 ? 0 : Math.BitIncrement(DurationCounts.Bounds[bucket - 1]);
+    private static double Lowest(int bucket) =>
+        bucket == 0 ? 0 : Math.BitIncrement(DurationHistogram.Bounds[bucket - 1]);
 }

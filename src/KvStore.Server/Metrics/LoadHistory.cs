@@ -74,14 +74,14 @@ internal sealed class LoadHistory : IDisposable
     {
         var remaining = Math.Ceiling(counts.Sum() * 0.99);
         if (remaining == 0) return 0;
-        for (var bucket = 0; bucket < DurationCounts.Bounds.Length; bucket++)
-            if ((remaining -= counts[bucket]) <= 0) return DurationCounts.Bounds[bucket];
-        return DurationCounts.Bounds[^1];
+        for (var bucket = 0; bucket < DurationHistogram.Bounds.Length; bucket++)
+            if ((remaining -= counts[bucket]) <= 0) return DurationHistogram.Bounds[bucket];
+        return DurationHistogram.Bounds[^1];
     }
 
     private (MonotonicTime Time, long[] Durations, long Errors) Totals()
     {
-        var totals = new long[DurationCounts.Bounds.Length + 1];
+        var totals = new long[DurationHistogram.Bounds.Length + 1];
         foreach (var (_, durations) in _operations.Durations)
             foreach (var (bucket, count) in durations.Read().Index()) totals[bucket] += count;
         return (_time.Now, totals, _operations.Failures.Sum(failure => failure.Count));

@@ -21,6 +21,6 @@ internal sealed record MetricFamily(string Name, string Description, MetricKind 
 /// <param name="Value">The value of a gauge or counter, or 0 for a histogram.</param>
 /// <param name="Durations">The buckets of a histogram, or null for other metric types.</param>
 internal readonly record struct MetricSeries(KeyValuePair<string, object?>[] Labels, double Value,
-    DurationCounts? Durations = null);
+    DurationHistogram? Durations = null);
 
 internal enum MetricKind { Gauge, Counter, Histogram }

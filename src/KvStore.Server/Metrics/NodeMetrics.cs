@@ -7,7 +7,7 @@ using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Audit;
 using KvStore.Server.Hosting;
-using KvStore.Server.Shares;
+using KvStore.Server.RateLimits;
 using KvStore.Server.Telemetry.Stalls;
 using KvStore.Server.Tls;
 using KvStore.Server.Transport;
@@ -33,9 +33,9 @@ internal sealed class NodeMetrics : IDisposable
     /// <param name="tls">The node's TLS state, or null if it has no certificate.</param>
     /// <param name="shares">The per-user rate limiter.</param>
     /// <param name="audit">The audit log, or null if the node writes none.</param>
-    public NodeMetrics(KvNode node, NodeMeasures measures, OperationCounts operations,
+    public NodeMetrics(KvNode node, NodeWorkerMetrics measures, OperationCounts operations,
         IReadOnlyDictionary<string, ConnectionLimit> ports, DiskSpace disk, PlainConnections plain, NodeTls? tls,
-        FairShares shares, AuditLog? audit)
+        UserRateLimiter shares, AuditLog? audit)
     {
         _node = node;
         Gauge("kvstore_ready", () => node.NotReadyReason is null ? 1 : 0,

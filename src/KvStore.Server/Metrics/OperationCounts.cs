@@ -9,11 +9,11 @@ namespace KvStore.Server.Metrics;
 /// </summary>
 internal sealed class OperationCounts
 {
-    private readonly ConcurrentDictionary<string, DurationCounts> _durations = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, DurationHistogram> _durations = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<(string Operation, ErrorCode? Code), Errors> _errors = new();
 
     /// <summary>The latency histogram of each operation that has been called at least once.</summary>
-    public IEnumerable<(string Operation, DurationCounts Durations)> Durations =>
+    public IEnumerable<(string Operation, DurationHistogram Durations)> Durations =>
         _durations.Select(pair => (pair.Key, pair.Value)).Where(pair => pair.Value.Read().Any(count => count > 0));
 
     /// <summary>The error counts. A null code means that the caller cancelled the call.</summary>
@@ -23,7 +23,7 @@ internal sealed class OperationCounts
     /// <summary>
     /// Returns the histogram for an operation's calls, including failed ones. Callers on a hot path should cache it.
     /// </summary>
-    public DurationCounts Of(string operation) => _durations.GetOrAdd(operation, _ => new DurationCounts());
+    public DurationHistogram Of(string operation) => _durations.GetOrAdd(operation, _ => new DurationHistogram());
 
     public void Failed(string operation, ErrorCode? code) =>
         Interlocked.Increment(ref _errors.GetOrAdd((operation, code), _ => new Errors()).Count);

@@ -18,7 +18,7 @@ internal sealed class OtlpSender : IAsyncDisposable
     private readonly MeterProvider _provider;
     private readonly Task _exporting;
     private readonly Dictionary<string, Histogram<double>> _histograms = [];
-    private readonly Dictionary<DurationCounts, HistogramReplay> _replays = [];
+    private readonly Dictionary<DurationHistogram, HistogramReplay> _replays = [];
     private Dictionary<string, MetricFamily> _latest = [];
 
     /// <param name="options">Supplies the endpoint and the headers.</param>
@@ -44,7 +44,8 @@ internal sealed class OtlpSender : IAsyncDisposable
             .SetResourceBuilder(ResourceBuilder.CreateEmpty().AddService("kvstore", serviceInstanceId: instance))
             .AddMeter(_meter.Name)
             .AddView(instrument => instrument is Histogram<double>
-                ? new ExplicitBucketHistogramConfiguration { Boundaries = DurationCounts.Bounds, RecordMinMax = false }
+                ? new ExplicitBucketHistogramConfiguration { Boundaries = DurationHistogram.Bounds,
+                RecordMinMax = false }
                 : null)
             .AddReader(new BaseExportingMetricReader(new OtlpMetricExporter(export)))
             .Build();

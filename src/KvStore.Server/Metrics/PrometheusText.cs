@@ -39,7 +39,7 @@ internal static class PrometheusText
         .Replace("\\", "\\\\", StringComparison.Ordinal)
         .Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
 
-    private static void Write(StringBuilder text, string name, string labels, DurationCounts durations)
+    private static void Write(StringBuilder text, string name, string labels, DurationHistogram durations)
     {
         long cumulative = 0;
         var prefix = labels.Length == 0 ? "" : labels + ",";
@@ -47,8 +47,8 @@ internal static class PrometheusText
         for (var i = 0; i < counts.Length; i++)
         {
             cumulative += counts[i];
-            var bound = i == DurationCounts.Bounds.Length
-                ? "+Inf" : DurationCounts.Bounds[i].ToString(CultureInfo.InvariantCulture);
+            var bound = i == DurationHistogram.Bounds.Length
+                ? "+Inf" : DurationHistogram.Bounds[i].ToString(CultureInfo.InvariantCulture);
             Line(text, name + "_bucket", $"{prefix}le=\"{bound}\"", cumulative);
         }
 

@@ -49,6 +49,6 @@ internal static class TransactionMetrics
                 Of("read", counts.ReadWaits), Of("transaction", counts.PrepareWaits), Of("write", counts.WriteWaits),
             ]);
 
-        static MetricSeries Of(string waiter, DurationCounts waits) => new([new("waiter", waiter)], 0, waits);
+        static MetricSeries Of(string waiter, DurationHistogram waits) => new([new("waiter", waiter)], 0, waits);
     }
 }

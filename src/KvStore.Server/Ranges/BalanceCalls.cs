@@ -15,7 +15,7 @@ internal sealed class BalanceCalls(KvNode node, RangeResolver ranges, Router rou
     private const int RecentMax = 10;
 
     /// <summary>Both calls can be repeated without harm.</summary>
-    private static readonly Routing AtLeader = new(ReplicaWanted.Leader, CallEffect.Reads);
+    private static readonly Routing AtLeader = new(ReplicaRequirement.Leader, CallEffect.Reads);
 
     public Task<V1.GetBalanceResponse> GetAsync(V1.GetBalanceRequest request, ServerCallContext context) =>
         router.ServeAsync(context, AtLeader, () => ranges.Map, _ => GroupId.Meta, map => GetHereAsync(map, context),

@@ -85,7 +85,7 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
             }));
 
     public override Task<SpreadPrefixResponse> Spread(SpreadPrefixRequest request, ServerCallContext context) =>
-        router.ServeAsync(context, new Routing(ReplicaWanted.Leader, CallEffect.Reads), () => ranges.Map,
+        router.ServeAsync(context, new Routing(ReplicaRequirement.Leader, CallEffect.Reads), () => ranges.Map,
             _ => GroupId.Meta, _ => SpreadAsync(request, context),
             (channel, options) => new V1.Ranges.RangesClient(channel).SpreadAsync(request, options).ResponseAsync);
 
@@ -110,7 +110,8 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
     {
         var id = requestId != 0 ? requestId : (ulong)Random.Shared.NextInt64(1, long.MaxValue);
         return router.ServeAsync(context,
-            new Routing(ReplicaWanted.Leader, requestId != 0 ? CallEffect.Reads : CallEffect.Writes), () => ranges.Map,
+            new Routing(ReplicaRequirement.Leader, requestId != 0 ? CallEffect.Reads : CallEffect.Writes), () =>
+            ranges.Map,
             map => FindRequest(map, id)?.SourceGroup ?? GroupId.Meta,
             map => FindRequest(map, id) is { } begun ? AwaitAsync(context, begun.Id) : begin(map, id),
             (channel, options) => forward(new V1.Ranges.RangesClient(channel), options).ResponseAsync);

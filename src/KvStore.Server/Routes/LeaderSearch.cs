@@ -13,14 +13,14 @@ namespace KvStore.Server.Routes;
 /// group's other nodes in turn. An attempt that certainly had no effect is retried for about as long as an election
 /// takes. After that the caller gets the error, because it may know a better-connected node.
 /// </summary>
-internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallContext context, FirstGuesses guesses,
+internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallContext context, PreferredNodes guesses,
     Forwarding forwarding = Forwarding.Once)
 {
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(5), PauseMax = TimeSpan.FromMilliseconds(100);
 
     private readonly bool _staysHere = forwarding == Forwarding.Once && Router.IsForwarded(context);
     private readonly MonotonicTime _until = time.Now
-        + (CallTime.Left(context) is var left && left < node.LeaderPatience ? left : node.LeaderPatience);
+        + (CallTime.Left(context) is var left && left < node.LeaderTimeout ? left : node.LeaderTimeout);
     private NodeId _hint;
     private int _refusals;
     private bool _hasMoved;
@@ -32,10 +32,10 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
 
     /// <summary>Returns the node to try next. The local node's id means that the request is served locally.</summary>
     /// <exception cref="NodeException">No node is known that could serve the request.</exception>
-    public NodeId Next(GroupId group, ReplicaWanted wanted = ReplicaWanted.Leader)
+    public NodeId Next(GroupId group, ReplicaRequirement wanted = ReplicaRequirement.Leader)
     {
         if (_staysHere || node.Leads(group)) return node.Id;
-        if (wanted == ReplicaWanted.Any && node.Hears(group)) return node.Id;
+        if (wanted == ReplicaRequirement.Any && node.Hears(group)) return node.Id;
         _asked = (group, (_firstGuess ??= guesses.Of(group)) + _refusals);
         if (node.NodeToAsk(group, _hint, _asked.Guess) is var next && next != NodeId.None && next != node.Id)
             return next;
@@ -101,7 +101,7 @@ internal enum Forwarding
 }
 
 /// <summary>The replicas that may serve a request.</summary>
-internal enum ReplicaWanted { Leader, Any }
+internal enum ReplicaRequirement { Leader, Any }
 
 /// <summary>Whether a call may have changed data if its response is lost.</summary>
 internal enum CallEffect { Reads, Writes }

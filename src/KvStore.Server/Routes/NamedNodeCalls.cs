@@ -14,7 +14,7 @@ namespace KvStore.Server.Routes;
 /// reach that node itself.
 /// </summary>
 internal sealed class NamedNodeCalls(ServerServiceDefinition.Builder builder, NodeId self, Router router)
-    : PassingBinder(builder)
+    : PassThroughBinder(builder)
 {
     public static ServerServiceDefinition Wrap(ServerServiceDefinition service, NodeId self, Router router)
     {

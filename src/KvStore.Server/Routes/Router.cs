@@ -34,7 +34,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     /// <summary>Smaller than the SDK's, because a node buffers a window for each relayed reader that stalls.</summary>
     private const int StreamWindowBytes = 1 << 20;
     private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
-    private readonly FirstGuesses _guesses = new();
+    private readonly PreferredNodes _guesses = new();
     private readonly ConcurrentDictionary<GroupId, int> _turns = [];
     private readonly string _clusterId = Convert.ToHexStringLower(node.ClusterId.Span);
 
@@ -122,7 +122,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     public static CallOptions Options(ServerCallContext context)
     {
         var headers = new Metadata { { Header, "1" } };
-        if (Caller.Of(context) is { Address.Length: > 0 } caller) headers.Add(Callers.Header, Callers.TextOf(caller));
+        if (Caller.Of(context) is { Address.Length: > 0 } caller)
+            headers.Add(CallerAuthenticator.Header, CallerAuthenticator.TextOf(caller));
         if (CallOrigins.AddressOf(CallOrigins.Of(context).Client) is { Length: > 0 } client)
             headers.Add(CallOrigins.Header, client);
         if (Caller.Of(context).Vouch is { } vouch) headers.Add(Accounts.EtcdTokens.Header, vouch());
@@ -170,7 +171,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 /// <param name="AtDeadline">
 /// The error trailer to send if the deadline passes, unless an attempt sets another one.
 /// </param>
-internal readonly record struct Routing(ReplicaWanted Wanted, CallEffect Effect,
+internal readonly record struct Routing(ReplicaRequirement Wanted, CallEffect Effect,
     Forwarding Forwarding = Forwarding.Once, string? AtDeadline = null)
 {
     /// <summary>The request has no route, so the node finds its range again after a hand-off.</summary>

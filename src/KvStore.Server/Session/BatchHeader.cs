@@ -22,7 +22,7 @@ internal struct BatchHeader
     public static BatchHeader Read(ReadOnlySpan<byte> batch)
     {
         var count = 0;
-        foreach (var _ in new PartEnumerator(batch, OperationsTag)) count++;
+        foreach (var _ in new RepeatedFieldEnumerator(batch, OperationsTag)) count++;
         var header = new BatchHeader { Ids = new ulong[count], Kinds = new OperationKind[count] };
         var reader = new WireReader(batch);
         while (reader.TryReadTag(out var tag))

@@ -21,7 +21,7 @@ internal static class BatchSplit
     public static List<ReadOnlyMemory<byte>>? Of(ReadOnlySpan<byte> batch, in BatchHeader header)
     {
         if (header.Count == 1 || !header.HasTransactions) return null;
-        foreach (var operation in new PartEnumerator(batch, OperationTag))
+        foreach (var operation in new RepeatedFieldEnumerator(batch, OperationTag))
             if (IsAcrossRanges(operation)) return Split(batch, IsAcrossRanges);
         return null;
     }
@@ -62,7 +62,7 @@ internal static class BatchSplit
 
     private static bool IsAcrossRanges(ReadOnlySpan<byte> operation)
     {
-        foreach (var transaction in new PartEnumerator(operation, TransactionTag))
+        foreach (var transaction in new RepeatedFieldEnumerator(operation, TransactionTag))
         {
             var reader = new WireReader(transaction);
             while (reader.TryReadTag(out var tag))

@@ -11,12 +11,12 @@ internal static class SessionBinding
     public static ServerServiceDefinition Bind(KvService service, SessionService sessions)
     {
         var builder = ServerServiceDefinition.CreateBuilder();
-        Kv.BindService(service).BindService(new AllButSession(builder));
+        Kv.BindService(service).BindService(new SessionExcludingBinder(builder));
         builder.AddMethod(RawMessages.Session, sessions.RunAsync);
         return builder.Build();
     }
 
-    private sealed class AllButSession(ServerServiceDefinition.Builder builder) : PassingBinder(builder)
+    private sealed class SessionExcludingBinder(ServerServiceDefinition.Builder builder) : PassThroughBinder(builder)
     {
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
             DuplexStreamingServerMethod<TRequest, TResponse>? handler)

@@ -101,7 +101,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         lock (_lock)
         {
             _queuedBytes -= PieceBytesMax;
-            if (HasRoom) GiveRoom();
+            if (HasRoom) SignalRoom();
         }
     }
 
@@ -154,11 +154,11 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     public void PostPart(ResultBuffer piece)
     {
         Opened();
-        Answer(piece, PumpOn.ThreadPool);
+        Answer(piece, WriterThreadChoice.ThreadPool);
     }
 
     /// <summary>Completes one pending response. The calling thread may write it to the socket itself.</summary>
-    public void PostAndWrite(ResultBuffer piece) => Answer(piece, PumpOn.ThisThread);
+    public void PostAndWrite(ResultBuffer piece) => Answer(piece, WriterThreadChoice.ThisThread);
 
     /// <summary>
     /// Until the scope ends, <see cref="PostAndWrite"/> does not start a write for small responses. The gets of one
@@ -192,14 +192,14 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
             if (buffer.Length >= PieceBytesMax)
             {
                 Opened();
-                Enqueue(buffer, PumpOn.ThreadPool);
+                Enqueue(buffer, WriterThreadChoice.ThreadPool);
                 buffer = new ResultBuffer(PieceBytesMax);
             }
 
             buffer.Error(id, error);
         }
 
-        Enqueue(buffer, PumpOn.ThreadPool);
+        Enqueue(buffer, WriterThreadChoice.ThreadPool);
     }
 
     /// <summary>Completes when every pending response has been written, or the stream has failed.</summary>
@@ -218,15 +218,15 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         public void Dispose() => output.EndHold();
     }
 
-    private enum PumpOn { ThreadPool, ThisThread }
+    private enum WriterThreadChoice { ThreadPool, ThisThread }
 
-    private void Answer(ResultBuffer piece, PumpOn where)
+    private void Answer(ResultBuffer piece, WriterThreadChoice where)
     {
         answered?.Invoke(piece.Length);
         Enqueue(piece, where);
     }
 
-    private void Enqueue(ResultBuffer piece, PumpOn where)
+    private void Enqueue(ResultBuffer piece, WriterThreadChoice where)
     {
         lock (_lock)
         {
@@ -239,11 +239,12 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
 
             _queue.Enqueue(piece);
             _queuedBytes += piece.Length;
-            if (_pumping || (_isHolding && where == PumpOn.ThisThread && _queuedBytes < HeldBytesMax)) return;
+            if (_pumping || (_isHolding && where == WriterThreadChoice.ThisThread && _queuedBytes < HeldBytesMax))
+                return;
             _pumping = true;
         }
 
-        if (where == PumpOn.ThisThread) _ = PumpAsync();
+        if (where == WriterThreadChoice.ThisThread) _ = PumpAsync();
         else PumpOnThreadPool();
     }
 
@@ -271,7 +272,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
                 }
 
                 _drained?.TrySetResult();
-                GiveRoom();
+                SignalRoom();
             }
         }
     }
@@ -290,7 +291,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
             }
 
             _queuedBytes -= bytes;
-            if (HasRoom) GiveRoom();
+            if (HasRoom) SignalRoom();
             if (_response.Pieces.Count > 0) return true;
             _pumping = false;
             if (_open == 0) _drained?.TrySetResult();
@@ -299,7 +300,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     }
 
     /// <summary>Wakes the producers that wait for room. The caller must hold the lock.</summary>
-    private void GiveRoom()
+    private void SignalRoom()
     {
         _room?.TrySetResult();
         _room = null;

@@ -47,7 +47,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             }
 
             var route = new RangeRoute(range.Id, range.Epoch);
-            var piece = new ReadPiece(batch, output, new TtlClock(node, range.Group), node.Turns.Contended);
+            var piece = new ChunkedGetReader(batch, output, new TtlClock(node, range.Group), node.Turns.Contended);
             recorded = telemetry.Calls.Begin(telemetry.CallOf(0, header.Count, output.Origin, range), FirstKey(batch));
             recorded.SkipsSampling = true;
             while (answered < header.Count)
@@ -107,7 +107,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
 
     /// <summary>A locked key must not hold up the other gets of its batch for long.</summary>
     private TimeSpan LockPatience(int gets) =>
-        gets > 1 ? node.RoundTrips.Stretch(KeyLockTimes.BatchPatience) : node.LeaderPatience;
+        gets > 1 ? node.RoundTrips.Stretch(KeyLockTimes.BatchTimeout) : node.LeaderTimeout;
 
     // Whether the batch can use the fast path: it contains only linearizable gets of the newest value, with no other
     // request fields.
@@ -206,7 +206,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     private async ValueTask<GetResponse> GetAsync(GetRequest get, RangeDescriptor range, RecordedCall recorded,
         CancellationToken cancellationToken)
     {
-        if (GetsTogether.KeyError(get.Key.Span, range.IsEtcd) is { } error) throw new NodeException(error);
+        if (GetBatchReader.KeyError(get.Key.Span, range.IsEtcd) is { } error) throw new NodeException(error);
         var query = new GetQuery(new RangeRoute(range.Id, range.Epoch), get.Key.Memory,
             (ReadConsistency)get.Consistency, TimeSpan.FromMilliseconds(get.MaxStalenessMs),
             get.Revision == 0 ? null : new Revision(get.Revision)) { Trace = recorded };

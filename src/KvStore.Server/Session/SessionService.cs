@@ -5,7 +5,7 @@ using KvStore.Node.Time;
 using KvStore.Protocol;
 using KvStore.Raft;
 using KvStore.Server.Access;
-using KvStore.Server.Hosting.Turns;
+using KvStore.Server.Hosting.Workers;
 using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
@@ -47,7 +47,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
                 {
                     if (!output.HasRoom) await output.RoomAsync(context.CancellationToken).ConfigureAwait(false);
                     if (access.AwaitsUsers) await access.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
-                    using (BorrowedTurns.Collect())
+                    using (InlineIterations.Collect())
                     using (output.Hold())
                         place = Handle(request, place, traces, reads, access, output, context.CancellationToken);
                 }
@@ -152,7 +152,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         if (node.Map is not { } map) return true;
         var route = new RangeRoute(new RangeId(header.Range), header.Epoch);
         if ((map.Find(route.Range) ?? MovingRoutes.FindPromised(map, route)) is { } range)
-            batch = ImplicitCrossing.Mark(batch, range);
+            batch = CrossRangeMarker.Mark(batch, range);
         else if (header.Range > map.LastRange.Value)
         {
             output.Opened();

@@ -12,7 +12,7 @@ internal sealed class SessionCounts(OperationCounts counts, CallRecorder calls)
 
     private static readonly string[] Names = [
         .. Enumerable.Range(0, Kinds).Select(kind => OperationTelemetry.NameOf(((OperationKind)kind).ToString()))];
-    private readonly DurationCounts?[] _durations = new DurationCounts?[Kinds];
+    private readonly DurationHistogram?[] _durations = new DurationHistogram?[Kinds];
 
     public CallRecorder Calls => calls;
 

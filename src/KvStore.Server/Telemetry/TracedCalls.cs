@@ -13,7 +13,7 @@ namespace KvStore.Server.Telemetry;
 /// not wrapped. <see cref="BatchTelemetry"/> records the operations of a session.
 /// </summary>
 internal sealed class TracedCalls(ServerServiceDefinition.Builder builder, KeyspaceNames keyspaces,
-    OperationCounts counts) : PassingBinder(builder)
+    OperationCounts counts) : PassThroughBinder(builder)
 {
     public static ServerServiceDefinition Wrap(ServerServiceDefinition service, KeyspaceNames keyspaces,
         OperationCounts counts)
@@ -55,7 +55,7 @@ internal sealed class TracedCalls(ServerServiceDefinition.Builder builder, Keysp
         _ => ErrorCode.Internal,
     };
 
-    private async Task<TResponse> ServeAsync<TRequest, TResponse>(string operation, DurationCounts durations,
+    private async Task<TResponse> ServeAsync<TRequest, TResponse>(string operation, DurationHistogram durations,
         UnaryServerMethod<TRequest, TResponse> handler, TRequest request, ServerCallContext context)
         where TRequest : class
         where TResponse : class

@@ -66,7 +66,7 @@ internal sealed class NodeTls : IDisposable
     }
 
     /// <exception cref="NodeStartException">The certificate belongs to another node.</exception>
-    public void MustBeOf(NodeId node)
+    public void RequireCertificateFor(NodeId node)
     {
         if (RefuseNode(_source.Current.Certificate!, node) is not null)
             throw new NodeStartException(

@@ -58,11 +58,12 @@ internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> 
             var first = await handshake.ReadFirstAsync(silence.Token).ConfigureAwait(false);
             if (first.Buffer.IsEmpty) return;
             var isTls = first.Buffer.FirstSpan[0] == FirstByte;
-            var isHttp = OtherPort.IsHttp(first.Buffer.FirstSpan);
+            var isHttp = WrongPortResponse.IsHttp(first.Buffer.FirstSpan);
             connection.Transport.Input.AdvanceTo(first.Buffer.Start);
             if (!isTls && tls.Required)
             {
-                if (isHttp) await connection.Transport.Output.WriteAsync(OtherPort.TlsOnly).ConfigureAwait(false);
+                if (isHttp)
+                    await connection.Transport.Output.WriteAsync(WrongPortResponse.TlsOnly).ConfigureAwait(false);
                 return;
             }
 

@@ -68,7 +68,7 @@ internal sealed class PeerLink
     public bool TakesTls => _otherTls != TlsSupport.None;
 
     /// <summary>Skips the pause before the next connection attempt, because the other node is known to be up.</summary>
-    public void Hurry() => _gate.Set();
+    public void RedialNow() => _gate.Set();
 
     /// <summary>
     /// Called when the incoming connection from the other node has closed. The outgoing connection is then likely to
@@ -179,7 +179,7 @@ internal sealed class PeerLink
                     empty = SendQueued(socket);
                 }
 
-                SilenceLimit.Follow(socket, _transport.SilenceMax);
+                TcpLivenessTimeout.Follow(socket, _transport.SilenceMax);
                 if (empty)
                 {
                     _gate.Wait(_transport.IdleCheck);
@@ -257,7 +257,7 @@ internal sealed class PeerLink
             {
                 // The buffer sizes stay unset, so that the kernel fits them to the link.
                 each.NoDelay = true;
-                SilenceLimit.Set(each, _transport.SilenceMax);
+                TcpLivenessTimeout.Set(each, _transport.SilenceMax);
                 SimulatedRegions.Bind(each, target, _transport.Source);
             });
             lock (_lock)

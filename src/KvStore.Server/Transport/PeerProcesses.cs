@@ -25,14 +25,14 @@ internal sealed class PeerProcesses
 
     /// <summary>
     /// Registers an incoming connection, or returns why it is refused. If another process of the node is connected, the
-    /// call blocks until that process answers or disconnects, or for <paramref name="patience"/>.
+    /// call blocks until that process answers or disconnects, or for <paramref name="timeLimit"/>.
     /// </summary>
-    public string? Admit(Hello hello, Socket connection, TimeSpan patience, Action<NodeId, PeerFrame> send)
+    public string? Admit(Hello hello, Socket connection, TimeSpan timeLimit, Action<NodeId, PeerFrame> send)
     {
         var node = new NodeId(hello.NodeId);
         var probe = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
         // Probes are counted instead of timed, so that a pause of this process does not use up the timeout.
-        for (var probesLeft = (int)(patience / ProbeInterval); ; probesLeft--)
+        for (var probesLeft = (int)(timeLimit / ProbeInterval); ; probesLeft--)
         {
             Process? first;
             lock (_lock)

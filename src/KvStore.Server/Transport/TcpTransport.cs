@@ -6,7 +6,7 @@ using KvStore.Node.Transport;
 using KvStore.Protocol;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
-using KvStore.Server.Hosting.Turns;
+using KvStore.Server.Hosting.Workers;
 using KvStore.Server.Identity;
 using KvStore.Server.Tls;
 using KvStore.StateMachine.Placement;
@@ -26,7 +26,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     private readonly Dictionary<NodeId, PeerLink> _links = [];
     private readonly HashSet<Socket> _accepted = [];
     /// <summary>The accepted connections that have not yet been identified as nodes, oldest first.</summary>
-    private readonly LinkedList<Socket> _strangers = [];
+    private readonly LinkedList<Socket> _unidentified = [];
     // This copy of _links is replaced as a whole under _lock, so that every send can read it without the lock.
     private volatile IReadOnlyDictionary<NodeId, PeerLink> _published = new Dictionary<NodeId, PeerLink>();
     private IReadOnlyDictionary<NodeId, IReadOnlyList<string>> _peers = new Dictionary<NodeId, IReadOnlyList<string>>();
@@ -66,7 +66,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     internal TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>How long a process on an outdated directory waits, so that a running original connects first.</summary>
-    internal TimeSpan OriginalPatience { get; set; } = TimeSpan.FromSeconds(2);
+    internal TimeSpan OriginalConnectTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// Resolves a host name. It is called for each connection attempt, because the addresses may change.
@@ -77,7 +77,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     internal IPAddress? Source { get; init; }
 
     /// <summary>The response to a client that sends HTTP to this port, or null to send none.</summary>
-    internal OtherPort? Advice { get; init; }
+    internal WrongPortResponse? Advice { get; init; }
 
     /// <summary>The limit on concurrently accepted connections, or null for no limit.</summary>
     internal ConnectionLimit? Limit { get; init; }
@@ -271,7 +271,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 continue;
             }
 
-            if (Limit?.TryEnter(DropStranger) == false)
+            if (Limit?.TryEnter(DropUnidentifiedConnection) == false)
             {
                 socket.Dispose();
                 continue;
@@ -287,7 +287,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 }
 
                 _accepted.Add(socket);
-                _strangers.AddLast(socket);
+                _unidentified.AddLast(socket);
             }
 
             new Thread(() => ReceiveAll(socket)) { IsBackground = true, Name = "peer receive" }.Start();
@@ -298,12 +298,12 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// Closes the oldest unidentified connection. Idle connections must not lock out nodes, which send their Hello
     /// immediately.
     /// </summary>
-    private bool DropStranger()
+    private bool DropUnidentifiedConnection()
     {
         lock (_lock)
         {
-            if (_strangers.First is not { } oldest) return false;
-            _strangers.Remove(oldest);
+            if (_unidentified.First is not { } oldest) return false;
+            _unidentified.Remove(oldest);
             oldest.Value.Dispose();
             return true;
         }
@@ -316,7 +316,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         try
         {
             socket.NoDelay = true;
-            SilenceLimit.Set(socket, SilenceMax);
+            TcpLivenessTimeout.Set(socket, SilenceMax);
             socket.ReceiveTimeout = (int)GreetingTimeout.TotalMilliseconds;
             var frames = new FrameReader(socket);
             if (frames.BeginsWithTls())
@@ -338,7 +338,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             refusal ??= Copies?.FindDivergence(hello);
             // After this node has restarted, a clone must not displace the original merely by connecting first.
             if (refusal is null && Copies?.IsFromCopy(hello) == true)
-                Processes.AwaitAny(new NodeId(hello.NodeId), OriginalPatience);
+                Processes.AwaitAny(new NodeId(hello.NodeId), OriginalConnectTimeout);
             var duplicate = refusal is null ? Processes.Admit(hello, socket, SilenceMax, Send) : null;
             refusal ??= duplicate;
             if (refusal is not null)
@@ -358,17 +358,17 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             Copies?.Examine(hello);
             lock (_lock)
             {
-                _strangers.Remove(socket);
+                _unidentified.Remove(socket);
                 _callers[from] = (socket, hello.PeerAddress);
                 UpdateLinks();
             }
 
             SendHello(socket, tls, HelloTo(from));
             socket.ReceiveTimeout = 0;
-            LinkTo(from)?.Hurry();
+            LinkTo(from)?.RedialNow();
             var isCounted = tls is not null || Tls is null;
             var traffic = LinkTo(from)?.Traffic;
-            SeenRun? run = null;
+            PeerRunProgress? run = null;
             while (frames.TryRead(out body))
             {
                 // A connection is counted at its first frame, because one that only sends a Hello is a probe for TLS
@@ -380,7 +380,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 Copies?.Observe(hello, frame, ref run);
                 if (frame.Probe != 0) Send(from, new PeerFrame { ProbeAnswer = frame.Probe });
                 if (frame.ProbeAnswer != 0) Processes.Answered(hello, frame.ProbeAnswer);
-                using (BorrowedTurns.Collect()) _receiver?.Received(from, frame);
+                using (InlineIterations.Collect()) _receiver?.Received(from, frame);
             }
         }
         catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException
@@ -393,7 +393,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             lock (_lock)
             {
                 _accepted.Remove(socket);
-                _strangers.Remove(socket);
+                _unidentified.Remove(socket);
                 if (_callers.TryGetValue(from, out var caller) && caller.Connection == socket)
                 {
                     _callers.Remove(from);
@@ -428,7 +428,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         {
             return frames.TryRead(out body);
         }
-        catch (InvalidDataException) when (Advice is not null && OtherPort.IsHttp(frames.Unread))
+        catch (InvalidDataException) when (Advice is not null && WrongPortResponse.IsHttp(frames.Unread))
         {
             PeerLog.SpeaksHttp(logger, socket.RemoteEndPoint?.ToString() ?? "?", Advice.ClientPort);
             socket.Send(Advice.ToHttp());

@@ -33,5 +33,5 @@ internal sealed class StreamWatch(WatchStream stream, ulong id) : IWatchSink
     /// <summary>The revision in the header of the last update.</summary>
     public ulong ReportedRevision { get; set; }
 
-    public void HasNews(Watch watch) => stream.HasNews(this);
+    public void OnBatchAvailable(Watch watch) => stream.OnBatchAvailable(this);
 }

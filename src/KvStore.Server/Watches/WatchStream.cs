@@ -57,7 +57,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     }
 
     /// <summary>Called on the node's watch worker when a watch has updates to deliver.</summary>
-    public void HasNews(StreamWatch watch)
+    public void OnBatchAvailable(StreamWatch watch)
     {
         lock (_lock)
         {
@@ -121,10 +121,10 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
             var query = Query(create);
             if (access is not null)
             {
-                var demand = await access.AdmitAsync(query, cancellationToken).ConfigureAwait(false);
-                lock (_lock) watch.AccessRequest = demand;
+                var request = await access.AdmitAsync(query, cancellationToken).ConfigureAwait(false);
+                lock (_lock) watch.AccessRequest = request;
                 // The users may have changed since the decision, and the periodic check may have skipped this watch.
-                EndIfWithdrawn(watch);
+                EndIfRevoked(watch);
             }
             var begun = await node.Watches.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);
             bool isCancelled;
@@ -185,10 +185,10 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     {
         StreamWatch[] admitted;
         lock (_lock) admitted = [.. _watches.Values.Where(watch => watch.AccessRequest is not null)];
-        foreach (var watch in admitted) EndIfWithdrawn(watch);
+        foreach (var watch in admitted) EndIfRevoked(watch);
     }
 
-    private void EndIfWithdrawn(StreamWatch watch)
+    private void EndIfRevoked(StreamWatch watch)
     {
         if (access!.Withdrawal(watch.AccessRequest!) is not { } refusal) return;
         Cancel(watch);

@@ -19,7 +19,7 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
     public Protocol.V1.Ranges.RangesClient Ranges => new(invoker);
     public Monitoring.MonitoringClient Monitoring => new(invoker);
     public Protocol.V1.Diagnostics.DiagnosticsClient Diagnostics => new(invoker);
-    public AllNodes AllNodes => new ConsoleNodes(invoker);
+    public NodeFanOut AllNodes => new ConsoleNodes(invoker);
 
     public static CallOptions Options => new(deadline: DateTime.UtcNow + Timeout);
 

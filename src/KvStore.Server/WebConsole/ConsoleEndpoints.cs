@@ -23,32 +23,37 @@ internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions ses
     /// <summary>
     /// The API's calls, each with the access that the console policy must allow. The authorizer applies as well.
     /// </summary>
-    private static readonly Dictionary<string, (Needs Needs, Func<ConsoleRequest, Task> Serve)> Api = new()
+    private static readonly Dictionary<string, (ConsoleAccessLevel Needs, Func<ConsoleRequest, Task> Serve)> Api = new()
     {
-        ["session"] = (Needs.Nothing, r => r.SendAsync(r.Sessions.DescribeAsync(r.Http, r.Calls), Json.SessionView)),
-        ["sign-in"] = (Needs.Nothing, r => r.Sessions.SignInAsync(r.Http, r.Calls, r.Query.Name, r.Query.Password)),
-        ["sign-out"] = (Needs.Nothing, r => r.Sessions.SignOutAsync(r.Http)),
-        ["overview"] = (Needs.Nothing, r => r.SendAsync(ClusterOverview.ReadAsync(r.Calls), Json.OverviewView)),
-        ["charts"] = (Needs.Nothing,
+        ["session"] = (ConsoleAccessLevel.Nothing, r =>
+            r.SendAsync(r.Sessions.DescribeAsync(r.Http, r.Calls), Json.SessionView)),
+        ["sign-in"] = (ConsoleAccessLevel.Nothing, r =>
+            r.Sessions.SignInAsync(r.Http, r.Calls, r.Query.Name, r.Query.Password)),
+        ["sign-out"] = (ConsoleAccessLevel.Nothing, r => r.Sessions.SignOutAsync(r.Http)),
+        ["overview"] = (ConsoleAccessLevel.Nothing, r =>
+            r.SendAsync(ClusterOverview.ReadAsync(r.Calls), Json.OverviewView)),
+        ["charts"] = (ConsoleAccessLevel.Nothing,
             r => r.SendAsync(LoadCharts.DrawAsync(r.Calls, r.Query.Node), Json.ChartViewArray)),
-        ["events"] = (Needs.Nothing, r => r.SendAsync(EventListing.ReadAsync(r.Calls, r.Query), Json.EventsView)),
-        ["users"] = (Needs.Nothing, r => r.SendAsync(UserListing.ReadAsync(r.Calls), Json.UsersView)),
-        ["ranges"] = (Needs.Keys, r => r.SendAsync(RangeListing.ReadAsync(r.Calls), Json.RangeViewArray)),
-        ["top"] = (Needs.Keys, r => r.SendAsync(TopListing.ReadAsync(r.Calls, r.Query), Json.TopView)),
-        ["slow"] = (Needs.Keys, r => r.SendAsync(SlowListing.ReadAsync(r.Calls, r.Query), Json.SlowView)),
-        ["inspect"] = (Needs.Keys,
+        ["events"] = (ConsoleAccessLevel.Nothing, r =>
+            r.SendAsync(EventListing.ReadAsync(r.Calls, r.Query), Json.EventsView)),
+        ["users"] = (ConsoleAccessLevel.Nothing, r => r.SendAsync(UserListing.ReadAsync(r.Calls), Json.UsersView)),
+        ["ranges"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(RangeListing.ReadAsync(r.Calls), Json.RangeViewArray)),
+        ["top"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(TopListing.ReadAsync(r.Calls, r.Query), Json.TopView)),
+        ["slow"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(SlowListing.ReadAsync(r.Calls, r.Query), Json.SlowView)),
+        ["inspect"] = (ConsoleAccessLevel.Keys,
             r => r.SendAsync(InspectionListing.ReadAsync(r.Calls, r.Query.Node), Json.InspectionView)),
-        ["locks"] = (Needs.Keys, r => r.SendAsync(LockListing.ReadAsync(r.Calls), Json.LocksView)),
-        ["keys"] = (Needs.Keys, r => r.SendAsync(ListKeysAsync(r), Json.KeyPage)),
-        ["key"] = (Needs.Keys, r => r.SendAsync(r.Keys.HistoryAsync(r.Query.Key), Json.KeyHistory)),
-        ["count"] = (Needs.Keys, r => r.SendAsync(r.Keys.CountAsync(r.Query.Key), Json.Int64)),
-        ["follow"] = (Needs.Keys, FollowAsync),
-        ["write"] = (Needs.Writes, r => r.SendAsync(
+        ["locks"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(LockListing.ReadAsync(r.Calls), Json.LocksView)),
+        ["keys"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(ListKeysAsync(r), Json.KeyPage)),
+        ["key"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(r.Keys.HistoryAsync(r.Query.Key), Json.KeyHistory)),
+        ["count"] = (ConsoleAccessLevel.Keys, r => r.SendAsync(r.Keys.CountAsync(r.Query.Key), Json.Int64)),
+        ["follow"] = (ConsoleAccessLevel.Keys, FollowAsync),
+        ["write"] = (ConsoleAccessLevel.Writes, r => r.SendAsync(
             r.Keys.WriteAsync(r.Query.Key, r.Query.Value, r.Query.Revision, r.Query.TtlMs), Json.Boolean)),
-        ["delete-prefix"] = (Needs.Writes, r => r.SendAsync(r.Keys.DeletePrefixAsync(r.Query.Key), Json.Int64)),
+        ["delete-prefix"] = (ConsoleAccessLevel.Writes, r =>
+            r.SendAsync(r.Keys.DeletePrefixAsync(r.Query.Key), Json.Int64)),
     };
 
-    private enum Needs { Nothing, Keys, Writes }
+    private enum ConsoleAccessLevel { Nothing, Keys, Writes }
 
     private static ConsoleJson Json => ConsoleJson.Default;
 
@@ -84,15 +89,15 @@ internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions ses
             throw new ConsoleRefusedException(StatusCodes.Status404NotFound, "The console has no such call.");
         var refusal = call.Needs switch
         {
-            Needs.Nothing => null,
-            Needs.Keys => policy.WhyKeysAreHidden(http),
+            ConsoleAccessLevel.Nothing => null,
+            ConsoleAccessLevel.Keys => policy.WhyKeysAreHidden(http),
             _ => policy.WhyReadOnly(http),
         };
         if (refusal is not null) throw ConsolePolicy.Forbidden(refusal);
         var calls = new ConsoleCalls(services.For(http, sessions.TokenOf(http)));
-        if (call.Needs == Needs.Writes) await sessions.RequireUserAsync(calls).ConfigureAwait(false);
+        if (call.Needs == ConsoleAccessLevel.Writes) await sessions.RequireUserAsync(calls).ConfigureAwait(false);
         http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize =
-            call.Needs == Needs.Writes ? WriteBytesMax : ReadBytesMax;
+            call.Needs == ConsoleAccessLevel.Writes ? WriteBytesMax : ReadBytesMax;
         var query = await http.Request.ReadFromJsonAsync(Json.ConsoleQuery, http.RequestAborted).ConfigureAwait(false)
             ?? throw new JsonException("Expected an object.");
         await call.Serve(new ConsoleRequest(http, query, calls, sessions)).ConfigureAwait(false);

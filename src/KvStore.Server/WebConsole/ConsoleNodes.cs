@@ -5,9 +5,9 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.WebConsole;
 
 /// <summary>Reaches all nodes for a console request. This node forwards each call on behalf of the user.</summary>
-internal sealed class ConsoleNodes(CallInvoker invoker) : AllNodes
+internal sealed class ConsoleNodes(CallInvoker invoker) : NodeFanOut
 {
-    public override Task<T> CallAsync<T>(AskedNode node, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
+    public override Task<T> CallAsync<T>(QueriedNode node, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
         CallOptions options) =>
         send(invoker, options.WithHeaders(ConsoleCalls.HeadersFor(node.Id))).ResponseAsync;
 

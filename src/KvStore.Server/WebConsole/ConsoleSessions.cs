@@ -47,8 +47,9 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, ConsolePolic
         var map = await calls.MapAsync().ConfigureAwait(false);
         var name = gate.LastUsers.IsEmpty ? null : await NameAsync(calls).ConfigureAwait(false);
         var rights = name is null ? null : gate.LastUsers.RightsOf(name);
-        return new SessionView(node.Id.Value, name, TokenOf(http) is not null, rights?.Admin != AdminRights.None,
-            rights?.Admin.HasFlag(AdminRights.Users) ?? true, policy.WhyKeysAreHidden(http), policy.WhyReadOnly(http),
+        return new SessionView(node.Id.Value, name, TokenOf(http) is not null, rights?.Admin != AdminPermissions.None,
+            rights?.Admin.HasFlag(AdminPermissions.Users)
+            ?? true, policy.WhyKeysAreHidden(http), policy.WhyReadOnly(http),
             [
                 .. map.Ranges.Select(range => range.Keyspace).Distinct()
                     .Where(keyspace => keyspace != "system" && rights?.Readable(keyspace).Count != 0),

@@ -20,11 +20,11 @@ internal static class UserListing
         return new UsersView(
             [.. list.Users.Select(user => new UserView(user.Name, [.. user.Roles], user.HasPassword))],
             [
-                .. list.Roles.Select(role => new RoleView(role.Name, Names((AdminRights)role.Admin),
+                .. list.Roles.Select(role => new RoleView(role.Name, Names((AdminPermissions)role.Admin),
                 [
                     .. role.Permissions.Select(each => new PermissionView(
                         each.Keyspace is "" ? "default" : each.Keyspace, each.Start.Memory, each.End.Memory,
-                        string.Join(" and ", Names((KeyRights)each.Rights)))),
+                        string.Join(" and ", Names((KeyPermissions)each.Rights)))),
                 ])),
             ]);
     }

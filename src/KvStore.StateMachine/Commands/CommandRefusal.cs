@@ -5,4 +5,4 @@ namespace KvStore.StateMachine.Commands;
 /// <see cref="CommandStatus.InvalidArgument"/>.</param>
 /// <param name="Message">The error message, which names the field and the limit.</param>
 /// <param name="Keys">For <see cref="CommandStatus.NotColocated"/>, the two keys that are not colocated.</param>
-public sealed record CommandRefusal(CommandStatus Status, string Message, KeysApart? Keys = null);
+public sealed record CommandRefusal(CommandStatus Status, string Message, NonColocatedKeys? Keys = null);

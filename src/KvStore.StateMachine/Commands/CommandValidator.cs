@@ -63,7 +63,7 @@ public static class CommandValidator
         }
         validated = new ValidatedCommands(rangeCommands, batch.Route, batch.Session, batch.Count)
         {
-            Fences = fences, Leases = leases?.ToList(), OnlyStore = onlyStore, GivesVersions = givesVersions,
+            Fences = fences, Leases = leases?.ToList(), HasOnlyBlindWrites = onlyStore, SetsVersions = givesVersions,
             UsesTtl = (features & Features.Ttl) != 0, AcrossRanges = (features & Features.AcrossRanges) != 0,
             UsesCrossRangeFeatures = (features & (Features.AcrossRanges | Features.UnchangedSince)) != 0,
             UsesSelectedGets = (features & Features.SelectedGet) != 0, StoresValues = (features & Features.Value) != 0,
@@ -151,7 +151,7 @@ public static class CommandValidator
         if (transaction.Compares.Any(compare => compare.HasUnchangedSince)) features |= Features.UnchangedSince;
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {
-            if (operation.Get is { } get && SelectedGet.Is(get)) features |= Features.SelectedGet;
+            if (operation.Get is { } get && FilteredGet.Is(get)) features |= Features.SelectedGet;
             if (operation.Delete is { HasEnd: true }) features |= Features.IntervalDelete;
             if (operation.Put is not null) features |= Features.Value;
             if (operation.Put is { TtlMs: not 0 } or { KeepTtl: true }) features |= Features.Ttl;

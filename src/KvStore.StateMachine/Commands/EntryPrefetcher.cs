@@ -12,7 +12,7 @@ namespace KvStore.StateMachine.Commands;
 internal sealed class EntryPrefetcher(RangeTable ranges)
 {
     /// <summary>Up to this number of keys, prefetching does not make lookups faster.</summary>
-    private const int KeysUnfetchedMax = 2;
+    private const int PrefetchThreshold = 2;
 
     private readonly RangeId[] _rangeIds = new RangeId[RangeStore.TouchedMax];
     private readonly HostedRange?[] _ranges = new HostedRange?[RangeStore.TouchedMax];
@@ -33,7 +33,7 @@ internal sealed class EntryPrefetcher(RangeTable ranges)
                         Collect(range, CommandView.ReadPut(put).Key, ref count);
             }
         }
-        if (count > KeysUnfetchedMax) FetchCollected(count);
+        if (count > PrefetchThreshold) FetchCollected(count);
     }
 
     private void Collect(RangeId range, ReadOnlySpan<byte> key, ref int count)

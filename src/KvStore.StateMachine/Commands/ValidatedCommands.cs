@@ -28,13 +28,13 @@ public readonly record struct ValidatedCommands
     /// Whether the batch has only puts, loads and deletes. Such commands neither compare nor return a stored value, so
     /// apply does not have to wait for a value to be read.
     /// </summary>
-    public bool OnlyStore { get; internal init; }
+    public bool HasOnlyBlindWrites { get; internal init; }
     /// <summary>Whether any command may store a value. If not, the commands only read and delete.</summary>
     public bool StoresValues { get; internal init; }
     /// <summary>Whether any transaction may delete an interval.</summary>
     public bool DeletesIntervals { get; internal init; }
     /// <summary>Whether any put explicitly sets the version of its key.</summary>
-    public bool GivesVersions { get; internal init; }
+    public bool SetsVersions { get; internal init; }
     /// <summary>Whether any write sets or keeps a TTL.</summary>
     public bool UsesTtl { get; internal init; }
     /// <summary>Whether any transaction sets `across_ranges`.</summary>

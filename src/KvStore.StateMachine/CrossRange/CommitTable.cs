@@ -7,7 +7,7 @@ namespace KvStore.StateMachine.CrossRange;
 /// The outcomes of the transactions that a group coordinates. Only commits are recorded. An attempt at or below the
 /// abort floor that has no record can never commit. The apply thread writes, and any thread may read.
 /// </summary>
-internal sealed class CommitTable(EffectHash hash)
+internal sealed class CommitTable(StateHasher hash)
 {
     private volatile ImmutableSortedDictionary<AttemptId, CommitRecord> _records =
         ImmutableSortedDictionary<AttemptId, CommitRecord>.Empty;
@@ -28,14 +28,14 @@ internal sealed class CommitTable(EffectHash hash)
     public void Add(CommitRecord record)
     {
         _records = _records.Add(record.Id, record);
-        hash.Change(EffectKind.CommitRecorded, record.Id.Term, record.Id.Counter, record.Second);
+        hash.Change(StateChangeKind.CommitRecorded, record.Id.Term, record.Id.Counter, record.Second);
     }
 
     public bool Forget(AttemptId id)
     {
         if (!_records.ContainsKey(id)) return false;
         _records = _records.Remove(id);
-        hash.Change(EffectKind.CommitForgotten, id.Term, id.Counter, 0);
+        hash.Change(StateChangeKind.CommitForgotten, id.Term, id.Counter, 0);
         return true;
     }
 
@@ -43,7 +43,7 @@ internal sealed class CommitTable(EffectHash hash)
     {
         if (id.CompareTo(Floor) <= 0) return;
         _floor = id.ToRecord();
-        hash.Change(EffectKind.AbortFloorRaised, id.Term, id.Counter, 0);
+        hash.Change(StateChangeKind.AbortFloorRaised, id.Term, id.Counter, 0);
     }
 
     public void Capture(GroupState state)

@@ -11,7 +11,7 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>Applies the commands that decide the outcome of a transaction in its coordinator's log.</summary>
-internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, CommitTable commits, ShareRunner runner,
+internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, CommitTable commits, PartExecutor runner,
     SessionTable sessions, FenceGuard fences, RangeCommandsApplier writes, EntryContext entry)
 {
     private static readonly CommandResult Aborted = new(CommandStatus.Aborted, default);
@@ -74,7 +74,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
     /// <returns>The response, with the revisions of this group's writes filled in.</returns>
     private byte[] Commit(DecideTransaction command, OpenPart own)
     {
-        var second = ranges.RaiseDate(command.UnixSecond);
+        var second = ranges.RaiseTimestamp(command.UnixSecond);
         var shares = runner.Locate(own);
         runner.Write(shares, command.Path, second);
         commits.Add(new CommitRecord(new CommitState
@@ -84,7 +84,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
             FirstKey = ByteString.CopyFrom(own.Locks.FirstKey.Span),
         }));
         var response = TransactionResponse.Parser.ParseFrom(command.Response);
-        return ShareRunner.FillRevisions(response, shares) ? response.ToByteArray() : command.Response.ToByteArray();
+        return PartExecutor.FillRevisions(response, shares) ? response.ToByteArray() : command.Response.ToByteArray();
     }
 
     private CommandResult Resolve(ResolvePart command)

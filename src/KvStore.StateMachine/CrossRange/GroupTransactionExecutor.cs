@@ -7,7 +7,7 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>Executes a transaction over several ranges of one group, within one entry.</summary>
-internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable parts, ShareRunner runner)
+internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable parts, PartExecutor runner)
 {
     /// <summary>
     /// Executes the transaction. The caller has checked that no prepared part holds a conflicting key lock.
@@ -17,16 +17,17 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
     {
         var plan = Cut(keyspace, transaction);
         var part = plan.Parts[0];
-        List<ShareRunner.Share> shares = [.. part.Ranges.Zip(part.Shares,
-            (range, share) => new ShareRunner.Share(ranges.Find(new RangeRoute(range.Id, range.Epoch))!, share))];
-        var truths = ConditionTruths.Initial(transaction);
+        List<PartExecutor.RangeOperations> shares = [.. part.Ranges.Zip(part.Shares,
+            (range, share) =>
+            new PartExecutor.RangeOperations(ranges.Find(new RangeRoute(range.Id, range.Epoch))!, share))];
+        var truths = ConditionResults.Initial(transaction);
         var keysVisited = runner.EvaluateConditions(shares, truths);
-        var path = ConditionTruths.PathOf(transaction, truths);
+        var path = ConditionResults.PathOf(transaction, truths);
         var run = runner.Try(shares, path, holder: null);
         var response = ResultMerger.Merge(plan, path, [run], keysVisited);
         if (!run.Writes) return response;
         Write(shares, run.Path, KeyLocks.Of(keyspace, transaction));
-        ShareRunner.FillRevisions(response, shares);
+        PartExecutor.FillRevisions(response, shares);
         return response;
     }
 
@@ -52,9 +53,9 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
     /// them finds the new state in one range and then the old state in the next. The lock also covers the keys that
     /// were only read, because an earlier command of the entry may have written them.
     /// </summary>
-    private void Write(List<ShareRunner.Share> shares, ByteString path, KeyLocks locks)
+    private void Write(List<PartExecutor.RangeOperations> shares, ByteString path, KeyLocks locks)
     {
-        var second = ranges.RaiseDate(0);
+        var second = ranges.RaiseTimestamp(0);
         var guard = parts.Describe(new PreparePart { Attempt = new AttemptRecord() }, locks.AsExclusive(), second);
         parts.Add(guard);
         parts.Publish();

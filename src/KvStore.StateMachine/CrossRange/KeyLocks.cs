@@ -23,7 +23,7 @@ internal sealed class KeyLocks
     /// <summary>The lowest locked key. Messages use it to identify a transaction.</summary>
     public ReadOnlyMemory<byte> FirstKey => All.FirstKey;
 
-    public static KeyLocks Of(PreparePart part) => Of(part, ShareRunner.Parse(part));
+    public static KeyLocks Of(PreparePart part) => Of(part, PartExecutor.Parse(part));
 
     public static KeyLocks Of(PreparePart part, IEnumerable<Transaction> shares)
     {
@@ -52,7 +52,7 @@ internal sealed class KeyLocks
     private static KeyLocks Of(KeyspaceId keyspace, IEnumerable<Transaction> transactions)
     {
         KeyIntervalSet.Builder all = new(), exclusive = new();
-        foreach (var use in transactions.SelectMany(KeyUse.AllOf))
+        foreach (var use in transactions.SelectMany(AccessedKeys.AllOf))
         {
             Add(all, use.Key, use.End);
             if (use.Writes) Add(exclusive, use.Key, use.End);

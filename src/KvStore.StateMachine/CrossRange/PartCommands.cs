@@ -12,7 +12,7 @@ namespace KvStore.StateMachine.CrossRange;
 /// <summary>
 /// Applies the commands that a participant of a transaction receives. Each command may be duplicated or delayed.
 /// </summary>
-internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunner runner, RangeCommandsApplier writes,
+internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecutor runner, RangeCommandsApplier writes,
     ExpiryCommands expiry, LeaseCommands leases, EntryContext entry)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
@@ -55,7 +55,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
         var locks = KeyLocks.Of(command, shares.Select(share => share.Transaction));
         if (parts.FindBlockerOfPrepare(locks, command.TakesOver) is { } blocker)
             return CommandResult.LockedBy(blocker.Number);
-        var part = parts.Describe(command, locks, ranges.RaiseDate(command.UnixSecond));
+        var part = parts.Describe(command, locks, ranges.RaiseTimestamp(command.UnixSecond));
         if (!parts.HasRoomFor(part)) return Full;
         // Delete overdue keys before locking. A key that passes from one transaction straight to the next would
         // otherwise never expire.
@@ -66,7 +66,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
         return Report(part, command, shares);
     }
 
-    private CommandResult Report(OpenPart part, PreparePart command, List<ShareRunner.Share> shares)
+    private CommandResult Report(OpenPart part, PreparePart command, List<PartExecutor.RangeOperations> shares)
     {
         var result = new PartResult { Ticket = part.Ticket, UnixSecond = part.Second };
         if (part.Kind != PartKind.Transaction)
@@ -77,7 +77,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
         var truths = command.Truths.ToByteArray();
         result.KeysVisited = runner.EvaluateConditions(shares, truths);
         result.Truths = UnsafeByteOperations.UnsafeWrap(truths);
-        result.Run = runner.Try(shares, ConditionTruths.PathOf(shares[0].Transaction, truths), part);
+        result.Run = runner.Try(shares, ConditionResults.PathOf(shares[0].Transaction, truths), part);
         return Answer(result);
     }
 

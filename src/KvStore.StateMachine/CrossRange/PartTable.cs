@@ -13,7 +13,7 @@ namespace KvStore.StateMachine.CrossRange;
 /// writes are rejected with KeyLocked, and TTL expiry and lease expiry skip the key. Only the apply thread uses the
 /// table, except for <see cref="Open"/>.
 /// </summary>
-internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext entry)
+internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContext entry)
 {
     /// <summary>
     /// The limit on the total <see cref="OpenPart.Bytes"/> of a group. It must never change, because apply checks it.
@@ -80,7 +80,7 @@ internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext
     {
         _lastNumber = (ulong)part.Number;
         Insert(part);
-        hash.Change(EffectKind.PartPrepared, (ulong)part.Number, part.Id.Counter, (ulong)part.Bytes);
+        hash.Change(StateChangeKind.PartPrepared, (ulong)part.Number, part.Id.Counter, (ulong)part.Bytes);
     }
 
     /// <summary>
@@ -114,7 +114,7 @@ internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext
         _hasChanged = true;
         if (part.Kind != PartKind.Transaction)
             _nextDeadline = IsEmpty ? ulong.MaxValue : _parts.Min(other => other.Deadline);
-        hash.Change(EffectKind.PartReleased, (ulong)part.Number, 0, 0);
+        hash.Change(StateChangeKind.PartReleased, (ulong)part.Number, 0, 0);
         leases.ReservedBytes -= part.ReservedLeaseBytes;
         if (part.PinnedLeases is { } pinned)
             foreach (var lease in pinned) leases.Unpin(new LeaseId(lease));

@@ -15,8 +15,8 @@ internal sealed class PlannedPart
     public PlannedPart(Transaction transaction, IReadOnlyList<RangeDescriptor> ranges)
     {
         Ranges = ranges;
-        Shares = [.. ranges.Select(range => new ShareCutter(range).Cut(transaction))];
-        var uses = Shares.SelectMany(KeyUse.AllOf).ToList();
+        Shares = [.. ranges.Select(range => new TransactionSplitter(range).Cut(transaction))];
+        var uses = Shares.SelectMany(AccessedKeys.AllOf).ToList();
         Leases = LeasesOf(uses);
         IsLong = uses.Exists(use => use.End is not null);
     }
@@ -34,7 +34,7 @@ internal sealed class PlannedPart
     /// <summary>Whether the part accesses a key interval, in which case running it may take seconds.</summary>
     public bool IsLong { get; }
 
-    public static IReadOnlyList<LeaseId> LeasesOf(IEnumerable<KeyUse> uses) =>
+    public static IReadOnlyList<LeaseId> LeasesOf(IEnumerable<AccessedKeys> uses) =>
         [.. uses.Where(use => use.Lease != 0).Select(use => new LeaseId(use.Lease)).Distinct().Order()];
 
     public bool HasOperationsOn(TransactionPath path) => Shares.Any(share => HasOperations(share, path));

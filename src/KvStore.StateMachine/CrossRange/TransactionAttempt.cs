@@ -19,12 +19,12 @@ namespace KvStore.StateMachine.CrossRange;
 internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
 {
     private readonly PartResult?[] _prepared = new PartResult?[plan.Parts.Count];
-    private ByteString _truths = UnsafeByteOperations.UnsafeWrap(ConditionTruths.Initial(plan.Transaction));
+    private ByteString _truths = UnsafeByteOperations.UnsafeWrap(ConditionResults.Initial(plan.Transaction));
 
     public AttemptId Id => id;
 
     /// <summary>The branches that will run. The path is final once all parts are prepared.</summary>
-    private TransactionPath Path => ConditionTruths.PathOf(plan.Transaction, _truths.Span);
+    private TransactionPath Path => ConditionResults.PathOf(plan.Transaction, _truths.Span);
 
     /// <summary>
     /// Whether a Decide has committed writes. Its commit record is then kept until ForgetCommits removes it. A
@@ -34,7 +34,7 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
 
     /// <summary>The leases that the group must know before it applies the command.</summary>
     public static IReadOnlyList<LeaseId> LeasesOf(PreparePart command) =>
-        PlannedPart.LeasesOf(ShareRunner.Parse(command).SelectMany(KeyUse.AllOf));
+        PlannedPart.LeasesOf(PartExecutor.Parse(command).SelectMany(AccessedKeys.AllOf));
 
     /// <summary>
     /// Builds the command that prepares a part. All earlier parts must have been prepared. The command may be repeated.

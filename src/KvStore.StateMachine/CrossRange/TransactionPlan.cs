@@ -30,7 +30,7 @@ internal sealed class TransactionPlan
         var sorted = ranges.Where(range => range.Keyspace == keyspace).ToList();
         sorted.Sort(static (a, b) => a.Start.Span.SequenceCompareTo(b.Start.Span));
         var isTouched = new bool[sorted.Count];
-        var uses = KeyUse.AllOf(transaction);
+        var uses = AccessedKeys.AllOf(transaction);
         foreach (var use in uses)
         {
             var i = IndexOf(sorted, use.Key.Span);

@@ -54,7 +54,7 @@ internal ref struct CommandView
     /// <summary>The serialized <c>kvstore.statemachine.Transaction</c>, which is parsed separately.</summary>
     public ReadOnlySpan<byte> Transaction { get; private set; }
     /// <summary>The serialized puts of a Load, which <see cref="ReadPut"/> parses. Empty for other commands.</summary>
-    public readonly PartEnumerator Puts => new(Kind == CommandKind.Load ? Value : default, LoadPutsTag);
+    public readonly RepeatedFieldEnumerator Puts => new(Kind == CommandKind.Load ? Value : default, LoadPutsTag);
     public FenceView Fence { get; private set; }
 
     /// <summary>The number of the first unknown field of the Command message, or 0 if there is none.</summary>

@@ -44,7 +44,7 @@ internal ref struct EntryPayloadView
     }
 
     /// <summary>The serialized RangeCommands messages, in order.</summary>
-    public readonly PartEnumerator RangeCommands => new(_bytes, RangeCommandsTag);
+    public readonly RepeatedFieldEnumerator RangeCommands => new(_bytes, RangeCommandsTag);
     /// <summary>The serialized GroupCommand messages, in order.</summary>
-    public readonly PartEnumerator GroupCommands => new(_bytes, GroupCommandTag);
+    public readonly RepeatedFieldEnumerator GroupCommands => new(_bytes, GroupCommandTag);
 }

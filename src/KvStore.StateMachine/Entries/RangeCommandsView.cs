@@ -64,7 +64,7 @@ internal ref struct RangeCommandsView
     public static RangeId RangeOf(ReadOnlySpan<byte> bytes)
     {
         var view = new RangeCommandsView();
-        var routes = new PartEnumerator(bytes, RouteTag);
+        var routes = new RepeatedFieldEnumerator(bytes, RouteTag);
         if (routes.MoveNext()) view.ReadRoute(routes.Current);
         return view.Route.Range;
     }
@@ -72,10 +72,10 @@ internal ref struct RangeCommandsView
     public readonly CommandEnumerator Commands => new(CommandBytes);
 
     /// <summary>The serialized commands. Valid only if the header is not malformed.</summary>
-    public readonly PartEnumerator CommandBytes => CommandBytesOf(_bytes);
+    public readonly RepeatedFieldEnumerator CommandBytes => CommandBytesOf(_bytes);
 
     /// <summary>Enumerates the serialized commands of a batch without parsing its header.</summary>
-    public static PartEnumerator CommandBytesOf(ReadOnlySpan<byte> bytes) => new(bytes, CommandTag);
+    public static RepeatedFieldEnumerator CommandBytesOf(ReadOnlySpan<byte> bytes) => new(bytes, CommandTag);
 
     private void ReadRoute(ReadOnlySpan<byte> route)
     {
@@ -103,9 +103,9 @@ internal ref struct RangeCommandsView
     }
 
     /// <summary>Enumerates the commands in order. Valid only if the header is not malformed.</summary>
-    public ref struct CommandEnumerator(PartEnumerator parts)
+    public ref struct CommandEnumerator(RepeatedFieldEnumerator parts)
     {
-        private PartEnumerator _parts = parts;
+        private RepeatedFieldEnumerator _parts = parts;
 
         public CommandView Current { get; private set; }
 

@@ -31,7 +31,7 @@ internal sealed class ChunkReader(OutgoingHandOff source) : IDisposable
     /// <param name="sourceTime">The current group time of the source.</param>
     /// <param name="bytesMax">The chunk ends with the record that reaches this size.</param>
     /// <exception cref="SnapshotEndedException">The hand-off has ended, or the store was replaced.</exception>
-    /// <exception cref="RecordDamagedException">A record is corrupt.</exception>
+    /// <exception cref="RecordCorruptException">A record is corrupt.</exception>
     public StageRecords Read(RecordPosition from, ulong sourceTime, int bytesMax = HandOffSteps.ChunkBytes)
     {
         var hasMore = (_records is not null && from.Equals(_position)) || Seek(from);

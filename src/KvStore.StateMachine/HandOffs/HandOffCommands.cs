@@ -16,7 +16,7 @@ namespace KvStore.StateMachine.HandOffs;
 /// (docs/internals/ranges.md).
 /// </summary>
 internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTable leases, ExpirySchedule expiries,
-    EffectHash hash, HandOffSource source, HandOffTarget target)
+    StateHasher hash, HandOffSource source, HandOffTarget target)
 {
     private HandOffStatus _status = HandOffStatus.None;
     private ulong _lastEnded;
@@ -43,7 +43,7 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
         var handOff = HandOff.FromRecord(step.HandOff);
         if (handOff.SourceGroup != group && handOff.TargetGroup != group) return StepResults.Invalid;
         var result = Run(step, handOff, sessionIndex, floor);
-        hash.Change(EffectKind.HandOffStep, handOff.Id, (ulong)step.StepCase, _lastEnded);
+        hash.Change(StateChangeKind.HandOffStep, handOff.Id, (ulong)step.StepCase, _lastEnded);
         Publish();
         return result;
     }
@@ -118,7 +118,7 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
     {
         var isSource = handOff.SourceGroup == group;
         var result = isSource ? source.Release(handOff)
-            : finish.Force ? target.OpenRemains(handOff, sessionIndex)
+            : finish.Force ? target.OpenAfterRecovery(handOff, sessionIndex)
             : target.Open(handOff, _lastDeparture, _recoveredArrival == handOff.Id ? floor : Revision.Zero);
         // The target of a committed hand-off can lack a complete copy only after a recovery.
         if (!isSource && result.Status != CommandStatus.Ok) _recoveredArrival = handOff.Id;

@@ -14,7 +14,7 @@ namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>Applies the steps of the group that receives a range.</summary>
 internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable leases, SessionTransfer sessions,
-    EffectHash hash, EntryContext entry)
+    StateHasher hash, EntryContext entry)
 {
     private Staging? _staging;
 
@@ -44,7 +44,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         var staging = _staging!;
         if (!staging.Records.Position.Equals(chunk.From)) return Report(StepResults.Unchanged);
         if (staging.Records.Refusal(chunk) is { } reason) return StepResults.Failed(reason);
-        staging.Records.Add(chunk, new TimeShift(chunk.SourceTimeUs, entry.Now));
+        staging.Records.Add(chunk, new GroupTimeConverter(chunk.SourceTimeUs, entry.Now));
         // Records newer than the received closed state make that state obsolete. This happens only after a recovery.
         if (staging.Closed?.Revision < staging.Records.Range.Revision.Value) staging.Closed = null;
         return Report(StepResults.Changed);
@@ -80,7 +80,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         if (staging.Closed is not null || step.Offset != staging.PieceBytes) return Report(StepResults.Unchanged);
         staging.Pieces.Add(step.Piece);
         if (staging.PieceBytes < step.TotalBytes) return Report(StepResults.Changed);
-        var closed = Assemble(staging.Pieces, new TimeShift(step.SourceTimeUs, entry.Now));
+        var closed = Assemble(staging.Pieces, new GroupTimeConverter(step.SourceTimeUs, entry.Now));
         staging.Pieces.Clear();
         if (closed is null || closed.Revision < staging.Records.Range.Revision.Value
             || (closed.Interrupted && handOff.Phase != HandOffPhase.Committed))
@@ -120,7 +120,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
     /// <param name="handOff">The committed hand-off.</param>
     /// <param name="sessionIndex">This entry's index plus the value above which the recovery restarted the
     /// counters.</param>
-    public CommandResult OpenRemains(HandOff handOff, ulong sessionIndex)
+    public CommandResult OpenAfterRecovery(HandOff handOff, ulong sessionIndex)
     {
         if (Begin(handOff) is { } refused) return refused;
         var remains = new ClosedRangeState { Held = _staging!.Closed?.Held };
@@ -136,7 +136,8 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         if (closed.Quota is { } quota) entry.Keyspaces.Adopt(quota, hash);
         sessions.Import(closed.Sessions, range.Descriptor.Id);
         AttachOrDelete(range, staging.Leases);
-        hash.Change(EffectKind.RangeArrived, range.Descriptor.Id.Value, range.Revision.Value, (ulong)range.Store.Keys);
+        hash.Change(StateChangeKind.RangeArrived, range.Descriptor.Id.Value, range.Revision.Value,
+            (ulong)range.Store.Keys);
         ranges.OpenStaged(properties);
         _staging = null;
         return StepResults.Changed;
@@ -174,9 +175,9 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         if (_staging is not null) return null;
         if (ranges.Contains(handOff.Moved.Id) || !ranges.MayCreate(handOff.Moved))
             return StepResults.Failed($"group {group} already has keys of range {handOff.Moved.Id}");
-        var stay = new Stay(entry.Index.Value);
-        if (!ranges.IsUnused(stay)) return StepResults.TryAgain;
-        _staging = NewStaging(handOff, ranges.Stage(handOff.Moved, stay));
+        var incarnation = new RangeIncarnation(entry.Index.Value);
+        if (!ranges.IsUnused(incarnation)) return StepResults.TryAgain;
+        _staging = NewStaging(handOff, ranges.Stage(handOff.Moved, incarnation));
         return null;
     }
 
@@ -222,7 +223,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
             for (var sub = 0U; sub < keys.Length; sub++)
             {
                 Invariant.That(range.Store.Delete(keys[sub].Key.Span, revision, sub), "an attached key exists");
-                hash.Tombstone(range.Store.Stay, revision, sub, keys[sub].Key.Span);
+                hash.Tombstone(range.Store.Incarnation, revision, sub, keys[sub].Key.Span);
             }
             range.RaiseTo(revision);
         }
@@ -232,7 +233,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
     /// Joins and parses the pieces of the closed state. Returns null if they do not belong together, which can happen
     /// only after a recovery.
     /// </summary>
-    private static ClosedRangeState? Assemble(List<ByteString> pieces, TimeShift shift)
+    private static ClosedRangeState? Assemble(List<ByteString> pieces, GroupTimeConverter shift)
     {
         var bytes = new MemoryStream();
         foreach (var piece in pieces) piece.WriteTo(bytes);

@@ -15,7 +15,7 @@ namespace KvStore.StateMachine.HandOffs;
 internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, EntryContext entry)
 {
     /// <summary>False if this entry has already created a range.</summary>
-    public bool CanRunNow => ranges.IsUnused(NewStay);
+    public bool CanRunNow => ranges.IsUnused(NewIncarnation);
 
     /// <summary>
     /// Whether <see cref="Prepare"/> runs before the ranges stop accepting prepared parts. In that order, a refused
@@ -25,7 +25,7 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
 
     private bool RecordsSkips => entry.ClusterVersion >= ClusterVersions.CompleteHandOffs;
 
-    private Stay NewStay => new(entry.Index.Value);
+    private RangeIncarnation NewIncarnation => new(entry.Index.Value);
 
     /// <summary>
     /// Begins a merge. Without <see cref="SkippedRevisions"/>, watchers can miss events unless both ranges reach the
@@ -55,7 +55,7 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
     public void Run(HostedRange lower, HostedRange upper, RangeDescriptor descriptor)
     {
         var revision = lower.Revision > upper.Revision ? lower.Revision : upper.Revision;
-        var merged = ranges.Stage(descriptor, NewStay);
+        var merged = ranges.Stage(descriptor, NewIncarnation);
         foreach (var same in LiveRecords(lower).Concat(LiveRecords(upper)).GroupBy(record => record.Id.Revision)
             .OrderBy(same => same.Key))
         {
@@ -63,7 +63,8 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
             foreach (var (id, bytes) in same)
             {
                 var record = StoredRecord.Parse(bytes, id);
-                merged.Store.Restore(new RecordId(NewStay, same.Key, sub), record.CopyAs(sub, static time => time));
+                merged.Store.Restore(new RecordId(NewIncarnation, same.Key, sub), record.CopyAs(sub, static time =>
+                    time));
                 if (record.Deadline != 0) merged.Expiries.Add(record.Key, record.Deadline);
                 sub++;
             }
@@ -86,7 +87,7 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
             : $"{Name(pair)} still have history, which a merge would compact; try again when they have been idle "
             + "for the history retention time, or use --now";
 
-        bool HasSavedAll(HistoryHold backup, HostedRange range) =>
+        bool HasSavedAll(RetentionHold backup, HostedRange range) =>
             range.Held.Find(backup.Name) is { IsLost: false } hold && hold.Log == backup.Log
             && hold.Saved >= EndOfHistory(range);
 
@@ -116,7 +117,7 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
             Skipped = range.Properties.Skipped.RaisedTo(revision, range.Descriptor.Keys, range.Revision),
         };
 
-    private static IEnumerable<HistoryHold> LiveHolds(HostedRange[] pair) =>
+    private static IEnumerable<RetentionHold> LiveHolds(HostedRange[] pair) =>
         pair.SelectMany(range => range.Held.Holds).Where(hold => !hold.IsLost);
 
     private static List<(RecordId Id, byte[] Record)> LiveRecords(HostedRange range)

@@ -10,7 +10,7 @@ namespace KvStore.StateMachine.HandOffs;
 /// Fills the staged range from chunks. Checkpoints and Raft snapshots contain only complete revisions of a range, so
 /// the records of a revision are buffered in the group's state until that revision is complete.
 /// </summary>
-internal sealed class StagedRecords(HostedRange range, StagedLeases leases, EffectHash hash)
+internal sealed class StagedRecords(HostedRange range, StagedLeases leases, StateHasher hash)
 {
     /// <summary>
     /// The maximum size of the buffered records of one revision. It must never change, because all replicas must agree.
@@ -51,13 +51,13 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
         var next = (Position.Revision, Position.Sub);
         foreach (var bytes in chunk.Records)
         {
-            var id = StoredRecord.IdIn(range.Store.Stay, bytes.Span);
+            var id = StoredRecord.IdIn(range.Store.Incarnation, bytes.Span);
             try
             {
                 if (!range.Descriptor.Contains(StoredRecord.Parse(bytes.Span, id).Key))
                     return "a copied record lies outside the range";
             }
-            catch (RecordDamagedException)
+            catch (RecordCorruptException)
             {
                 return "a copied record is corrupted";
             }
@@ -68,7 +68,7 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
             ? null : "a chunk ends before its last record";
     }
 
-    public void Add(StageRecords chunk, TimeShift shift)
+    public void Add(StageRecords chunk, GroupTimeConverter shift)
     {
         var convert = shift.Deadline;
         (Position, SourceCompactRevision) = (chunk.To, chunk.CompactRevision);
@@ -80,11 +80,11 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
         }
         foreach (var bytes in chunk.Records)
         {
-            var id = StoredRecord.IdIn(range.Store.Stay, bytes.Span);
+            var id = StoredRecord.IdIn(range.Store.Incarnation, bytes.Span);
             var parsed = StoredRecord.Parse(bytes.Span, id);
             var record = (parsed.Deadline | parsed.LeaseDeadline) == 0
                 ? bytes : UnsafeByteOperations.UnsafeWrap(parsed.CopyAs(id.Sub, convert));
-            hash.Change(EffectKind.RecordStaged, id.Stay.Value, id.Revision.Value, id.Sub);
+            hash.Change(StateChangeKind.RecordStaged, id.Incarnation.Value, id.Revision.Value, id.Sub);
             hash.Mix(record.Span);
             if (IsComplete(record.Span)) Store(record.Span);
             else Keep(record);
@@ -95,7 +95,7 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
     }
 
     private bool IsComplete(ReadOnlySpan<byte> record) =>
-        StoredRecord.IdIn(range.Store.Stay, record).Revision.Value < Position.Revision;
+        StoredRecord.IdIn(range.Store.Incarnation, record).Revision.Value < Position.Revision;
 
     private void Keep(ByteString record)
     {
@@ -105,7 +105,7 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
 
     private void Store(ReadOnlySpan<byte> bytes)
     {
-        var id = StoredRecord.IdIn(range.Store.Stay, bytes);
+        var id = StoredRecord.IdIn(range.Store.Incarnation, bytes);
         var record = StoredRecord.Parse(bytes, id);
         range.Store.TryGetNewest(record.Key, out var before);
         range.Store.Restore(id, bytes);

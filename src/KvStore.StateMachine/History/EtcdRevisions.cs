@@ -10,7 +10,7 @@ namespace KvStore.StateMachine.History;
 /// they watch from the revision of a response. A range that is new, was restored, or was fully compacted by an earlier
 /// release therefore gets one revision without a write.
 /// </summary>
-internal sealed class EtcdRevisions(RangeTable ranges, EffectHash hash, EntryContext entry)
+internal sealed class EtcdRevisions(RangeTable ranges, StateHasher hash, EntryContext entry)
 {
     private bool IsEnabled => entry.ClusterVersion >= ClusterVersions.Etcd;
 
@@ -22,7 +22,8 @@ internal sealed class EtcdRevisions(RangeTable ranges, EffectHash hash, EntryCon
     /// such a revision for a gap in its log, so the revision is not raised until that backup has been upgraded or
     /// removed.
     /// </summary>
-    public static bool MaySkipRevision(HeldHistory held) => held.Holds.All(hold => hold.FollowsMoves || hold.IsLost);
+    public static bool MaySkipRevision(RetainedHistory held) =>
+        held.Holds.All(hold => hold.FollowsMoves || hold.IsLost);
 
     public void RaiseAboveCompaction()
     {
@@ -31,7 +32,7 @@ internal sealed class EtcdRevisions(RangeTable ranges, EffectHash hash, EntryCon
         {
             if (range.Revision > range.Store.CompactRevision || !MaySkipRevision(range.Held)) continue;
             range.RaiseTo(range.Revision.Next);
-            hash.Change(EffectKind.RevisionRaised, range.Store.Stay.Value, range.Revision.Value, 0);
+            hash.Change(StateChangeKind.RevisionRaised, range.Store.Incarnation.Value, range.Revision.Value, 0);
         }
     }
 }

@@ -13,7 +13,7 @@ namespace KvStore.StateMachine.History;
 /// </summary>
 internal static class HoldCommands
 {
-    public static CommandResult Hold(RangeTable ranges, HoldHistory command, PartTable parts, EffectHash hash)
+    public static CommandResult Hold(RangeTable ranges, HoldHistory command, PartTable parts, StateHasher hash)
     {
         if (command.Route is not { } route
             || ranges.Find(new RangeRoute(new RangeId(route.RangeId), route.Epoch)) is not { } range)
@@ -23,9 +23,9 @@ internal static class HoldCommands
         if (hold is null || hold.Log != command.Log)
         {
             if (!command.Begin) return Refused(HoldRefusal.Unknown);
-            if (hold is null && range.Held.Holds.Count == HeldHistory.HoldsMax) return Refused(HoldRefusal.TooMany);
+            if (hold is null && range.Held.Holds.Count == RetainedHistory.HoldsMax) return Refused(HoldRefusal.TooMany);
             // Keep the previous SavedSecond, because restarting a backup does not save any newer data.
-            hold = new HistoryHold(command.Name, command.Log, command.Run, range.Revision,
+            hold = new RetentionHold(command.Name, command.Log, command.Run, range.Revision,
                 hold?.SavedSecond ?? command.SavedSecond, IsLost: false);
         }
         if (hold.IsLost) return Refused(HoldRefusal.Lost);
@@ -38,9 +38,9 @@ internal static class HoldCommands
             FollowsMoves = command.FollowsMoves, FollowsKeyspaces = command.FollowsKeyspaces,
         };
         ranges.Hold(range, range.Held.With(hold));
-        hash.Change(EffectKind.HistoryHeld, range.Store.Stay.Value, hold.Log, hold.Saved.Value);
+        hash.Change(StateChangeKind.HistoryHeld, range.Store.Incarnation.Value, hold.Log, hold.Saved.Value);
         var second = range.Held.Present;
-        return new CommandResult(CommandStatus.Ok, second == HeldHistory.Undated ? hold.Saved : range.Revision)
+        return new CommandResult(CommandStatus.Ok, second == RetainedHistory.Undated ? hold.Saved : range.Revision)
         {
             HasChanged = true, HeldSecond = second, Response = EncodeOldestPart(parts, range, second),
         };

@@ -12,7 +12,7 @@ namespace KvStore.StateMachine.History;
 /// </summary>
 internal static class RequestedCompaction
 {
-    public static CommandResult Apply(RangeTable ranges, HostedRange range, Revision revision, EffectHash hash)
+    public static CommandResult Apply(RangeTable ranges, HostedRange range, Revision revision, StateHasher hash)
     {
         if (range.IsMigrating) return MigrationCommands.Closed;
         if (revision > range.Revision)
@@ -22,7 +22,7 @@ internal static class RequestedCompaction
             return Refused(CommandStatus.Compacted,
                 $"the history has already been compacted up to revision {range.OldestRevision}");
         ranges.Set(range, range.Properties.RequestCompaction(revision));
-        hash.Change(EffectKind.CompactionRequested, range.Store.Stay.Value, revision.Value, 0);
+        hash.Change(StateChangeKind.CompactionRequested, range.Store.Incarnation.Value, revision.Value, 0);
         return new CommandResult(CommandStatus.Ok, range.Revision) { HasChanged = true };
 
         CommandResult Refused(CommandStatus status, string reason) =>

@@ -7,7 +7,7 @@ namespace KvStore.StateMachine.History;
 /// <summary>Places, renews or releases a snapshot hold. A repeated or late command only delays the expiry.</summary>
 internal static class SnapshotHoldCommand
 {
-    public static CommandResult Apply(RangeTable ranges, HoldSnapshot command, ulong now, EffectHash hash)
+    public static CommandResult Apply(RangeTable ranges, HoldSnapshot command, ulong now, StateHasher hash)
     {
         if (command.Route is not { } route
             || ranges.Find(new RangeRoute(new RangeId(route.RangeId), route.Epoch)) is not { } range)
@@ -17,7 +17,7 @@ internal static class SnapshotHoldCommand
             : range.SnapshotHolds.With(command.Id, range.Revision, deadline, now, command.HoldsMax);
         if (holds is null) return new CommandResult(CommandStatus.FailedPrecondition, range.Revision);
         ranges.Set(range, range.Properties with { SnapshotHolds = holds });
-        hash.Change(EffectKind.SnapshotHeld, range.Store.Stay.Value, command.Id, deadline);
+        hash.Change(StateChangeKind.SnapshotHeld, range.Store.Incarnation.Value, command.Id, deadline);
         return new CommandResult(CommandStatus.Ok, range.Revision);
     }
 }

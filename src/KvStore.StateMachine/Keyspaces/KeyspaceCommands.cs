@@ -18,7 +18,7 @@ namespace KvStore.StateMachine.Keyspaces;
 /// duplicated or delayed (docs/internals/keyspaces.md).
 /// </summary>
 internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, RangeTable ranges, LeaseTable leases,
-    PartTable parts, ExpirySchedule expiries, RangeRelease release, HandOffCommands handOffs, EffectHash hash)
+    PartTable parts, ExpirySchedule expiries, RangeRelease release, HandOffCommands handOffs, StateHasher hash)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
     private static readonly CommandResult NotYet = new(CommandStatus.ResourceExhausted, default);
@@ -36,13 +36,13 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
         if (range.Descriptor.IsEtcd) range.RaiseTo(new Revision(origin.RevisionFloor).Next);
         // A write that may have been applied in an earlier keyspace of this name must not be retried in this one.
         if (origin.RevisionFloor > 0) ranges.Set(range, range.Properties with { SessionFloor = sessionIndex });
-        foreach (var hold in origin.Holds.Take(HeldHistory.HoldsMax))
+        foreach (var hold in origin.Holds.Take(RetainedHistory.HoldsMax))
             ranges.Hold(range, range.Held.With(
-                new HistoryHold(hold.Name, hold.Log, hold.Run, range.Revision, hold.SavedSecond, IsLost: false)
+                new RetentionHold(hold.Name, hold.Log, hold.Run, range.Revision, hold.SavedSecond, IsLost: false)
                 {
                     FollowsMoves = true, FollowsKeyspaces = true,
                 }));
-        hash.Change(EffectKind.KeyspaceBegun, origin.RevisionFloor, (ulong)origin.Holds.Count, range.SessionFloor);
+        hash.Change(StateChangeKind.KeyspaceBegun, origin.RevisionFloor, (ulong)origin.Holds.Count, range.SessionFloor);
     }
 
     public CommandResult SetQuota(KeyspaceQuota quota) => Done with { HasChanged = table.Adopt(quota, hash) };
@@ -61,12 +61,12 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
         dropped.LastRevision = owned.Select(range => range.Revision.Value).Append(dropped.LastRevision).Max();
         Remove(id, owned);
         table.Set(dropped);
-        hash.Change(EffectKind.KeyspaceDropped, id.Value, dropped.LastRevision, (ulong)owned.Length);
+        hash.Change(StateChangeKind.KeyspaceDropped, id.Value, dropped.LastRevision, (ulong)owned.Length);
         return Done with { HasChanged = owned.Length > 0, Response = dropped.ToByteArray() };
     }
 
     /// <summary>Returns the holds whose backups may not have saved all writes before the given second.</summary>
-    private IEnumerable<HistoryHold> UnsavedHolds(HostedRange range, ulong second)
+    private IEnumerable<RetentionHold> UnsavedHolds(HostedRange range, ulong second)
     {
         var hasWriter = parts.All.Any(part => part.IsWriterIn(range.Descriptor.Keyspace));
         return range.Held.Holds.Where(hold =>

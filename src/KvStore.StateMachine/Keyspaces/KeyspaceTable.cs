@@ -31,12 +31,12 @@ internal sealed class KeyspaceTable
 
     /// <summary>Enforces a quota, unless the group has a newer one or has dropped the keyspace.</summary>
     /// <returns>Whether the quota was adopted.</returns>
-    public bool Adopt(KeyspaceQuota quota, EffectHash hash)
+    public bool Adopt(KeyspaceQuota quota, StateHasher hash)
     {
         var id = new KeyspaceId(quota.KeyspaceId);
         if (_dropped.ContainsKey(id) || _quotas.GetValueOrDefault(id)?.Version >= quota.Version) return false;
         Set(quota);
-        hash.Change(EffectKind.KeyspaceQuotaSet, quota.KeyspaceId, quota.Version, quota.Bytes);
+        hash.Change(StateChangeKind.KeyspaceQuotaSet, quota.KeyspaceId, quota.Version, quota.Bytes);
         return true;
     }
 

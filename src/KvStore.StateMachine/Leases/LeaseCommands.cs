@@ -58,7 +58,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         {
             if (ranges.Find(keyspace, []) is null) return new CommandResult(CommandStatus.EpochNotMatch, default);
             if (ranges.Find(keyspace, []) is { IsMigrating: true }) return MigrationCommands.Closed;
-            if (!TryVacate(chosen))
+            if (!TryFreeLeaseId(chosen))
                 return new CommandResult(CommandStatus.LeaseExists, default) { IsIdStillEnding = true };
         }
         // Ids of ordinary leases are never reused, so a caller cannot choose an id that this group might assign.
@@ -81,7 +81,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
     /// Frees a lease id by removing an expired lease with that id, or an announcement that was caused by a put with an
     /// unknown lease. Returns false if an ended lease with the id still has keys.
     /// </summary>
-    private bool TryVacate(LeaseId id)
+    private bool TryFreeLeaseId(LeaseId id)
     {
         if (leases.Find(id) is not { } earlier || leases.IsLive(id)) return true;
         leases.End(earlier);

@@ -11,7 +11,7 @@ namespace KvStore.StateMachine.Leases;
 /// lease counts as expired from its deadline on, although the entry that deletes its keys comes a little later.
 /// </summary>
 /// <param name="hasClaim">Whether a lease holds a lock or waits for one. Such a lease outlives its keys.</param>
-internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, bool> hasClaim)
+internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, bool> hasClaim)
 {
     private readonly Dictionary<LeaseId, Lease> _leases = [];
     /// <summary>
@@ -34,7 +34,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     /// key.
     /// </summary>
     private readonly List<Lease> _emptied = [];
-    private LeaseAgenda _agenda = LeaseAgenda.Empty;
+    private PendingLeaseWork _agenda = PendingLeaseWork.Empty;
     private bool _agendaIsOld;
     /// <summary>
     /// Whether all remaining keys of ended leases are locked, so that the leader need not retry before a lock is
@@ -72,7 +72,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     public event Action<LeaseId>? Ended;
 
     /// <summary>The pending work for the leader. Safe to read from any thread.</summary>
-    public LeaseAgenda Agenda => Volatile.Read(ref _agenda);
+    public PendingLeaseWork Agenda => Volatile.Read(ref _agenda);
 
     /// <summary>
     /// Whether this group owns the lease or has confirmed it, so that apply can attach keys without asking another
@@ -92,7 +92,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
             if (_keyspaceLeases > 0)
             {
                 foreach (var lease in _leases.Values) lease.Deadline = ExtendedDeadline(lease, groupTime);
-                hash.Change(EffectKind.LeasesExtended, (ulong)_keyspaceLeases, 0, 0);
+                hash.Change(StateChangeKind.LeasesExtended, (ulong)_keyspaceLeases, 0, 0);
             }
             (_extendedTerm, _agendaIsOld) = (term.Value, true);
         }
@@ -167,10 +167,10 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
             Deadline = DeadlineOf(timeToLive), Granter = granter, EndsWithKeys = endsWithKeys, Keyspace = keyspace,
         };
         Insert(lease);
-        hash.Change(EffectKind.LeaseGranted, id.Value, timeToLive, lease.Deadline);
-        if (granter != 0) hash.Change(EffectKind.LeaseGranter, id.Value, granter, 0);
-        if (endsWithKeys) hash.Change(EffectKind.LeaseEndsWithKeys, id.Value, 0, 0);
-        if (keyspace != KeyspaceId.None) hash.Change(EffectKind.LeaseKeyspace, id.Value, keyspace.Value, 0);
+        hash.Change(StateChangeKind.LeaseGranted, id.Value, timeToLive, lease.Deadline);
+        if (granter != 0) hash.Change(StateChangeKind.LeaseGranter, id.Value, granter, 0);
+        if (endsWithKeys) hash.Change(StateChangeKind.LeaseEndsWithKeys, id.Value, 0, 0);
+        if (keyspace != KeyspaceId.None) hash.Change(StateChangeKind.LeaseKeyspace, id.Value, keyspace.Value, 0);
         return lease;
     }
 
@@ -185,7 +185,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         // Group time never decreases, so a renewal cannot move the deadline earlier.
         lease.Deadline = DeadlineOf(lease.TimeToLive);
         _agendaIsOld = true;
-        hash.Change(EffectKind.LeaseRenewed, id.Value, lease.Deadline, 0);
+        hash.Change(StateChangeKind.LeaseRenewed, id.Value, lease.Deadline, 0);
         return true;
     }
 
@@ -194,7 +194,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         Invariant.That(lease.IsOwn && IsLive(lease), "only a live lease gets users");
         if (!lease.AddUser(user)) return false;
         Bytes += LeaseLimits.UserBytes;
-        hash.Change(EffectKind.LeaseUserAdded, lease.Id.Value, user.Value, 0);
+        hash.Change(StateChangeKind.LeaseUserAdded, lease.Id.Value, user.Value, 0);
         return true;
     }
 
@@ -205,7 +205,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     {
         if (Find(id) is not { IsOwn: true, Phase: LeasePhase.Ending } lease || !lease.RemoveUser(user)) return false;
         Bytes -= LeaseLimits.UserBytes;
-        hash.Change(EffectKind.LeaseUserRemoved, id.Value, user.Value, 0);
+        hash.Change(StateChangeKind.LeaseUserRemoved, id.Value, user.Value, 0);
         _agendaIsOld = true;
         if (lease.Users.Count == 0) _releasing.Remove(id);
         RemoveIfDone(lease);
@@ -230,7 +230,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
             Phase = LeasePhase.Pending, Ticket = ++_lastTicket, Deadline = DeadlineOf(LeaseLimits.PendingMicroseconds),
         };
         Insert(lease);
-        hash.Change(EffectKind.LeaseAnnounced, id.Value, lease.Ticket, lease.Deadline);
+        hash.Change(StateChangeKind.LeaseAnnounced, id.Value, lease.Ticket, lease.Deadline);
         return lease;
     }
 
@@ -247,7 +247,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         lease.Deadline = ulong.MaxValue;
         _known[id] = true;
         _agendaIsOld = true;
-        hash.Change(EffectKind.LeaseConfirmed, id.Value, ticket, 0);
+        hash.Change(StateChangeKind.LeaseConfirmed, id.Value, ticket, 0);
         return true;
     }
 
@@ -264,7 +264,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         lease.Phase = LeasePhase.Ending;
         _known.TryRemove(lease.Id, out _);
         _agendaIsOld = true;
-        hash.Change(EffectKind.LeaseEnded, lease.Id.Value, (ulong)lease.Keys.Count, (ulong)lease.Users.Count);
+        hash.Change(StateChangeKind.LeaseEnded, lease.Id.Value, (ulong)lease.Keys.Count, (ulong)lease.Users.Count);
         if (!announced) Ended?.Invoke(lease.Id);
         if (lease.Keys.Count > 0) Collect(lease);
         if (lease.Users.Count > 0) _releasing.Add(lease.Id);
@@ -333,7 +333,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         lease.Attach(key);
         if (lease.Phase == LeasePhase.Ending) Collect(lease);
         Bytes += Lease.BytesOf(key);
-        hash.Change(EffectKind.LeaseAttached, id.Value, (ulong)key.Keyspace.Value, (ulong)key.Key.Length);
+        hash.Change(StateChangeKind.LeaseAttached, id.Value, (ulong)key.Keyspace.Value, (ulong)key.Key.Length);
     }
 
     /// <summary>Detaches a key that was deleted, or was overwritten with another lease or without a lease.</summary>
@@ -436,18 +436,18 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         if (lease.Keyspace != KeyspaceId.None) _keyspaceLeases--;
         lease.IsGone = true;
         Bytes -= lease.Bytes;
-        hash.Change(EffectKind.LeaseRemoved, lease.Id.Value, 0, 0);
+        hash.Change(StateChangeKind.LeaseRemoved, lease.Id.Value, 0, 0);
     }
 
     /// <summary>
     /// The deadline queue may contain stale entries of renewed and ended leases. It is rebuilt when it exceeds twice
     /// the number of leases by more than this.
     /// </summary>
-    private const int StaleWaitingMax = 1024;
+    private const int StaleDeadlinesMax = 1024;
 
     private void DropStaleDeadlines()
     {
-        if (_deadlines.Count <= 2 * _leases.Count + StaleWaitingMax) return;
+        if (_deadlines.Count <= 2 * _leases.Count + StaleDeadlinesMax) return;
         _deadlines.Clear();
         foreach (var lease in _leases.Values.Where(HasDeadline)) _deadlines.Enqueue(lease, (lease.Deadline, lease.Id));
     }
@@ -469,7 +469,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         return null;
     }
 
-    private LeaseAgenda BuildAgenda()
+    private PendingLeaseWork BuildAgenda()
     {
         _agendaIsOld = false;
         DropStaleDeadlines();
@@ -480,10 +480,11 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
                 if (!releases.TryGetValue(user, out var told)) releases.Add(user, told = []);
                 told.Add(id);
             }
-        return new LeaseAgenda(PeekDeadline()?.Deadline ?? ulong.MaxValue, IsCollecting,
+        return new PendingLeaseWork(PeekDeadline()?.Deadline ?? ulong.MaxValue, IsCollecting,
             [.. releases.Select(release => new LeaseRelease(release.Key, release.Value))])
         {
-            ExtendedIn = _extendedTerm > 0 && _keyspaceLeases > 0 ? new(_extendedTerm) : LeaseAgenda.Empty.ExtendedIn,
+            ExtendedIn = _extendedTerm > 0 && _keyspaceLeases > 0
+                ? new(_extendedTerm) : PendingLeaseWork.Empty.ExtendedIn,
         };
     }
 }

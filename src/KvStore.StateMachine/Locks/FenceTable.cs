@@ -18,7 +18,7 @@ namespace KvStore.StateMachine.Locks;
 /// <c>began</c> is older than the newest forgotten removal, the proposer must register again, and the home then refuses
 /// a token that no longer holds the lock.
 /// </remarks>
-internal sealed class FenceTable(EffectHash hash)
+internal sealed class FenceTable(StateHasher hash)
 {
     /// <summary>
     /// The number of removals that are remembered. It must never change, because all replicas must forget the same
@@ -49,7 +49,7 @@ internal sealed class FenceTable(EffectHash hash)
         if (began < _forgotten) return CommandStatus.FenceUnregistered;
         if (LockLimits.ValidateName(name) is not null || token == 0) return CommandStatus.InvalidArgument;
         _admitted[name] = token;
-        Mix(EffectKind.FenceAdmitted, name, token);
+        Mix(StateChangeKind.FenceAdmitted, name, token);
         Publish(_view.WithAdmitted(name, token));
         return CommandStatus.Ok;
     }
@@ -65,7 +65,7 @@ internal sealed class FenceTable(EffectHash hash)
             _admitted.Remove(name);
             next = next.WithoutAdmitted(name);
         }
-        Mix(EffectKind.FenceRemoved, name, token);
+        Mix(StateChangeKind.FenceRemoved, name, token);
         if (_removals.Count > RemovalsMax) next = Forget(next);
         Publish(next);
     }
@@ -129,7 +129,7 @@ internal sealed class FenceTable(EffectHash hash)
         return next.WithoutRemoved(oldest.Lock);
     }
 
-    private void Mix(EffectKind kind, string name, ulong token)
+    private void Mix(StateChangeKind kind, string name, ulong token)
     {
         hash.Change(kind, token, _forgotten.Value, 0);
         hash.Mix(System.Text.Encoding.UTF8.GetBytes(name));

@@ -15,8 +15,8 @@ namespace KvStore.StateMachine.Locks;
 /// token.</param>
 /// <param name="Pending">The groups that have not yet confirmed that they reject the previous token. The next grant
 /// waits for them.</param>
-public sealed record LockDescription(string Name, GroupId Home, LockParty? Holder, ulong Token, ulong Proclaimed,
-    IReadOnlyList<LockParty> Waiting, int WaitingCount,
+public sealed record LockDescription(string Name, GroupId Home, LockContender? Holder, ulong Token, ulong Proclaimed,
+    IReadOnlyList<LockContender> Waiting, int WaitingCount,
     IReadOnlyList<GroupId> Registered, IReadOnlyList<GroupId> Pending)
 {
     internal static LockDescription Of(string name, GroupId home, LockRecord? record, int waitingMax)
@@ -29,8 +29,8 @@ public sealed record LockDescription(string Name, GroupId Home, LockParty? Holde
             record.Holder is null ? [] : groups, record.Holder is null ? groups : []);
     }
 
-    private static LockParty Party(LockClaim claim) => new(new LeaseId(claim.Lease), claim.Value);
+    private static LockContender Party(LockClaim claim) => new(new LeaseId(claim.Lease), claim.Value);
 }
 
 /// <summary>A lease that holds a lock or waits for it, together with its published value.</summary>
-public sealed record LockParty(LeaseId Lease, ReadOnlyMemory<byte> Value);
+public sealed record LockContender(LeaseId Lease, ReadOnlyMemory<byte> Value);

@@ -17,7 +17,7 @@ namespace KvStore.StateMachine.Locks;
 /// </remarks>
 /// <param name="isLive">Whether a lease of this group is still before its deadline. An expired lease is granted no
 /// lock, even before the entry that ends the lease is applied.</param>
-internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
+internal sealed class LockTable(StateHasher hash, Func<ulong, bool> isLive)
 {
     private static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
     private static readonly CommandResult Changed = new(CommandStatus.Ok, default) { HasChanged = true };
@@ -102,7 +102,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         record.Enqueue(new LockClaim(lease, value));
         Bytes += record.Bytes - before;
         Link(lease, name);
-        Mix(EffectKind.LockQueued, record, lease);
+        Mix(StateChangeKind.LockQueued, record, lease);
         hash.Mix(value.Span);
         Settle(record, index);
         return ResultFor(name, lease)!.Value;
@@ -149,7 +149,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         var before = record.Bytes;
         record.SetValue(value, number);
         Bytes += record.Bytes - before;
-        Mix(EffectKind.LockProclaimed, record, record.Proclaimed);
+        Mix(StateChangeKind.LockProclaimed, record, record.Proclaimed);
         hash.Mix(value.Span);
         _events.Add(new LockEvent(LockEventKind.Changed, name, record.Holder!.Lease, token));
         return Changed;
@@ -165,7 +165,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         var before = record.Bytes;
         if (!record.AddGroup(group)) return Unchanged;
         Bytes += record.Bytes - before;
-        Mix(EffectKind.FenceRegistered, record, group.Value);
+        Mix(StateChangeKind.FenceRegistered, record, group.Value);
         return Changed;
     }
 
@@ -180,7 +180,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         if (!record.RemoveGroup(group)) return Unchanged;
         Bytes += record.Bytes - before;
         _removalsChanged = true;
-        Mix(EffectKind.FenceConfirmed, record, group.Value);
+        Mix(StateChangeKind.FenceConfirmed, record, group.Value);
         Settle(record, index);
         return Changed;
     }
@@ -259,7 +259,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     {
         var before = record.Bytes;
         Unlink(record.Holder!.Lease, record.Name);
-        Mix(EffectKind.LockReleased, record, record.Holder.Lease);
+        Mix(StateChangeKind.LockReleased, record, record.Holder.Lease);
         _events.Add(new LockEvent(LockEventKind.Changed, record.Name, record.Holder.Lease, record.Token));
         record.Release();
         Bytes += record.Bytes - before;
@@ -273,7 +273,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         record.RemoveWaiting(lease);
         Bytes += record.Bytes - before;
         Unlink(lease, record.Name);
-        Mix(EffectKind.LockClaimDropped, record, lease);
+        Mix(StateChangeKind.LockClaimDropped, record, lease);
         _events.Add(new LockEvent(LockEventKind.Dropped, record.Name, lease, 0));
     }
 
@@ -290,7 +290,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
             var before = record.Bytes;
             var claim = record.GrantNext(LastToken);
             Bytes += record.Bytes - before;
-            Mix(EffectKind.LockGranted, record, claim.Lease);
+            Mix(StateChangeKind.LockGranted, record, claim.Lease);
             _events.Add(new LockEvent(LockEventKind.Granted, record.Name, claim.Lease, record.Token));
         }
         if (!record.IsIdle) return;
@@ -312,7 +312,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         if (names.Count == 0) _claims.Remove(lease);
     }
 
-    private void Mix(EffectKind kind, LockRecord record, ulong what)
+    private void Mix(StateChangeKind kind, LockRecord record, ulong what)
     {
         hash.Change(kind, record.Token, what, 0);
         hash.Mix(System.Text.Encoding.UTF8.GetBytes(record.Name));

@@ -13,7 +13,7 @@ namespace KvStore.StateMachine.Migration;
 /// Applies the steps of a migration from etcd. Each step may be duplicated or delayed. The error messages are part of
 /// the state hash, so their wording must be the same in every release.
 /// </summary>
-internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases, EffectHash hash,
+internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases, StateHasher hash,
     EntryContext entry)
 {
     /// <summary>The revision of an empty etcd cluster.</summary>
@@ -49,28 +49,29 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
         if (range.Store.Keys > 0) return Refused($"the keyspace is not empty: it has {range.Store.Keys} keys");
         if (leases.CountIn(range) is > 0 and var count)
             return Refused($"the keyspace is not empty: it has {count} leases");
-        var stay = new Stay(index.Value);
-        if (range.Leaving is not null || !ranges.IsUnused(stay)) return TryAgain;
-        if (range.Revision > First || range.OldestRevision > Revision.Zero) range = Clear(range, stay);
+        var incarnation = new RangeIncarnation(index.Value);
+        if (range.Leaving is not null || !ranges.IsUnused(incarnation)) return TryAgain;
+        if (range.Revision > First || range.OldestRevision > Revision.Zero) range = Clear(range, incarnation);
         range.RaiseTo(First);
         var migration = new RangeMigration(new MigrationState
         {
             Id = index.Value, Source = command.Source, BaseRevision = command.BaseRevision, Revision = First.Value,
         });
         ranges.Set(range, range.Properties with { Migration = migration });
-        hash.Change(EffectKind.MigrationBegun, range.Store.Stay.Value, index.Value, command.BaseRevision);
+        hash.Change(StateChangeKind.MigrationBegun, range.Store.Incarnation.Value, index.Value, command.BaseRevision);
         return Progress(range);
     }
 
     private CommandResult Abandon(HostedRange range, LogIndex index)
     {
-        var stay = new Stay(index.Value);
-        if (!ranges.IsUnused(stay)) return TryAgain;
-        hash.Change(EffectKind.MigrationAbandoned, range.Store.Stay.Value, stay.Value, 0);
-        return Progress(Clear(range, stay));
+        var incarnation = new RangeIncarnation(index.Value);
+        if (!ranges.IsUnused(incarnation)) return TryAgain;
+        hash.Change(StateChangeKind.MigrationAbandoned, range.Store.Incarnation.Value, incarnation.Value, 0);
+        return Progress(Clear(range, incarnation));
     }
 
-    private HostedRange Clear(HostedRange range, Stay stay) => ranges.Clear(range, stay, First);
+    private HostedRange Clear(HostedRange range, RangeIncarnation incarnation) =>
+        ranges.Clear(range, incarnation, First);
 
     private string? Complete(HostedRange range, RangeMigration migration, CompleteMigration command)
     {
@@ -84,7 +85,7 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
         migration.Complete();
         // A continuous backup has saved keys without their leases, so it must start again with a full backup.
         ranges.Set(range, properties with { Held = range.Held.Lost() });
-        hash.Change(EffectKind.MigrationCompleted, range.Store.Stay.Value, command.Revision, 0);
+        hash.Change(StateChangeKind.MigrationCompleted, range.Store.Incarnation.Value, command.Revision, 0);
         return null;
     }
 

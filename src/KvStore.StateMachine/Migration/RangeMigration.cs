@@ -47,7 +47,7 @@ internal sealed class RangeMigration(MigrationState state)
     }
 
     /// <summary>Stores the records that are new. Returns why nothing was stored, or null.</summary>
-    public string? Load(HostedRange range, LoadRecords command, CommandLimits limits, EffectHash hash)
+    public string? Load(HostedRange range, LoadRecords command, CommandLimits limits, StateHasher hash)
     {
         if (Refusal(command, limits) is { } refusal) return refusal;
         var (revision, position) = (command.Records.FirstOrDefault()?.ModRevision, command.Skip);
@@ -67,7 +67,8 @@ internal sealed class RangeMigration(MigrationState state)
             Revision = new Revision(command.Through);
             range.RaiseTo(Revision);
         }
-        hash.Change(EffectKind.RecordsLoaded, range.Store.Stay.Value, Revision.Value, (ulong)_pending.Count);
+        hash.Change(StateChangeKind.RecordsLoaded, range.Store.Incarnation.Value, Revision.Value,
+            (ulong)_pending.Count);
         return null;
     }
 
@@ -104,7 +105,7 @@ internal sealed class RangeMigration(MigrationState state)
     /// Stores the buffered records. Their keys are not attached to leases yet, because the leases are created when the
     /// migration completes.
     /// </summary>
-    private void StorePending(HostedRange range, EffectHash hash)
+    private void StorePending(HostedRange range, StateHasher hash)
     {
         var (store, revision, sub) = (range.Store, new Revision(_pending[0].ModRevision), 0U);
         foreach (var record in _pending)
@@ -113,12 +114,12 @@ internal sealed class RangeMigration(MigrationState state)
             {
                 var loaded = new KeyState(new Revision(record.CreateRevision), revision, record.Version, record.Lease);
                 store.Load(record.Key.Span, record.Value.Span, loaded, sub);
-                hash.Record(store.Stay, revision, sub++, record.Key.Span, record.Value.Span, record.Lease);
-                hash.Change(EffectKind.VersionGiven, record.Version, record.CreateRevision, 0);
+                hash.Record(store.Incarnation, revision, sub++, record.Key.Span, record.Value.Span, record.Lease);
+                hash.Change(StateChangeKind.VersionGiven, record.Version, record.CreateRevision, 0);
             }
             else if (store.Delete(record.Key.Span, revision, sub))
             {
-                hash.Tombstone(store.Stay, revision, sub++, record.Key.Span);
+                hash.Tombstone(store.Incarnation, revision, sub++, record.Key.Span);
             }
         }
         _pending.Clear();

@@ -14,7 +14,7 @@ public static class ClusterId
     /// member's id (u64) and peer address in order of id. Strings are encoded as their length in bytes (u32) followed
     /// by UTF-8, and numbers are little endian. Client addresses and zones are not included.
     /// </summary>
-    public static ReadOnlyMemory<byte> Compute(string token, IReadOnlyList<Founder> founders)
+    public static ReadOnlyMemory<byte> Compute(string token, IReadOnlyList<InitialNode> founders)
     {
         ArgumentNullException.ThrowIfNull(token);
         ArgumentNullException.ThrowIfNull(founders);

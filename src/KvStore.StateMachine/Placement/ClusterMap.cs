@@ -68,7 +68,7 @@ public sealed class ClusterMap
     /// Returns the first map after a recovery from quorum loss. It skips revisions, because the lost nodes may already
     /// have returned them to clients.
     /// </summary>
-    internal ClusterMap After(RecoveryMark recovery, ulong revisionsSkipped) =>
+    internal ClusterMap After(QuorumRecovery recovery, ulong revisionsSkipped) =>
         new(ClusterId, Revision + revisionsSkipped, ClusterVersion, Nodes, Groups, Ranges, Keyspaces, LastNode,
             LastReplica)
         {
@@ -96,7 +96,7 @@ public sealed class ClusterMap
     /// <summary>The Unix second at which the newest full backup of all keyspaces completed, or zero.</summary>
     public ulong LastBackupSecond { get; init; }
     /// <summary>The recoveries from quorum loss, oldest first. Their count is the cluster's epoch.</summary>
-    public IReadOnlyList<RecoveryMark> Recoveries { get; init; } = [];
+    public IReadOnlyList<QuorumRecovery> Recoveries { get; init; } = [];
     /// <summary>The hand-offs that have not ended, in order of id. A group takes part in at most one.</summary>
     public IReadOnlyList<HandOff> HandOffs { get; init; } = [];
     /// <summary>The most recently ended hand-offs, oldest first, so that callers can learn their outcome.</summary>

@@ -53,10 +53,10 @@ internal static class ClusterMapRecords
         return FromRecord(record);
     }
 
-    public static RecoveryMark FromRecord(RecoveryRecord record) =>
+    public static QuorumRecovery FromRecord(RecoveryRecord record) =>
         new([.. record.LostNodes.Select(id => new NodeId(id))], record.UnixTimeMs);
 
-    public static RecoveryRecord ToRecord(RecoveryMark mark) =>
+    public static RecoveryRecord ToRecord(QuorumRecovery mark) =>
         new() { LostNodes = { mark.LostNodes.Select(id => id.Value) }, UnixTimeMs = mark.UnixTimeMilliseconds };
 
     public static ClusterMapRecord ToRecord(ClusterMap map) => new()

@@ -64,8 +64,9 @@ internal sealed class GroupPolicies
         if (_map.Groups.FirstOrDefault(IsSpare) is { } spare) return Place(spare, needed);
         if (_map.Groups.Count - 1 >= GroupChanges.DataGroupsMax) return null;
         // Add the group only if all its voters can be placed now, because it could not accept ranges otherwise.
-        var added = NewGroups.Place(_map, isLive, needed);
-        return added.Nodes.Count > 0 && added.Nodes.Count == NewGroups.Place(_map, static _ => true, needed).Nodes.Count
+        var added = NewGroupPlanner.Place(_map, isLive, needed);
+        return added.Nodes.Count > 0 && added.Nodes.Count == NewGroupPlanner.Place(_map, static _ =>
+            true, needed).Nodes.Count
             ? new ChangeClusterMap { AddGroup = added } : null;
     }
 

@@ -30,14 +30,14 @@ internal sealed class MetaVoters
         var candidates = map.Find(GroupId.Meta)!.Replicas.Where(replica => !map.IsLost(replica))
             .Select(replica => replica.Node)
             .Where(node => map.Find(node)!.State != NodeState.Leaving && !isDead(node)).ToList();
-        return new[] { MetaGroupChange.VotersMax, PolicyRules.ReplicasToSurvive }
+        return new[] { MetaGroupPlanner.VotersMax, PolicyRules.ReplicasToSurvive }
             .Select(count => new VoterLayout(map, goal, count))
             .Where(layout => candidates.Count >= layout.Count && layout.BreachOf(layout.Choose(candidates)) is null)
             .Select(layout => new MetaVoters(layout, candidates)).FirstOrDefault();
     }
 
     /// <summary>Returns the voters after one promotion, demotion or exchange, or null if none is due.</summary>
-    public IEnumerable<ReplicaDescriptor>? Pick(GroupDescriptor meta, NodeSilence silence)
+    public IEnumerable<ReplicaDescriptor>? Pick(GroupDescriptor meta, NodeLiveness silence)
     {
         var voters = meta.Voters.ToList();
         if (voters.Count < Count) return Best(voters) is { } added ? voters.Append(added) : null;

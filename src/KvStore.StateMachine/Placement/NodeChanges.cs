@@ -75,7 +75,7 @@ internal static class NodeChanges
 
     /// <summary>
     /// Gives the identity of a lost node to an empty data directory. The node's replicas are lost too. They are
-    /// replaced under new ids (<see cref="NextChange"/>), because the old replicas' Raft votes have been lost.
+    /// replaced under new ids (<see cref="MapChangePlanner"/>), because the old replicas' Raft votes have been lost.
     /// </summary>
     public static MapChange Replace(ClusterMap map, ReplaceNode command)
     {
@@ -105,7 +105,7 @@ internal static class NodeChanges
     /// Begins the cluster's next epoch after a quorum loss. All replicas of the lost nodes are marked as lost, and the
     /// nodes have no data directory until they are replaced.
     /// </summary>
-    public static MapChange GiveUp(ClusterMap map, RecoveryMark recovery)
+    public static MapChange GiveUp(ClusterMap map, QuorumRecovery recovery)
     {
         if (!map.Nodes.Any(IsToGo)) return MapChange.None();
         var lost = new ReplicaId(map.LastReplica.Value + LostChangesMax);
@@ -146,7 +146,7 @@ internal static class NodeChanges
         if (node.State == state) return MapChange.None();
         if ((node.State, state) is (NodeState.Leaving, NodeState.Draining))
             return MapChange.Refused($"node {id} is being removed: kvctl node undrain {id} takes that back");
-        if (node.State == NodeState.Active && NoRoomElsewhere(map, id) is { } problem)
+        if (node.State == NodeState.Active && DrainCapacityError(map, id) is { } problem)
             return MapChange.Refused(problem);
         return With(map, node with { State = state });
     }
@@ -155,7 +155,7 @@ internal static class NodeChanges
     /// Returns an error if some group has no other node for its replica on this node, and otherwise null. The meta
     /// group is exempt, because it has a replica on every node and simply shrinks.
     /// </summary>
-    private static string? NoRoomElsewhere(ClusterMap map, NodeId id)
+    private static string? DrainCapacityError(ClusterMap map, NodeId id)
     {
         var others = map.Nodes.Count(node => node.Id != id
             && node is { State: NodeState.Active, IsExpected: false, IsGivenUp: false });

@@ -15,7 +15,7 @@ internal static class ReadReplicas
             group.Replicas.Where(replica => !map.IsLost(replica)).Select(replica => map.Find(replica.Node)!.Region));
 
     /// <summary>Returns the next read replica to remove or to add, or null.</summary>
-    public static MoveReplica? Next(ClusterMap map, GroupDescriptor group, ReplicaTargets targets, NodeSilence silence)
+    public static MoveReplica? Next(ClusterMap map, GroupDescriptor group, ReplicaTargets targets, NodeLiveness silence)
     {
         // While a voter is unresponsive, the leader would postpone the removal, and the map would cancel it.
         if (group.Voters.All(voter => silence.IsLive(voter, map))

@@ -178,13 +178,13 @@ internal static class ReplicaChanges
     ];
 
     private static bool IsChanging(ClusterMap map, GroupDescriptor group) =>
-        group.Wanted.Any(wanted => !HasCome(group, wanted) && !map.IsLost(wanted));
+        group.Wanted.Any(wanted => !HasJoined(group, wanted) && !map.IsLost(wanted));
 
     /// <summary>
     /// Whether a target replica has joined the group, and is a voter if it should be. A replica that should be a
     /// learner also counts if it is still a voter.
     /// </summary>
-    public static bool HasCome(GroupDescriptor group, ReplicaDescriptor wanted) =>
+    public static bool HasJoined(GroupDescriptor group, ReplicaDescriptor wanted) =>
         group.Replicas.Any(replica => replica.Id == wanted.Id
             && (replica.Kind == ReplicaKind.Voter || wanted.Kind == ReplicaKind.Learner));
 

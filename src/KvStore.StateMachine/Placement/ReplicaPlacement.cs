@@ -17,7 +17,7 @@ internal static class ReplicaPlacement
     /// <returns>The nodes of each group, in the order of the given groups. Each list is in order of node id, and has
     /// the requested number of nodes, or all nodes if there are fewer.</returns>
     public static IReadOnlyList<IReadOnlyList<NodeId>> Place(IReadOnlyList<GroupId> groups,
-        IReadOnlyList<Founder> nodes, int replicas)
+        IReadOnlyList<InitialNode> nodes, int replicas)
     {
         if (nodes.Count == 0) throw new ArgumentException("there is no node to place replicas on", nameof(nodes));
         ArgumentOutOfRangeException.ThrowIfLessThan(replicas, 1);
@@ -29,7 +29,7 @@ internal static class ReplicaPlacement
         foreach (var group in groups)
         {
             var preference = ring.Preference(group.Value | GroupMark).Select(n => byId[new NodeId(n)]).ToList();
-            var chosen = new List<Founder>();
+            var chosen = new List<InitialNode>();
             while (chosen.Count < each)
             {
                 // The sort is stable, so ties keep the order of the hash ring.

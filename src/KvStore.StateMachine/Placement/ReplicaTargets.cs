@@ -13,7 +13,7 @@ internal sealed class ReplicaTargets
     private readonly Dictionary<NodeId, int> _load;
     private readonly List<NodeId> _free;
 
-    public ReplicaTargets(ClusterMap map, NodeSilence silence)
+    public ReplicaTargets(ClusterMap map, NodeLiveness silence)
     {
         _map = map;
         _free = [.. map.Nodes.Where(node => node.State == NodeState.Active && silence.IsLive(node.Id))

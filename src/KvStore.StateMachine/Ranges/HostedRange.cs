@@ -29,7 +29,7 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
     /// </summary>
     public required RangeProperties Properties { get; set; }
 
-    public HeldHistory Held => Properties.Held;
+    public RetainedHistory Held => Properties.Held;
 
     public SnapshotHolds SnapshotHolds => Properties.SnapshotHolds;
 

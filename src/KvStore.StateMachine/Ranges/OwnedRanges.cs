@@ -48,7 +48,7 @@ public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store)
     public Revision DiscardedRevision => Properties.DiscardedRevision;
 
     internal RangeProperties Properties { get; init; } = RangeProperties.Initial;
-    internal HeldHistory Held => Properties.Held;
+    internal RetainedHistory Held => Properties.Held;
     internal SnapshotHolds SnapshotHolds => Properties.SnapshotHolds;
 
     /// <inheritdoc cref="HostedRange.StoredRevision(KeyBounds, Revision)"/>

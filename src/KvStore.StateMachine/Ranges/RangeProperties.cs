@@ -26,11 +26,11 @@ namespace KvStore.StateMachine.Ranges;
 /// etcd keyspace has one, and such a range is never split, moved or merged.
 /// </param>
 /// <param name="DiscardedRevision">The highest revision before a migration discarded the history, or zero.</param>
-internal sealed record RangeProperties(HeldHistory Held, SnapshotHolds SnapshotHolds, Revision RequestedCompaction,
+internal sealed record RangeProperties(RetainedHistory Held, SnapshotHolds SnapshotHolds, Revision RequestedCompaction,
     SkippedRevisions Skipped, ulong SessionFloor, RangeMigration? Migration, Revision DiscardedRevision)
 {
     /// <summary>The properties of a new range.</summary>
-    public static readonly RangeProperties Initial = new(HeldHistory.None, SnapshotHolds.None,
+    public static readonly RangeProperties Initial = new(RetainedHistory.None, SnapshotHolds.None,
         RequestedCompaction: Revision.Zero, SkippedRevisions.None, SessionFloor: 0, Migration: null,
         DiscardedRevision: Revision.Zero);
 
@@ -46,7 +46,7 @@ internal sealed record RangeProperties(HeldHistory Held, SnapshotHolds SnapshotH
     /// </summary>
     public static RangeProperties Merge(RangeProperties lower, RangeProperties upper, Revision revision,
         uint clusterVersion) => new(
-        HeldHistory.Merge(lower.Held, upper.Held, revision),
+        RetainedHistory.Merge(lower.Held, upper.Held, revision),
         // No snapshot hold remains, because a merge is refused until all of them have expired.
         SnapshotHolds.None,
         RequestedCompaction: clusterVersion < ClusterVersions.CompleteHandOffs ? Revision.Zero
@@ -75,7 +75,8 @@ internal sealed record RangeProperties(HeldHistory Held, SnapshotHolds SnapshotH
     /// <param name="store">The records that have arrived, at the revision at which the range opens.</param>
     /// <param name="sessionFloor">The session floor in this group.</param>
     public static RangeProperties Import(ClosedRangeState closed, RangeReader store, ulong sessionFloor) => new(
-        HeldHistory.From(closed.Held).CompactedTo(store.CompactRevision).Dated(HeldHistory.Undated, store.Revision),
+        RetainedHistory.From(closed.Held).CompactedTo(store.CompactRevision)
+        .Dated(RetainedHistory.Undated, store.Revision),
         SnapshotHolds.From(closed.SnapshotHolds).CompactedTo(store.CompactRevision),
         RequestedCompaction: new Revision(closed.RequestedCompaction),
         SkippedRevisions.From(closed.Skipped).CompactedTo(store.CompactRevision), sessionFloor, Migration: null,
@@ -115,7 +116,7 @@ internal sealed record RangeProperties(HeldHistory Held, SnapshotHolds SnapshotH
     }
 
     public static RangeProperties Restore(RangeState state) =>
-        new(HeldHistory.From(state.Held), SnapshotHolds.From(state.SnapshotHolds),
+        new(RetainedHistory.From(state.Held), SnapshotHolds.From(state.SnapshotHolds),
             RequestedCompaction: new Revision(state.RequestedCompaction), SkippedRevisions.From(state.Skipped),
             state.SessionFloor, state.Migration is { } migration ? new RangeMigration(migration) : null,
             DiscardedRevision: new Revision(state.DiscardedRevision));

@@ -27,7 +27,7 @@ internal sealed class RangeTable
     /// <summary>
     /// The newest range incarnation. Its id is the index of the entry that created it, so an entry can create only one.
     /// </summary>
-    private Stay _lastStay;
+    private RangeIncarnation _lastIncarnation;
     private OwnedRanges _owned = new(new Dictionary<RangeId, OwnedRange>());
 
     public RangeTable(GroupId group, GroupStore store, GroupState state)
@@ -36,9 +36,9 @@ internal sealed class RangeTable
         _store = store;
         foreach (var range in state.Ranges) Restore(range);
         _retired.UnionWith(state.RetiredRanges.Select(id => new RangeId(id)));
-        var stays = state.Ranges.Select(range => new Stay(range.Stay)).ToHashSet();
-        foreach (var left in store.Ranges.Where(range => !stays.Contains(range.Stay)).ToList())
-            store.DropRange(left.Stay);
+        var incarnations = state.Ranges.Select(range => new RangeIncarnation(range.Incarnation)).ToHashSet();
+        foreach (var left in store.Ranges.Where(range => !incarnations.Contains(range.Incarnation)).ToList())
+            store.DropRange(left.Incarnation);
         PublishChangedSet();
     }
 
@@ -105,7 +105,7 @@ internal sealed class RangeTable
 
     public bool IsRetired(RangeId range) => _retired.Contains(range);
 
-    public bool IsUnused(Stay stay) => stay != _lastStay;
+    public bool IsUnused(RangeIncarnation incarnation) => incarnation != _lastIncarnation;
 
     /// <summary>
     /// Whether the range is assigned to this group, is a non-empty interval and overlaps no other range of the group.
@@ -115,24 +115,24 @@ internal sealed class RangeTable
         && !_ranges.Values.Any(other =>
             other.Descriptor.Keyspace == range.Keyspace && other.Descriptor.Keys.Overlaps(range.Keys));
 
-    public void Create(RangeDescriptor range, Stay stay, Revision first = default)
+    public void Create(RangeDescriptor range, RangeIncarnation incarnation, Revision first = default)
     {
-        var created = NewRange(range, stay);
+        var created = NewRange(range, incarnation);
         created.RaiseTo(first);
         _ranges.Add(range.Id, created);
         PublishChangedSet();
     }
 
     /// <summary>Creates the empty <see cref="Staged"/> range.</summary>
-    public HostedRange Stage(RangeDescriptor range, Stay stay)
+    public HostedRange Stage(RangeDescriptor range, RangeIncarnation incarnation)
     {
         Invariant.That(Staged is null, "a group stages one range at a time");
-        return Staged = NewRange(range, stay);
+        return Staged = NewRange(range, incarnation);
     }
 
     public void DiscardStaged()
     {
-        if (Staged is { } range) _store.DropRange(range.Store.Stay);
+        if (Staged is { } range) _store.DropRange(range.Store.Incarnation);
         Staged = null;
     }
 
@@ -152,13 +152,13 @@ internal sealed class RangeTable
     {
         foreach (var range in removed) Retire(range);
         PublishChangedSet();
-        foreach (var range in removed) _store.DropRange(range.Store.Stay);
+        foreach (var range in removed) _store.DropRange(range.Store.Incarnation);
     }
 
     /// <summary>Replaces a range with the part of it that stays after a split.</summary>
     public void Narrow(HostedRange range, RangeDescriptor kept)
     {
-        var store = _store.NarrowRange(range.Store.Stay, kept.Start, kept.End);
+        var store = _store.NarrowRange(range.Store.Incarnation, kept.Start, kept.End);
         store.FreeHiddenKeys(HiddenKeysFreedMax);
         range.Expiries.KeepOnly(kept);
         Retire(range);
@@ -173,13 +173,13 @@ internal sealed class RangeTable
     /// Replaces a range with an empty range at the given revision, which may be lower than the current one. No key of
     /// the range may be attached to a lease.
     /// </summary>
-    public HostedRange Clear(HostedRange range, Stay stay, Revision revision)
+    public HostedRange Clear(HostedRange range, RangeIncarnation incarnation, Revision revision)
     {
-        var cleared = _ranges[range.Descriptor.Id] = NewRange(range.Descriptor, stay);
+        var cleared = _ranges[range.Descriptor.Id] = NewRange(range.Descriptor, incarnation);
         cleared.Properties = range.Properties.Clear(range.Revision);
         cleared.RaiseTo(revision);
         PublishChangedSet();
-        _store.DropRange(range.Store.Stay);
+        _store.DropRange(range.Store.Incarnation);
         return cleared;
     }
 
@@ -207,7 +207,7 @@ internal sealed class RangeTable
         }
     }
 
-    public void Hold(HostedRange range, HeldHistory held)
+    public void Hold(HostedRange range, RetainedHistory held)
     {
         if (!ReferenceEquals(range.Held, held)) Set(range, range.Properties with { Held = held });
     }
@@ -234,7 +234,7 @@ internal sealed class RangeTable
     /// Ensures that no later write of the group gets an earlier timestamp than this second or than any write so far.
     /// </summary>
     /// <returns>The greatest of those timestamps.</returns>
-    public ulong RaiseDate(ulong unixSecond)
+    public ulong RaiseTimestamp(ulong unixSecond)
     {
         if (!_owned.IsHeld) return unixSecond;
         foreach (var range in _ranges.Values) unixSecond = Math.Max(unixSecond, range.Held.Second);
@@ -245,16 +245,17 @@ internal sealed class RangeTable
     public IEnumerable<RangeState> Capture() => (Staged is null ? All : All.Append(Staged)).Select(range =>
     {
         var state = range.Properties.Capture();
-        (state.Range, state.Stay) = (range.Descriptor.ToRecord(), range.Store.Stay.Value);
+        (state.Range, state.Incarnation) = (range.Descriptor.ToRecord(), range.Store.Incarnation.Value);
         (state.Revision, state.CompactRevision) = (range.Revision.Value, range.Store.CompactRevision.Value);
         (state.ExpiringKeys, state.Staged) = ((ulong)range.Expiries.Count, range == Staged);
         return state;
     });
 
-    private HostedRange NewRange(RangeDescriptor range, Stay stay)
+    private HostedRange NewRange(RangeDescriptor range, RangeIncarnation incarnation)
     {
-        _lastStay = stay;
-        return new HostedRange(range, _store.CreateRange(stay), Revision.Zero) { Properties = RangeProperties.Initial };
+        _lastIncarnation = incarnation;
+        return new HostedRange(range, _store.CreateRange(incarnation), Revision.Zero) { Properties =
+            RangeProperties.Initial };
     }
 
     private void Retire(HostedRange range)
@@ -265,9 +266,9 @@ internal sealed class RangeTable
 
     private void Restore(RangeState state)
     {
-        var stay = new Stay(state.Stay);
+        var incarnation = new RangeIncarnation(state.Incarnation);
         // A range without records does not exist in the record store after a restart, so it may have to be created.
-        var data = _store.FindRange(stay) ?? _store.CreateRange(stay);
+        var data = _store.FindRange(incarnation) ?? _store.CreateRange(incarnation);
         var revision = new Revision(state.Revision);
         Invariant.That(data.Revision <= revision);
         if (data.Revision < revision) data.Publish(revision);

@@ -9,7 +9,7 @@ namespace KvStore.StateMachine.Ranges;
 /// Writes records, and updates the store, the running hash, the lease table and the expiry index together. Only
 /// hand-offs and migrations, which copy existing records, bypass this class.
 /// </summary>
-internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases, ExpirySchedule expiries,
+internal sealed class RecordWriter(StateHasher hash, LeaseAttachments leases, ExpirySchedule expiries,
     EntryContext entry)
 {
     /// <param name="range">The range that contains the key.</param>
@@ -25,9 +25,9 @@ internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases, Exp
     {
         range.Store.Put(key, value, revision, sub, lease, out var before, version, deadline, entry.VersionOverflow,
             leases.DeadlineToRecord(lease));
-        hash.Record(range.Store.Stay, revision, sub, key, value, lease);
-        if (version != 0) hash.Change(EffectKind.VersionGiven, version, 0, 0);
-        if (deadline != 0) hash.Change(EffectKind.KeyDeadline, deadline, 0, 0);
+        hash.Record(range.Store.Incarnation, revision, sub, key, value, lease);
+        if (version != 0) hash.Change(StateChangeKind.VersionGiven, version, 0, 0);
+        if (deadline != 0) hash.Change(StateChangeKind.KeyDeadline, deadline, 0, 0);
         if (before.Lease != lease) leases.Move(range, key, before.Lease, lease);
         if (before.Deadline != deadline) expiries.Move(range, key, before.Deadline, deadline);
     }
@@ -49,7 +49,7 @@ internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases, Exp
     private void RecordDeletion(HostedRange range, ReadOnlySpan<byte> key, Revision revision, uint sub,
         in KeyState before)
     {
-        hash.Tombstone(range.Store.Stay, revision, sub, key);
+        hash.Tombstone(range.Store.Incarnation, revision, sub, key);
         if (before.Lease != LeaseAttachments.None) leases.Move(range, key, before.Lease, LeaseAttachments.None);
         if (before.Deadline != 0) expiries.Move(range, key, before.Deadline, 0);
     }

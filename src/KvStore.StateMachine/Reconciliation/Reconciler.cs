@@ -13,7 +13,7 @@ namespace KvStore.StateMachine.Reconciliation;
 /// (docs/internals/membership.md). Progress is replicated state, and every step may be applied more than once.
 /// </summary>
 internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands, LockTable locks, FenceTable fences,
-    RangeCommandsApplier writes, EffectHash hash)
+    RangeCommandsApplier writes, StateHasher hash)
 {
     /// <summary>
     /// The number of lease tickets that a recovery skips, which is more than the lost entries can have issued. It must
@@ -29,10 +29,10 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
     private ulong _recoveryId;
     private ulong _round;
     private uint _recoveries;
-    private ReconciliationAgenda _agenda = ReconciliationAgenda.Empty;
+    private PendingReconciliation _agenda = PendingReconciliation.Empty;
 
     /// <summary>The pending work for the leader. Safe to read from any thread.</summary>
-    public ReconciliationAgenda Agenda => Volatile.Read(ref _agenda);
+    public PendingReconciliation Agenda => Volatile.Read(ref _agenda);
 
     public CommandResult Apply(Reconcile command, LogIndex index)
     {
@@ -62,7 +62,8 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
                 throw new InvariantViolationException(
                     "a log entry contains a reconciliation step that this release does not support: upgrade the node");
         }
-        hash.Change(EffectKind.Reconciled, (ulong)command.StepCase, (ulong)_awaited.Count, (ulong)_unverified.Count);
+        hash.Change(StateChangeKind.Reconciled, (ulong)command.StepCase, (ulong)_awaited.Count,
+            (ulong)_unverified.Count);
         Publish();
         return Done;
     }
@@ -157,7 +158,7 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
         // Publish the lease work first. When the leader sees that all leases are verified, it must also see the keys
         // that remain to be deleted.
         leases.EndEntry();
-        Volatile.Write(ref _agenda, new ReconciliationAgenda
+        Volatile.Write(ref _agenda, new PendingReconciliation
         {
             RecoveryId = _recoveryId, Round = _round, Recoveries = _recoveries, BlocksRequests = writes.IsBlocked,
             AwaitedGroups = [.. _awaited],

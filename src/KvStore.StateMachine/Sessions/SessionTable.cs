@@ -9,7 +9,7 @@ namespace KvStore.StateMachine.Sessions;
 /// has passed in group time since its last write. Sessions are also evicted, least recently used first, when their
 /// total size exceeds <see cref="BytesMax"/>. Both happen at the same entry on every replica.
 /// </summary>
-internal sealed class SessionTable(EffectHash hash)
+internal sealed class SessionTable(StateHasher hash)
 {
     /// <summary>
     /// The default limit on the total size of the sessions. An OpenSession command can change the limit.
@@ -20,7 +20,7 @@ internal sealed class SessionTable(EffectHash hash)
     /// The deadline queue may contain sessions that have ended. It is rebuilt when it exceeds twice the number of live
     /// sessions by more than this.
     /// </summary>
-    private const int EndedWaitingMax = 1024;
+    private const int EndedDeadlinesMax = 1024;
 
     private readonly Dictionary<SessionId, ClientSession> _sessions = [];
     /// <summary>
@@ -47,7 +47,7 @@ internal sealed class SessionTable(EffectHash hash)
         Invariant.That(!_sessions.ContainsKey(id));
         if (bytesMax != 0) BytesMax = bytesMax;
         Insert(new ClientSession(id, timeToLive, now));
-        hash.Change(EffectKind.SessionOpened, id.Group.Value, id.Index, timeToLive);
+        hash.Change(StateChangeKind.SessionOpened, id.Group.Value, id.Index, timeToLive);
     }
 
     /// <summary>
@@ -76,7 +76,7 @@ internal sealed class SessionTable(EffectHash hash)
         Bytes -= session.Bytes;
         session.Acknowledge(lowestAwaited);
         Bytes += session.Bytes;
-        hash.Change(EffectKind.SessionAcknowledged, session.Id.Group.Value, session.Id.Index, lowestAwaited);
+        hash.Change(StateChangeKind.SessionAcknowledged, session.Id.Group.Value, session.Id.Index, lowestAwaited);
     }
 
     public void Keep(ClientSession session, in StoredAnswer answer)
@@ -108,7 +108,7 @@ internal sealed class SessionTable(EffectHash hash)
     public void Evict()
     {
         while ((ulong)Bytes > BytesMax && _oldest is { } session) End(session);
-        if (_deadlines.Count <= 2 * Count + EndedWaitingMax) return;
+        if (_deadlines.Count <= 2 * Count + EndedDeadlinesMax) return;
         _deadlines.Clear();
         for (var session = _oldest; session is not null;
              session = session.Newer)
@@ -140,7 +140,7 @@ internal sealed class SessionTable(EffectHash hash)
     {
         Invariant.That(session.HasArrived);
         Insert(session);
-        hash.Change(EffectKind.SessionArrived, session.Id.Index, session.Range.Value, (ulong)session.Bytes);
+        hash.Change(StateChangeKind.SessionArrived, session.Id.Index, session.Range.Value, (ulong)session.Bytes);
         if (session.Answers().Any() || session == _oldest) return;
         Unlink(session);
         (session.Older, session.Newer) = (null, _oldest);
@@ -192,7 +192,7 @@ internal sealed class SessionTable(EffectHash hash)
         Unlink(session);
         Bytes -= session.Bytes;
         session.End();
-        hash.Change(EffectKind.SessionEnded, session.Id.Group.Value, session.Id.Index, session.Range.Value);
+        hash.Change(StateChangeKind.SessionEnded, session.Id.Group.Value, session.Id.Index, session.Range.Value);
     }
 
     private void Link(ClientSession session)

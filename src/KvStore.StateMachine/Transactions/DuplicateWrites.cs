@@ -60,7 +60,7 @@ internal sealed class DuplicateWrites(TransactionDialect dialect)
                     break;
             }
         }
-        writes.ThrowIfTwice();
+        writes.ThrowIfDuplicate();
         return writes;
     }
 
@@ -71,7 +71,7 @@ internal sealed class DuplicateWrites(TransactionDialect dialect)
         foreach (var deletion in inner._deletions) _deletions.Add(deletion with { Owner = owner });
     }
 
-    private void ThrowIfTwice()
+    private void ThrowIfDuplicate()
     {
         if (_puts.Count == 0 || _puts.Count + _deletions.Count == 1) return;
         _puts.Sort(

@@ -27,7 +27,7 @@ internal sealed class StagedWrites
         public int Compare(StagedWrite x, StagedWrite y) => x.Key.Span.SequenceCompareTo(y.Key.Span);
     }
 
-    private readonly PiecewiseList<StagedWrite> _inOrder = new();
+    private readonly ChunkedList<StagedWrite> _inOrder = new();
     /// <summary>
     /// The last write of each key among the first <see cref="_sorted"/> writes. The set is updated only when the
     /// transaction reads, so a transaction that only deletes a million keys sorts nothing.
@@ -44,7 +44,7 @@ internal sealed class StagedWrites
     private int _keysBytes;
 
     /// <summary>The writes of single keys.</summary>
-    public PiecewiseList<StagedWrite> InOrder => _inOrder;
+    public ChunkedList<StagedWrite> InOrder => _inOrder;
 
     public ReadOnlySpan<StagedInterval> Intervals => _intervals;
 

@@ -26,7 +26,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
             // If a transaction is allowed to cross ranges implicitly, the leader has already set across_ranges on it.
             if (!transaction.AcrossRanges
                 && !new ColocationUnit(range.Descriptor.Colocation, key.Span).LiesIn(range.Descriptor)
-                && !TransactionReach.LiesIn(transaction, range.Descriptor))
+                && !RangeCrossing.LiesIn(transaction, range.Descriptor))
                 throw TransactionRefusedException.Invalid(
                     $"range {range.Descriptor.Id} does not hold all keys that are colocated with {KeyText.Of(key.Span)}");
             if (!parts.IsEmpty)
@@ -36,7 +36,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
                     return CommandResult.LockedBy(blocker.Number);
                 parts.ReleaseReservation(transaction.Reservation);
             }
-            var response = transaction.AcrossRanges && !TransactionReach.LiesIn(transaction, range.Descriptor)
+            var response = transaction.AcrossRanges && !RangeCrossing.LiesIn(transaction, range.Descriptor)
                 ? acrossRanges.Execute(keyspace, transaction)
                 : ExecuteInRange(range, transaction, ResponseBytesMaxOf(range, command));
             return new CommandResult(CommandStatus.Ok, range.Revision)

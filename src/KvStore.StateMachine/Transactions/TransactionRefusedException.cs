@@ -13,7 +13,7 @@ internal sealed class TransactionRefusedException(CommandStatus status, string m
     public CommandStatus Status { get; } = status;
 
     /// <summary>For <see cref="CommandStatus.NotColocated"/>, the two keys that are not colocated.</summary>
-    public KeysApart? Keys { get; init; }
+    public NonColocatedKeys? Keys { get; init; }
 
     /// <summary>Returns the error message in the form that a command's result stores.</summary>
     public byte[] ToResponse() => System.Text.Encoding.UTF8.GetBytes(Message + RefusalTexts.NothingChanged);

@@ -152,12 +152,13 @@ internal sealed class TransactionRules
         if (end is null ? unit.Contains(key.Span) : unit.Contains(key.Span, end.Span)) return;
         throw unit.Contains(key.Span)
             ? NotColocated("end", end!.IsEmpty ? "the end of the keyspace" : KeyText.Of(end.Span), key.Span,
-                new KeysApart(key.Memory, end.Memory))
-            : NotColocated("key", KeyText.Of(key.Span), _first!.Value.Span, new KeysApart(key.Memory, _first.Value));
+                new NonColocatedKeys(key.Memory, end.Memory))
+            : NotColocated("key", KeyText.Of(key.Span), _first!.Value.Span,
+            new NonColocatedKeys(key.Memory, _first.Value));
     }
 
     private static TransactionRefusedException NotColocated(string field, string name, ReadOnlySpan<byte> key,
-        KeysApart keys) => new(CommandStatus.NotColocated,
+        NonColocatedKeys keys) => new(CommandStatus.NotColocated,
         $"{field}: {name} and {KeyText.Of(key)} are not colocated: a transaction takes in only keys with the same "
         + "prefix up to the first '/'")
         {

@@ -64,7 +64,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
 
     private TransactionGetResult Get(TransactionGet get)
     {
-        if (SelectedGet.Is(get)) return GetSelected(get);
+        if (FilteredGet.Is(get)) return GetSelected(get);
         var result = new TransactionGetResult();
         if (!get.HasEnd)
         {
@@ -89,7 +89,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     }
 
     private TransactionGetResult GetSelected(TransactionGet get) =>
-        new SelectedGet(get, range, reads, ResponseBytesMax).Run(value => ToProto(value, get.KeysOnly));
+        new FilteredGet(get, range, reads, ResponseBytesMax).Run(value => ToProto(value, get.KeysOnly));
 
     private TransactionPutResult Put(TransactionPut put)
     {

@@ -11,7 +11,7 @@ internal sealed class EtcdAuthTable(EtcdAuthRecord record)
     public const string Root = "root";
 
     private readonly Dictionary<string, EtcdUserRecord> _users = record.Users.ToDictionary(user => user.Name);
-    private readonly ConcurrentDictionary<string, UserRights> _rights = [];
+    private readonly ConcurrentDictionary<string, UserPermissions> _rights = [];
 
     public EtcdAuthRecord Record => record;
 
@@ -20,7 +20,7 @@ internal sealed class EtcdAuthTable(EtcdAuthRecord record)
     /// <summary>
     /// Returns the user's permissions. They cover only this keyspace, and include no administrative permission.
     /// </summary>
-    public UserRights RightsOf(EtcdUserRecord user) =>
+    public UserPermissions RightsOf(EtcdUserRecord user) =>
         _rights.GetOrAdd(user.Name, static (_, given) => given.Table.Derive(given.User), (Table: this, User: user));
 
     /// <summary>Whether the permission covers at least one key.</summary>
@@ -31,21 +31,22 @@ internal sealed class EtcdAuthTable(EtcdAuthRecord record)
         var end => permission.Key.Span.SequenceCompareTo(end) < 0,
     };
 
-    private UserRights Derive(EtcdUserRecord user)
+    private UserPermissions Derive(EtcdUserRecord user)
     {
         var all = new RoleRecord();
         if (user.Roles.Contains(Root))
             all.Permissions.Add(
-                new PermissionRecord { Keyspace = record.Keyspace, Rights = (uint)KeyRights.ReadWrite });
+                new PermissionRecord { Keyspace = record.Keyspace, Rights = (uint)KeyPermissions.ReadWrite });
         all.Permissions.AddRange(record.Roles.Where(role => user.Roles.Contains(role.Name))
             .SelectMany(role => role.Permissions).Where(HasKeys).Select(ToNative));
-        return new UserRights(new UserRecord { Name = user.Name, Id = user.Id }, [all]);
+        return new UserPermissions(new UserRecord { Name = user.Name, Id = user.Id }, [all]);
     }
 
     private PermissionRecord ToNative(EtcdPermissionRecord permission) => new()
     {
         Keyspace = record.Keyspace,
-        Rights = (uint)(permission.Type switch { 0 => KeyRights.Read, 1 => KeyRights.Write, _ => KeyRights.ReadWrite }),
+        Rights = (uint)(permission.Type switch { 0 => KeyPermissions.Read, 1 => KeyPermissions.Write, _ =>
+            KeyPermissions.ReadWrite }),
         // No key is empty, so an interval from the zero byte starts at the beginning of the keyspace.
         Start = permission.Key.Span is [0] ? ByteString.Empty : permission.Key,
         End = permission.RangeEnd.Span switch

@@ -16,8 +16,8 @@ internal sealed class UserTable(UsersState state)
     /// <summary>The built-in role, which has all permissions.</summary>
     public static readonly RoleRecord Admin = new()
     {
-        Name = "admin", Admin = (uint)AdminRights.All,
-        Permissions = { new PermissionRecord { Keyspace = AllKeyspaces, Rights = (uint)KeyRights.ReadWrite } },
+        Name = "admin", Admin = (uint)AdminPermissions.All,
+        Permissions = { new PermissionRecord { Keyspace = AllKeyspaces, Rights = (uint)KeyPermissions.ReadWrite } },
     };
 
     public static readonly UserTable Empty = new(new UsersState());
@@ -27,7 +27,7 @@ internal sealed class UserTable(UsersState state)
         state.Users.DistinctBy(user => user.Id).ToDictionary(user => user.Id);
     private readonly Dictionary<string, RoleRecord> _roles = state.Roles.ToDictionary(role => role.Name);
     /// <summary>A cache of each user's permissions. They are computed on first use instead of during apply.</summary>
-    private readonly ConcurrentDictionary<string, UserRights> _rights = [];
+    private readonly ConcurrentDictionary<string, UserPermissions> _rights = [];
     private readonly Dictionary<string, EtcdAuthTable> _etcd =
         state.EtcdAuth.ToDictionary(auth => auth.Keyspace, auth => new EtcdAuthTable(auth));
 
@@ -51,11 +51,11 @@ internal sealed class UserTable(UsersState state)
     public RoleRecord? FindRole(string name) => name == Admin.Name ? Admin : _roles.GetValueOrDefault(name);
 
     /// <summary>Returns the user's permissions, or null if the user does not exist.</summary>
-    public UserRights? RightsOf(string name)
+    public UserPermissions? RightsOf(string name)
     {
         if (_rights.TryGetValue(name, out var rights)) return rights;
         if (FindUser(name) is not { } user) return null;
-        return _rights[name] = new UserRights(user, [.. user.Roles.Select(FindRole).OfType<RoleRecord>()]);
+        return _rights[name] = new UserPermissions(user, [.. user.Roles.Select(FindRole).OfType<RoleRecord>()]);
     }
 
     /// <summary>Returns the users and roles of an etcd keyspace, or null if it has never had any.</summary>

@@ -15,7 +15,7 @@ internal static class CurrentStore
     private const string Prefix = "store-";
     private const string First = Prefix + "1";
 
-    /// <exception cref="StoreDamagedException">CURRENT is corrupt or lost, or it names a missing store.</exception>
+    /// <exception cref="StoreCorruptException">CURRENT is corrupt or lost, or it names a missing store.</exception>
     public static string Read(IFileSystem fileSystem, string directory)
     {
         if (SealedFile.Read(fileSystem, directory, FileName) is not { } content)
@@ -24,18 +24,18 @@ internal static class CurrentStore
             // those stores must not be deleted as leftovers.
             if (!fileSystem.DirectoryExists($"{directory}/{First}")
                 && fileSystem.List(directory).Any(entry => NumberOf(entry) > 0))
-                throw new StoreDamagedException($"{directory}/{FileName}",
+                throw new StoreCorruptException($"{directory}/{FileName}",
                     "the file is missing, although a store exists");
             return First;
         }
 
         var name = Encoding.ASCII.GetString(content);
         if (NumberOf(name) == 0)
-            throw new StoreDamagedException($"{directory}/{FileName}",
+            throw new StoreCorruptException($"{directory}/{FileName}",
                 $"the file contains '{name}', which is not the name of a store");
         // CURRENT is written only when the store is complete, so a missing store must not be replaced by an empty one.
         if (!fileSystem.DirectoryExists($"{directory}/{name}"))
-            throw new StoreDamagedException($"{directory}/{name}",
+            throw new StoreCorruptException($"{directory}/{name}",
                 "the directory is missing, although CURRENT refers to it");
         return name;
     }

@@ -25,7 +25,7 @@ public static class DeletionMemory
 
     /// <summary>Reads the keys of an interval, but stops once the result exceeds <paramref name="bytesMax"/>.</summary>
     /// <exception cref="SnapshotEndedException">The range was split or dropped, or its store is closed.</exception>
-    /// <exception cref="RecordDamagedException">An index page is corrupt.</exception>
+    /// <exception cref="RecordCorruptException">An index page is corrupt.</exception>
     public static long Of(RangeReader range, KeyBounds keys, long bytesMax)
     {
         ArgumentNullException.ThrowIfNull(range);

@@ -10,7 +10,7 @@ namespace KvStore.Storage.Engine;
 /// (the cut) to the commit (docs/internals/decisions/record-store.md).
 /// </summary>
 internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store, FasterCheckpoints checkpoints,
-    FasterDevice device, StorePages pages, FasterLogFiles files, string directory, TimeSpan timeout)
+    FasterDevice device, PageWriteScheduler pages, FasterLogFiles files, string directory, TimeSpan timeout)
 {
     private volatile Exception? _failure;
     private volatile bool _isRunning;
@@ -31,7 +31,7 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
     /// <param name="completed">Receives the failure, or null once the checkpoint is durable.</param>
     public void Begin(Action refreshWriter, Action<Exception?> completed)
     {
-        (_isRunning, pages.IsHurrying) = (true, true);
+        (_isRunning, pages.IsDeferralDisabled) = (true, true);
         // The thread that ended the previous checkpoint may not have released FASTER's state machine yet.
         var isStarted =
             SpinWait.SpinUntil(() => store.TryInitiateHybridLogCheckpoint(out _, CheckpointType.FoldOver), timeout);
@@ -62,7 +62,7 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
         }
 
         if (Failure is { } failure) ExceptionDispatchInfo.Throw(failure);
-        pages.IsHurrying = false;
+        pages.IsDeferralDisabled = false;
         var begin = checkpoints.Commit();
         device.CloseBelow(begin);
         files.DeleteBelow(begin);

@@ -75,12 +75,12 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     }
 
     /// <summary>Recovers the log and the hash table of a new store from the manifest's checkpoint.</summary>
-    /// <exception cref="StoreDamagedException">A file is missing or corrupt.</exception>
+    /// <exception cref="StoreCorruptException">A file is missing or corrupt.</exception>
     public void Recover(FasterKV<RecordId, SpanByte> store, FasterManifest manifest)
     {
         // FASTER does not validate its metadata, so the checksum is verified here.
         if (MetadataChecksum(manifest.Log) != manifest.MetadataChecksum)
-            throw new StoreDamagedException(MetadataPath(manifest.Log),
+            throw new StoreCorruptException(MetadataPath(manifest.Log),
                 "the file does not match the checksum in MANIFEST");
         try
         {
@@ -89,10 +89,10 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
             _image = index.Recover(manifest.Log, extent, store.IndexSize);
             store.Recover(_image is null ? Guid.Empty : manifest.Log, manifest.Log);
         }
-        catch (Exception e) when (e is not StoreDamagedException)
+        catch (Exception e) when (e is not StoreCorruptException)
         {
             // FASTER has no exception type for corruption, so any failure here is treated as corrupt files.
-            throw new StoreDamagedException($"{directory}/{LogFolder}/{manifest.Log}",
+            throw new StoreCorruptException($"{directory}/{LogFolder}/{manifest.Log}",
                 $"the checkpoint cannot be recovered: {e.Message}");
         }
         finally

@@ -13,7 +13,7 @@ namespace KvStore.Storage.Engine;
 /// The size up to which the log is likely to fit into the page cache. In a larger log, reading whole blocks would only
 /// use up the disk's bandwidth.
 /// </param>
-internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePages pages, long cachedBytesMax)
+internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWriteScheduler pages, long cachedBytesMax)
     : StorageDeviceBase(path, SectorBytes, Devices.CAPACITY_UNSPECIFIED)
 {
     /// <summary>
@@ -32,7 +32,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     /// Page writes are deferred only while this much disk space is free, so that a backlog of deferred pages cannot
     /// fill the disk for other writers.
     /// </summary>
-    private const long RoomyBytes = 4L << 30;
+    private const long DeferralFreeBytesMin = 4L << 30;
 
     private volatile Exception? _failure;
     private volatile string? _readFailure;
@@ -75,7 +75,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
         pages.Add(segmentId * SegmentSize + (long)destinationAddress,
             () => Run(() => Write(sourceAddress, segmentId, (long)destinationAddress, (int)numBytesToWrite), callback,
                 context), () => callback(Failed, 0, context),
-            mayWait: fileSystem.AvailableBytes(Path.GetDirectoryName(FileName)!) >= RoomyBytes);
+            mayWait: fileSystem.AvailableBytes(Path.GetDirectoryName(FileName)!) >= DeferralFreeBytesMin);
     }
 
     /// <summary>

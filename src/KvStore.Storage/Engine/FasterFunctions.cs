@@ -60,7 +60,7 @@ internal sealed class FasterFunctions : FunctionsBase<RecordId, SpanByte, int, b
 
         public long GetHashCode64(ref RecordId key)
         {
-            var stream = key.Stay.Value * 0xD6E8FEB86659FD93UL + key.Sub * 0xC2B2AE3D27D4EB4FUL;
+            var stream = key.Incarnation.Value * 0xD6E8FEB86659FD93UL + key.Sub * 0xC2B2AE3D27D4EB4FUL;
             var place = key.Revision.Value / RevisionsPerBucket + stream;
             var tag = (key.Revision.Value + stream) * 0x9E3779B97F4A7C15UL;
             tag = (tag ^ (tag >> 32)) * 0xD6E8FEB86659FD93UL;
@@ -68,7 +68,7 @@ internal sealed class FasterFunctions : FunctionsBase<RecordId, SpanByte, int, b
         }
 
         public bool Equals(ref RecordId a, ref RecordId b) =>
-            a.Revision == b.Revision && a.Stay == b.Stay && a.Sub == b.Sub;
+            a.Revision == b.Revision && a.Incarnation == b.Incarnation && a.Sub == b.Sub;
     }
 
     /// <summary>Tells FASTER's log compaction to drop the records that are no longer reachable.</summary>

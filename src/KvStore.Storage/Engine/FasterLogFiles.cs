@@ -15,13 +15,13 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
     public const string LogName = "hlog.log";
     private const string SegmentPrefix = LogName + ".";
     private const int FirstAddress = 64;
-    private const int WordBytes = 8, StayAt = 8, RevisionAt = 16, SubAt = 24, LengthAt = 32, ValueAt = 36;
+    private const int WordBytes = 8, IncarnationAt = 8, RevisionAt = 16, SubAt = 24, LengthAt = 32, ValueAt = 36;
     private const ulong PreviousAddressMask = (1UL << 48) - 1;
     private const ulong TombstoneBit = 1UL << 55, ValidBit = 1UL << 56, SealedBit = 1UL << 57;
 
     private enum Source { Disk, Memory }
 
-    public delegate void Visitor(long address, in RecordId id, StoredRecord record, RecordMark mark);
+    public delegate void Visitor(long address, in RecordId id, StoredRecord record, RecordHeaderState mark);
 
     public long PageEnd(long address) => (address / options.PageBytes + 1) * options.PageBytes;
 
@@ -57,25 +57,25 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
     }
 
     /// <summary>Checks a span that FASTER's scan has skipped, and collects the keys of its intact records.</summary>
-    /// <exception cref="StoreDamagedException">The span was skipped because it is corrupt.</exception>
+    /// <exception cref="StoreCorruptException">The span was skipped because it is corrupt.</exception>
     public void CollectSkipped(long from, long to, List<(RecordId, byte[])> skipped) => WalkAtStart(from, to,
-        (long _, in RecordId id, StoredRecord record, RecordMark _) => skipped.Add((id, record.Key.ToArray())));
+        (long _, in RecordId id, StoredRecord record, RecordHeaderState _) => skipped.Add((id, record.Key.ToArray())));
 
     /// <summary>Checks that the files of this span exist and are long enough, without reading them.</summary>
-    /// <exception cref="StoreDamagedException">A file is missing or truncated.</exception>
+    /// <exception cref="StoreCorruptException">A file is missing or truncated.</exception>
     public void RequireFiles(long from, long to)
     {
         for (var start = from - from % options.SegmentBytes; start < to; start += options.SegmentBytes)
         {
             var (path, length) = (PathOf(start), Math.Min(options.SegmentBytes, to - start));
-            if (!fileSystem.FileExists(path)) throw new StoreDamagedException(path, "the file is missing");
+            if (!fileSystem.FileExists(path)) throw new StoreCorruptException(path, "the file is missing");
             using var file = fileSystem.Open(path, FileOpen.ReadOnly);
-            if (file.Length < length) throw new StoreDamagedException(path, $"the file ends before offset {length}");
+            if (file.Length < length) throw new StoreCorruptException(path, $"the file ends before offset {length}");
         }
     }
 
     /// <summary>Does the same as <see cref="Walk"/> for a store that cannot open without these records.</summary>
-    /// <exception cref="StoreDamagedException">A record is corrupt.</exception>
+    /// <exception cref="StoreCorruptException">A record is corrupt.</exception>
     public void WalkAtStart(long from, long to, Visitor visit)
     {
         try
@@ -84,7 +84,7 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
         }
         catch (CorruptFileException corruption)
         {
-            throw new StoreDamagedException(corruption.Path, corruption.Problem);
+            throw new StoreCorruptException(corruption.Path, corruption.Problem);
         }
     }
 
@@ -110,13 +110,13 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
         var length = bytes.Length < ValueAt ? -1 : BinaryPrimitives.ReadInt32LittleEndian(bytes[LengthAt..]);
         if (length < 0 || length > bytes.Length - ValueAt)
             throw Corrupt(address, "the length of a record exceeds its page");
-        var id = new RecordId(new Stay(BinaryPrimitives.ReadUInt64LittleEndian(bytes[StayAt..])),
+        var id = new RecordId(new RangeIncarnation(BinaryPrimitives.ReadUInt64LittleEndian(bytes[IncarnationAt..])),
             new Revision(BinaryPrimitives.ReadUInt64LittleEndian(bytes[RevisionAt..])),
             BinaryPrimitives.ReadUInt32LittleEndian(bytes[SubAt..]));
         var value = bytes.Slice(ValueAt, length);
-        var mark = (header & ValidBit) == 0 ? RecordMark.Abandoned
-            : (header & SealedBit) != 0 ? RecordMark.Replaced : RecordMark.Current;
-        var isSkipped = mark != RecordMark.Current;
+        var mark = (header & ValidBit) == 0 ? RecordHeaderState.Abandoned
+            : (header & SealedBit) != 0 ? RecordHeaderState.Replaced : RecordHeaderState.Current;
+        var isSkipped = mark != RecordHeaderState.Current;
         var previous = (long)(header & PreviousAddressMask);
         if (!isSkipped && ((header & TombstoneBit) != 0 || previous >= address))
             throw Corrupt(address, $"the header of a record is invalid ({header:x16})");
@@ -135,7 +135,7 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
             StoredRecord.Parse(record, id);
             return true;
         }
-        catch (RecordDamagedException)
+        catch (RecordCorruptException)
         {
             return false;
         }

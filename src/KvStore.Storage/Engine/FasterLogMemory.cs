@@ -103,7 +103,7 @@ internal sealed class FasterLogMemory
     /// at most its initial budget, rounded up to a power of two. If the budget shrinks, the excess pages are evicted as
     /// soon as they are on disk, and left to the garbage collector.
     /// </summary>
-    public void Resize(FasterKV<RecordId, SpanByte> store, StorePages writes, FasterOptions options)
+    public void Resize(FasterKV<RecordId, SpanByte> store, PageWriteScheduler writes, FasterOptions options)
     {
         var pages = Math.Min(PagesOf(options), _bufferPages);
         if (pages == _pages) return;

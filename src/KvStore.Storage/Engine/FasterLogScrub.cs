@@ -33,7 +33,7 @@ internal sealed class FasterLogScrub(FasterRecordStore store, LogAccessor<Record
             // A reclaim pass has freed the page.
             return new ScrubStep(position, 0);
         }
-        catch (RecordDamagedException unreadable)
+        catch (RecordCorruptException unreadable)
         {
             throw files.Corrupt(from, unreadable.Message);
         }
@@ -45,18 +45,19 @@ internal sealed class FasterLogScrub(FasterRecordStore store, LogAccessor<Record
     {
         // A record's checksum covers neither its flags nor its range incarnation, so these are compared with the open
         // store.
-        Dictionary<Stay, (long Address, RecordId Id)> stays = [];
+        Dictionary<RangeIncarnation, (long Address, RecordId Id)> incarnations = [];
         List<(long Address, RecordId Id, byte[] Record)> skipped = [];
         using var block = new IndexBlockWriter();
         var addToBlock = index.Into(block);
-        var hasData = files.Walk(from, to, (long address, in RecordId id, StoredRecord record, RecordMark mark) =>
+        var hasData =
+            files.Walk(from, to, (long address, in RecordId id, StoredRecord record, RecordHeaderState mark) =>
         {
             addToBlock(address, id, record, mark);
-            if (mark == RecordMark.Current) stays.TryAdd(id.Stay, (address, id));
+            if (mark == RecordHeaderState.Current) incarnations.TryAdd(id.Incarnation, (address, id));
             else if (isNeeded(id, record.Bytes)) skipped.Add((address, id, record.Bytes.ToArray()));
         });
         if (!hasData && files.IsPageStart(from)) throw files.Corrupt(from, "a page holds only zeros");
-        foreach (var (address, id) in stays.Values)
+        foreach (var (address, id) in incarnations.Values)
             if (store.AddressOf(id) is null) throw files.Corrupt(address, "a record has an id that was never written");
         foreach (var (address, id, record) in skipped)
             if ((store.AddressOf(id) ?? address) == address && isNeeded(id, record))

@@ -27,19 +27,19 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
     public static string StateFileOf(Guid log) => $"state-{log:N}";
 
     /// <summary>Reads the manifest. Returns null if the store has no checkpoint yet.</summary>
-    /// <exception cref="StoreDamagedException">The file is corrupt or has an unsupported format.</exception>
+    /// <exception cref="StoreCorruptException">The file is corrupt or has an unsupported format.</exception>
     public static FasterManifest? Read(IFileSystem fileSystem, string directory)
     {
         if (SealedFile.Read(fileSystem, directory, FileName) is not { } content) return null;
         var path = $"{directory}/{FileName}";
         if (content.Length == FirstFormatBytes)
-            throw new StoreDamagedException(path,
+            throw new StoreCorruptException(path,
                 $"the file has format 1, but this release reads only format {Format}");
         if (content.Length != ContentBytes)
-            throw new StoreDamagedException(path,
+            throw new StoreCorruptException(path,
                 $"the content is {content.Length} bytes long instead of {ContentBytes}");
         if (content[0] != Format)
-            throw new StoreDamagedException(path,
+            throw new StoreCorruptException(path,
                 $"the file has format {content[0]}, but this release reads only format {Format}");
         var manifest = new FasterManifest(new Guid(content.AsSpan(TokenAt, BucketsAt - TokenAt), bigEndian: true),
             BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(BucketsAt)),
@@ -48,7 +48,7 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
         // These two numbers determine the size of the hash table, so they are validated before it is allocated.
         return manifest is { HashBuckets: > 0 and <= CountMax, Records: >= 0 and <= CountMax }
             && long.IsPow2(manifest.HashBuckets) ? manifest
-            : throw new StoreDamagedException(path,
+            : throw new StoreCorruptException(path,
                 $"the file has invalid counts: {manifest.HashBuckets} hash buckets for {manifest.Records} records");
     }
 

@@ -21,11 +21,11 @@ internal sealed class FasterRecordStore : IRecordStore
     /// longer than that for a CPU. Without pauses, the passes of three nodes on two CPUs delay every thread switch, and
     /// write throughput falls to an eighth. A pass stops pausing if the log grows too fast.
     /// </summary>
-    internal const int ReclaimStretch = 512;
+    internal const int ReclaimRecordsPerPause = 512;
     private readonly IFileSystem _fileSystem;
     private readonly string _directory;
     private readonly FasterOptions _options;
-    private readonly StorePages _pages;
+    private readonly PageWriteScheduler _pages;
     private readonly FasterDevice _device;
     private readonly FasterLogFiles _files;
     private readonly FasterStoredIndex _index;
@@ -53,16 +53,16 @@ internal sealed class FasterRecordStore : IRecordStore
     private int _reclaiming;
     private volatile bool _disposed;
 
-    private FasterRecordStore(IFileSystem fileSystem, string directory, FasterOptions options, PageWrites pages,
+    private FasterRecordStore(IFileSystem fileSystem, string directory, FasterOptions options, PageWriteQueue pages,
         ILogger logger)
     {
         (_fileSystem, _directory, _options) = (fileSystem, directory, options);
         var manifest = FasterManifest.Read(fileSystem, directory);
         if (manifest is not null)
             RecoveredState = SealedFile.Read(fileSystem, directory, manifest.StateFile)
-                ?? throw new StoreDamagedException($"{directory}/{manifest.StateFile}", "the file is missing");
+                ?? throw new StoreCorruptException($"{directory}/{manifest.StateFile}", "the file is missing");
         // Recovery waits for its own page writes, so they must not be deferred.
-        _pages = new StorePages(pages, FasterSizes.HeldPagesMax(options)) { IsHurrying = true };
+        _pages = new PageWriteScheduler(pages, FasterSizes.HeldPagesMax(options)) { IsDeferralDisabled = true };
         _device = new FasterDevice(fileSystem, $"{directory}/{FasterLogFiles.LogName}", _pages,
             FasterSizes.CachedLogBytesMax(options));
         _files = new FasterLogFiles(fileSystem, directory, options);
@@ -94,7 +94,7 @@ internal sealed class FasterRecordStore : IRecordStore
             _device.CloseBelow(_store.Log.BeginAddress);
             _files.DeleteBelow(_store.Log.BeginAddress);
             _writer = NewSession();
-            _pages.IsHurrying = false;
+            _pages.IsDeferralDisabled = false;
         }
         catch
         {
@@ -104,7 +104,7 @@ internal sealed class FasterRecordStore : IRecordStore
     }
 
     public static FasterRecordStore Open(IFileSystem fileSystem, string directory, FasterOptions options,
-        PageWrites pages, ILogger logger) => new(fileSystem, directory, options, pages, logger);
+        PageWriteQueue pages, ILogger logger) => new(fileSystem, directory, options, pages, logger);
 
     public byte[]? RecoveredState { get; }
     public long LogEnd => _store.Log.TailAddress;
@@ -179,7 +179,7 @@ internal sealed class FasterRecordStore : IRecordStore
 
     public void CompleteRecovery() => _index.CompleteRecovery();
 
-    public void BeginLoad() => _pages.IsHurrying = true;
+    public void BeginLoad() => _pages.IsDeferralDisabled = true;
 
     public unsafe void Append(in RecordId id, ReadOnlySpan<byte> record)
     {
@@ -195,7 +195,7 @@ internal sealed class FasterRecordStore : IRecordStore
         _recordCount++;
         var end = LogEnd;
         _memory.Reach(end);
-        if (_memory.IsOnNextPage(end)) _pages.WaitUntilUnderWay(_memory.UnwrittenMax);
+        if (_memory.IsOnNextPage(end)) _pages.WaitUntilPendingAtMost(_memory.UnwrittenMax);
     }
 
     /// <summary>Changes the store's record memory budget. Any thread may call it.</summary>
@@ -393,8 +393,8 @@ internal sealed class FasterRecordStore : IRecordStore
 
     private Exception? Failure => _checkpointRunner.Failure;
 
-    private RecordDamagedException? Unread =>
-        _device.ReadFailure is { } failure ? new RecordDamagedException(failure) : null;
+    private RecordCorruptException? Unread =>
+        _device.ReadFailure is { } failure ? new RecordCorruptException(failure) : null;
 
     /// <summary>
     /// Throws if a disk read has failed, because a record that seems to be missing may then only be unreadable.
@@ -430,7 +430,7 @@ internal sealed class FasterRecordStore : IRecordStore
         session.Compact(until, CompactionType.Lookup,
             new FasterFunctions.Liveness((in RecordId id, ReadOnlySpan<byte> record) =>
         {
-            if (++records % ReclaimStretch == 0 && LogBytes < growthMax) _options.Rest();
+            if (++records % ReclaimRecordsPerPause == 0 && LogBytes < growthMax) _options.Rest();
             ObjectDisposedException.ThrowIf(_disposed, this);
             RequireRead();
             if (!isLive(id, record)) return false;

@@ -12,7 +12,7 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
     private const long CompactedHeapBytesMax = 128 << 20;
 
     private readonly IFileSystem _fileSystem;
-    private readonly PageWrites _pages;
+    private readonly PageWriteQueue _pages;
     private readonly Lock _lock = new();
     /// <summary>The references are weak, so that the memory of a disposed store can be collected.</summary>
     private readonly List<WeakReference<FasterRecordStore>> _opened = [];
@@ -21,10 +21,10 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
     private bool _isCompactionDue;
 
     public FasterRecordStoreFactory(IFileSystem fileSystem, FasterOptions options)
-        : this(fileSystem, options, new PageWrites()) =>
+        : this(fileSystem, options, new PageWriteQueue()) =>
             ForFewRecords = new FasterRecordStoreFactory(fileSystem, options with { MemoryBytes = 0 }, _pages);
 
-    private FasterRecordStoreFactory(IFileSystem fileSystem, FasterOptions options, PageWrites pages)
+    private FasterRecordStoreFactory(IFileSystem fileSystem, FasterOptions options, PageWriteQueue pages)
     {
         (_fileSystem, _options, _pages, _hashBucketsMin) = (fileSystem, options, pages, options.HashBuckets);
         ForFewRecords = this;

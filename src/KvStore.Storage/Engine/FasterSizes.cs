@@ -17,7 +17,7 @@ internal static class FasterSizes
     /// A table of more than 16 MiB holds this many records per bucket chain instead. Chains of up to four buckets take
     /// about 11 bytes per record, whereas single buckets would take 16 to 32.
     /// </summary>
-    private const int RecordsPerChain = 28, RoomyBucketsMax = 256 << 10;
+    private const int RecordsPerChain = 28, SparseBucketsMax = 256 << 10;
     /// <summary>The number of pages reserved for appends while the deferred pages are being written.</summary>
     private const int PagesLeft = 8;
     private const long HeldBytesMax = 32 << 20;
@@ -30,7 +30,7 @@ internal static class FasterSizes
     public static long BucketsFor(FasterOptions options, FasterManifest? last)
     {
         var wanted = last is null ? 0 : Math.Max(last.HashBuckets,
-            Math.Max(Math.Min(last.Records / RecordsPerBucket, RoomyBucketsMax), last.Records / RecordsPerChain));
+            Math.Max(Math.Min(last.Records / RecordsPerBucket, SparseBucketsMax), last.Records / RecordsPerChain));
         return (long)BitOperations.RoundUpToPowerOf2((ulong)Math.Max(options.HashBuckets, wanted));
     }
 
@@ -40,7 +40,7 @@ internal static class FasterSizes
     /// </summary>
     public static long FirstBucketsFor(long indexBytes, int stores) =>
         Math.Min(1L << BitOperations.Log2((ulong)(indexBytes / 16 / stores / FasterHashImage.BucketBytes)),
-            RoomyBucketsMax);
+            SparseBucketsMax);
 
     /// <summary>By default, the index gets half of the memory, and four stores share the rest as page cache.</summary>
     public static long CachedLogBytesMax(FasterOptions options) => (options.Index?.LimitBytes ?? long.MaxValue) / 4;

@@ -20,7 +20,7 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     private FasterCheckpointExtent _recovered;
     private Guid _recoveredToken;
     /// <summary>A summary of the log pages before the tail. It is kept only during startup.</summary>
-    private readonly BlockOutlines _outline = new();
+    private readonly BlockSummaries _outline = new();
 
     public bool HasRebuiltBlocks => _index.HasRebuiltBlocks;
 
@@ -30,7 +30,7 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     public long TailStart { get; private set; }
 
     /// <summary>Returns the hash table of the log before the tail, or null if the tail is the whole log.</summary>
-    /// <exception cref="StoreDamagedException">A log file is missing, or a page to be indexed is corrupt.</exception>
+    /// <exception cref="StoreCorruptException">A log file is missing, or a page to be indexed is corrupt.</exception>
     public FasterHashImage? Recover(Guid checkpoint, FasterCheckpointExtent extent, long hashBuckets)
     {
         (_recoveredToken, _recovered) = (checkpoint, extent);
@@ -133,8 +133,8 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     public FasterLogFiles.Visitor Into(IndexBlockWriter block)
     {
         var offsetMask = options.PageBytes - 1;
-        return (long address, in RecordId id, StoredRecord record, RecordMark mark) =>
-            block.Add((int)(address & offsetMask), id, RecordHead.Of(record), mark == RecordMark.Abandoned);
+        return (long address, in RecordId id, StoredRecord record, RecordHeaderState mark) =>
+            block.Add((int)(address & offsetMask), id, RecordHead.Of(record), mark == RecordHeaderState.Abandoned);
     }
 
     private void Read(Predicate<long> isWanted, IndexBlockReader.Visitor visit) =>

@@ -20,22 +20,22 @@ public sealed class GroupStore : IDisposable
     private const long ReclaimBytesMin = 4 << 20;
 
     private readonly PiecewiseRecordStore _records;
-    private readonly IndexSpace _space;
+    private readonly IndexResources _space;
     private readonly ILogger _logger;
     /// <summary>The apply thread replaces the dictionary instead of changing it, so any thread may read it.</summary>
-    private volatile SortedDictionary<Stay, RangeStore> _ranges;
-    private readonly LogMarks _marks = new();
+    private volatile SortedDictionary<RangeIncarnation, RangeStore> _ranges;
+    private readonly ReclaimBoundaries _marks = new();
     private readonly LogSweep _sweep = new();
     private volatile bool _isDisposed;
 
-    private GroupStore(PiecewiseRecordStore records, IndexSpace space,
+    private GroupStore(PiecewiseRecordStore records, IndexResources space,
         IEnumerable<(RangeDescription, RangeIndex)> ranges, ReadOnlyMemory<byte>? state, ILogger logger,
         Func<long> verifyCurrent)
     {
         (_records, _space, _ranges, RecoveredState, _logger) = (records, space, [], state, logger);
         (CompactionBacklog, TombstoneBacklog) = (new CompactionBacklog(), new TombstoneBacklog(records));
         foreach (var (range, index) in ranges)
-            _ranges.Add(range.Stay, new RangeStore(records, range, index, CompactionBacklog, TombstoneBacklog));
+            _ranges.Add(range.Incarnation, new RangeStore(records, range, index, CompactionBacklog, TombstoneBacklog));
         CurrentScrub = new CheckpointScrub(verifyCurrent, () => this, () => _isDisposed);
         CheckpointScrub = records.ScrubCheckpoint();
         RecordScrub = records.ScrubRecords(IsNeeded);
@@ -87,7 +87,7 @@ public sealed class GroupStore : IDisposable
     public IReadOnlyCollection<RangeStore> Ranges => _ranges.Values;
 
     /// <summary>Creates a new, empty range.</summary>
-    public RangeStore CreateRange(Stay stay) => CreateRange(RangeDescription.New(stay));
+    public RangeStore CreateRange(RangeIncarnation incarnation) => CreateRange(RangeDescription.New(incarnation));
 
     /// <summary>
     /// Creates a range from its description in a Raft snapshot. The caller fills it with
@@ -95,35 +95,35 @@ public sealed class GroupStore : IDisposable
     /// </summary>
     public RangeStore CreateRange(RangeDescription description)
     {
-        Invariant.That(!_ranges.ContainsKey(description.Stay), "a range incarnation is never reused");
+        Invariant.That(!_ranges.ContainsKey(description.Incarnation), "a range incarnation is never reused");
         var index = new RangeIndex(_space, new KeyBounds(description.Start, description.End),
             new KeyIndex(_space.NewTables()), loaded: null);
         var range = new RangeStore(_records, description with { Revision = Revision.Zero }, index, CompactionBacklog,
             TombstoneBacklog);
-        _ranges = new SortedDictionary<Stay, RangeStore>(_ranges) { { description.Stay, range } };
+        _ranges = new SortedDictionary<RangeIncarnation, RangeStore>(_ranges) { { description.Incarnation, range } };
         return range;
     }
 
-    public RangeStore? FindRange(Stay stay) => _ranges.GetValueOrDefault(stay);
+    public RangeStore? FindRange(RangeIncarnation incarnation) => _ranges.GetValueOrDefault(incarnation);
 
     /// <summary>
     /// Restricts a range to the keys [start, end) after a split. The other records become garbage. Every later read of
     /// the former store throws <see cref="SnapshotEndedException"/>.
     /// </summary>
     /// <returns>The store that replaces the former one, with the same range incarnation.</returns>
-    public RangeStore NarrowRange(Stay stay, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
+    public RangeStore NarrowRange(RangeIncarnation incarnation, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
     {
-        var narrowed = _ranges[stay].Narrow(start, end);
-        _ranges = new SortedDictionary<Stay, RangeStore>(_ranges) { [stay] = narrowed };
+        var narrowed = _ranges[incarnation].Narrow(start, end);
+        _ranges = new SortedDictionary<RangeIncarnation, RangeStore>(_ranges) { [incarnation] = narrowed };
         return narrowed;
     }
 
     /// <summary>Removes a range. Its snapshots become invalid, and its records become garbage.</summary>
-    public void DropRange(Stay stay)
+    public void DropRange(RangeIncarnation incarnation)
     {
-        if (FindRange(stay) is not { } range) return;
-        var ranges = new SortedDictionary<Stay, RangeStore>(_ranges);
-        ranges.Remove(stay);
+        if (FindRange(incarnation) is not { } range) return;
+        var ranges = new SortedDictionary<RangeIncarnation, RangeStore>(_ranges);
+        ranges.Remove(incarnation);
         _ranges = ranges;
         range.End();
         _space.Release(range.Index);
@@ -315,7 +315,8 @@ public sealed class GroupStore : IDisposable
     {
         fileSystem.CreateDirectory(directory);
         var records = new PiecewiseRecordStore(factory.Open(directory, logger));
-        var space = new IndexSpace(fileSystem, directory, factory.Index ?? IndexBudget.Unlimited(), records, logger);
+        var space = new IndexResources(fileSystem, directory, factory.Index
+            ?? IndexBudget.Unlimited(), records, logger);
         try
         {
             var state = records.RecoveredState is { } bytes ? Decode(directory, bytes) : null;
@@ -341,7 +342,7 @@ public sealed class GroupStore : IDisposable
         }
         catch (EndOfStreamException)
         {
-            throw new StoreDamagedException(directory, "the state in the checkpoint is malformed");
+            throw new StoreCorruptException(directory, "the state in the checkpoint is malformed");
         }
     }
 

@@ -19,7 +19,7 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
         writer.Write(Ranges.Count);
         foreach (var (range, keys, bytes) in Ranges)
         {
-            writer.Write(range.Stay.Value);
+            writer.Write(range.Incarnation.Value);
             writer.Write(range.Revision.Value);
             writer.Write(range.CompactRevision.Value);
             writer.Write(keys);
@@ -29,7 +29,7 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
             writer.Write(range.Lineage.Count);
             foreach (var ancestor in range.Lineage)
             {
-                writer.Write(ancestor.Stay.Value);
+                writer.Write(ancestor.Incarnation.Value);
                 writer.Write(ancestor.UpTo.Value);
             }
         }
@@ -52,16 +52,19 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
         var ranges = new List<StoredRange>();
         for (var left = reader.ReadInt32(); left > 0; left--)
         {
-            var (stay, revision, compacted) = (new Stay(reader.ReadUInt64()), new Revision(reader.ReadUInt64()),
+            var (incarnation, revision, compacted) =
+                (new RangeIncarnation(reader.ReadUInt64()), new Revision(reader.ReadUInt64()),
                 new Revision(reader.ReadUInt64()));
             var (keys, liveBytes) = (reader.ReadInt64(), reader.ReadInt64());
             var (start, end) = (ReadBytes(reader), ReadBytes(reader));
             var lineage = new List<RangeAncestor>();
             for (var ancestors = reader.ReadInt32(); ancestors > 0;
                  ancestors--)
-                lineage.Add(new RangeAncestor(new Stay(reader.ReadUInt64()), new Revision(reader.ReadUInt64())));
+                lineage.Add(new RangeAncestor(new RangeIncarnation(reader.ReadUInt64()),
+                    new Revision(reader.ReadUInt64())));
             ranges.Add(
-                new StoredRange(new RangeDescription(stay, revision, compacted, start, end, lineage), keys, liveBytes));
+                new StoredRange(new RangeDescription(incarnation, revision, compacted, start, end, lineage), keys,
+                liveBytes));
         }
 
         return new GroupStoreState(ranges, ReadBytes(reader))

@@ -77,7 +77,7 @@ public interface IRecordStore : IDisposable
     /// <paramref name="completed"/> is called once, on any thread. It receives null when the checkpoint is durable and
     /// has been read back, and otherwise the failure. After a <see cref="FileSystem.DiskFullException"/>, the store
     /// keeps its last checkpoint and the caller may retry. After any other failure, the store accepts no more writes. A
-    /// <see cref="RecordDamagedException"/> stops only this replica.
+    /// <see cref="RecordCorruptException"/> stops only this replica.
     /// </remarks>
     bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed);
 
@@ -107,7 +107,7 @@ public interface IRecordStore : IDisposable
     /// <param name="liveBytes">The approximate size of the live records, which bounds the space for the copies.</param>
     /// <returns>False if nothing was reclaimed, because a checkpoint is needed first, the disk is too full for the
     /// copies, or the store is closing.</returns>
-    /// <exception cref="RecordDamagedException">The log could not be read. The message gives the file, the offset and
+    /// <exception cref="RecordCorruptException">The log could not be read. The message gives the file, the offset and
     /// the error.</exception>
     bool Reclaim(long until, long liveBytes, IsLive isLive);
 
@@ -118,7 +118,7 @@ public interface IRecordStore : IDisposable
     /// Does the same as <see cref="Reclaim"/> up to <see cref="OldestFileEnd"/>, so it needs room only for the live
     /// records of one file. Returns the size of the dropped records, or null if it has done nothing.
     /// </summary>
-    /// <exception cref="RecordDamagedException">The log could not be read.</exception>
+    /// <exception cref="RecordCorruptException">The log could not be read.</exception>
     long? ReclaimOldestFile(IsLive isLive);
 
     /// <summary>The address at which the newest record ends. It never decreases. The apply thread owns it.</summary>
@@ -150,7 +150,7 @@ public delegate bool IsLive(in RecordId id, ReadOnlySpan<byte> record);
 public delegate void RecordScan(in RecordId id, in RecordHead record);
 
 /// <summary>Whether a scan can omit the records of a range incarnation up to this revision and key length.</summary>
-public delegate bool CanSkip(Stay stay, Revision newest, int keyBytesMax);
+public delegate bool CanSkip(RangeIncarnation incarnation, Revision newest, int keyBytesMax);
 
 /// <summary>Opens a group's record store. The simulator substitutes an in-memory implementation.</summary>
 public interface IRecordStoreFactory
@@ -158,7 +158,7 @@ public interface IRecordStoreFactory
     /// <summary>
     /// Opens the checkpoint that the directory's MANIFEST names, or an empty store if there is no manifest.
     /// </summary>
-    /// <exception cref="StoreDamagedException">A file is missing or corrupt.</exception>
+    /// <exception cref="StoreCorruptException">A file is missing or corrupt.</exception>
     IRecordStore Open(string directory);
 
     /// <summary>Opens a store that logs when it has to rebuild its index.</summary>

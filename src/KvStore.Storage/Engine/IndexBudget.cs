@@ -93,7 +93,7 @@ public sealed class IndexBudget(long limitBytes)
             foreach (var user in _users)
                 (resident, history) = (resident + user.ResidentBytes, history + user.HistoryBytes);
             Volatile.Write(ref _historyBytesMax, history <= limitBytes / HistoryShare
-                ? long.MaxValue : Math.Max(HistoryBytesMin, FairShareOfHistory()));
+                ? long.MaxValue : Math.Max(HistoryBytesMin, HistoryQuota()));
             Volatile.Write(ref _settledBytesMax,
                 Math.Clamp(limitBytes / SettledShare / Math.Max(1, _users.Count), 1, SettledBytesPerRangeMax));
             Cache.Limit(Math.Max(limitBytes - resident, limitBytes / CacheShareMin));
@@ -103,7 +103,7 @@ public sealed class IndexBudget(long limitBytes)
     /// <summary>
     /// Returns the history quota per range. Ranges with little history leave their unused quota to the others.
     /// </summary>
-    private long FairShareOfHistory()
+    private long HistoryQuota()
     {
         var (bytes, left) = (limitBytes / HistoryShare, _users.Count);
         foreach (long history in _users.Select(user => user.HistoryBytes).Order())

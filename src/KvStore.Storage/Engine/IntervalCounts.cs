@@ -11,10 +11,10 @@ internal sealed class IntervalCounts
     internal const int KeysMin = 1000;
     private const int Capacity = 16;
 
-    private readonly Counted?[] _recent = new Counted?[Capacity];
+    private readonly CachedCount?[] _recent = new CachedCount?[Capacity];
     private uint _next;
 
-    private sealed record Counted(Revision Revision, byte[] Start, byte[] End, long Keys);
+    private sealed record CachedCount(Revision Revision, byte[] Start, byte[] End, long Keys);
 
     /// <summary>How many keys have been visited so far. It is not exact under concurrent calls.</summary>
     internal long KeysVisited { get; private set; }
@@ -30,14 +30,14 @@ internal sealed class IntervalCounts
         var keys = earlier is null ? visited : earlier.Keys - visited;
         if (keys < KeysMin) return keys;
         if (earlier is null) slot = (int)(Interlocked.Increment(ref _next) % Capacity);
-        Volatile.Write(ref _recent[slot], new Counted(snapshot.Revision, start.ToArray(), end.ToArray(), keys));
+        Volatile.Write(ref _recent[slot], new CachedCount(snapshot.Revision, start.ToArray(), end.ToArray(), keys));
         return keys;
     }
 
-    private (int Slot, Counted? Counted) FindNearest(Revision revision, ReadOnlySpan<byte> start,
+    private (int Slot, CachedCount? Counted) FindNearest(Revision revision, ReadOnlySpan<byte> start,
         ReadOnlySpan<byte> end)
     {
-        (int Slot, Counted? Counted) nearest = default;
+        (int Slot, CachedCount? Counted) nearest = default;
         for (var slot = 0; slot < Capacity; slot++)
         {
             if (Volatile.Read(ref _recent[slot]) is { } each && each.Revision == revision && end.SequenceEqual(each.End)

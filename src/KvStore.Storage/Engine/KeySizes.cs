@@ -11,7 +11,7 @@ public static class KeySizes
     /// its size and the number of keys that it represents.
     /// </summary>
     /// <exception cref="SnapshotEndedException">The range was split or dropped, or its store is closed.</exception>
-    /// <exception cref="RecordDamagedException">An index page is corrupt.</exception>
+    /// <exception cref="RecordCorruptException">An index page is corrupt.</exception>
     public static void Sample(RangeReader range, KeyBounds keys, int leavesMax,
         Action<ReadOnlySpan<byte>, int, double> visit)
     {

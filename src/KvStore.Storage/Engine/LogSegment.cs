@@ -20,7 +20,7 @@ internal sealed class LogSegment(IFile file) : IDisposable
     private readonly BitArray _unread = new(0);
 
     /// <summary>Writes the data at the given pace, and syncs the file.</summary>
-    public void Write(ReadOnlySpan<byte> data, long at, PagePace pace)
+    public void Write(ReadOnlySpan<byte> data, long at, PageWriteThrottle pace)
     {
         lock (file)
         {

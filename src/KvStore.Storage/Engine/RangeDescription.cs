@@ -6,18 +6,19 @@ namespace KvStore.Storage.Engine;
 /// The store's metadata about a range incarnation. A Raft snapshot includes it, so that the receiver can create the
 /// same range.
 /// </summary>
-/// <param name="Stay">The range incarnation.</param>
+/// <param name="Incarnation">The range incarnation.</param>
 /// <param name="Revision">The newest published revision.</param>
 /// <param name="CompactRevision">The oldest readable revision.</param>
 /// <param name="Start">The inclusive start key, or empty for no bound.</param>
 /// <param name="End">The exclusive end key, or empty for no bound.</param>
 /// <param name="Lineage">The range incarnations that this range was split from, nearest first. Records up to an
 /// ancestor's revision have that ancestor in their ids.</param>
-public sealed record RangeDescription(Stay Stay, Revision Revision, Revision CompactRevision,
+public sealed record RangeDescription(RangeIncarnation Incarnation, Revision Revision, Revision CompactRevision,
     ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, IReadOnlyList<RangeAncestor> Lineage)
 {
     /// <summary>A new, empty and unbounded range.</summary>
-    public static RangeDescription New(Stay stay) => new(stay, Revision.Zero, Revision.Zero, default, default, []);
+    public static RangeDescription New(RangeIncarnation incarnation) =>
+        new(incarnation, Revision.Zero, Revision.Zero, default, default, []);
 
     internal bool Holds(ReadOnlySpan<byte> key) => new KeyBounds(Start, End).Contains(key);
 
@@ -27,18 +28,19 @@ public sealed record RangeDescription(Stay Stay, Revision Revision, Revision Com
     /// </summary>
     internal int LineageOf(in RecordId id)
     {
-        if (id.Stay == Stay) return 0;
+        if (id.Incarnation == Incarnation) return 0;
         for (int i = 0; i < Lineage.Count;
              i++)
-            if (Lineage[i].Stay == id.Stay) return id.Revision <= Lineage[i].UpTo ? i + 1 : -1;
+            if (Lineage[i].Incarnation == id.Incarnation) return id.Revision <= Lineage[i].UpTo ? i + 1 : -1;
         return -1;
     }
 
     internal RecordId IdOf(in VersionSlot version) =>
-        new(StayOf(version.Lineage), new Revision(version.Modified), version.Sub);
+        new(IncarnationOf(version.Lineage), new Revision(version.Modified), version.Sub);
 
-    private Stay StayOf(int lineage) => lineage == 0 ? Stay : Lineage[lineage - 1].Stay;
+    private RangeIncarnation IncarnationOf(int lineage) =>
+        lineage == 0 ? Incarnation : Lineage[lineage - 1].Incarnation;
 }
 
 /// <summary>A range incarnation that a range was split from, and the newest revision inherited from it.</summary>
-public readonly record struct RangeAncestor(Stay Stay, Revision UpTo);
+public readonly record struct RangeAncestor(RangeIncarnation Incarnation, Revision UpTo);

@@ -9,7 +9,7 @@ namespace KvStore.Storage.Engine;
 public abstract class RangeReader
 {
     private protected readonly IRecordStore _records;
-    private protected readonly Pins _pins = new();
+    private protected readonly RevisionPins _pins = new();
     private protected readonly RangeIndex _index;
     private protected readonly RangeDescription _description;
 
@@ -46,7 +46,7 @@ public abstract class RangeReader
         _compacted = _dropped = description.CompactRevision.Value;
     }
 
-    public Stay Stay => _description.Stay;
+    public RangeIncarnation Incarnation => _description.Incarnation;
     /// <summary>The newest published revision.</summary>
     public Revision Revision => new(Volatile.Read(ref _published));
     /// <summary>The oldest readable revision.</summary>
@@ -97,7 +97,7 @@ public abstract class RangeReader
     /// <exception cref="CompactedException">The revision has been compacted.</exception>
     /// <exception cref="FutureRevisionException">The revision has not been published yet.</exception>
     /// <exception cref="SnapshotEndedException">The range was dropped and its records are reclaimed.</exception>
-    /// <exception cref="RecordDamagedException">The record is corrupt.</exception>
+    /// <exception cref="RecordCorruptException">The record is corrupt.</exception>
     public bool TryGet(ReadOnlySpan<byte> key, Revision? at, out KeyValue value)
     {
         while (TryFind(key, at, out var found))
@@ -136,7 +136,7 @@ public abstract class RangeReader
             ? new ValueTask<KeyValue?>(Read(record, found.Id, key.Span)) : GetAsync(key, at, found, default);
     }
 
-    private async ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, Revision? at, Found found,
+    private async ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, Revision? at, FoundVersion found,
         ValueTask<byte[]?> read)
     {
         while (true)
@@ -149,9 +149,9 @@ public abstract class RangeReader
     }
 
     /// <summary>A version that a reader has found, and the index in which it was found.</summary>
-    private readonly record struct Found(RangeIndex Index, RecordId Id, int Lineage, Revision At);
+    private readonly record struct FoundVersion(RangeIndex Index, RecordId Id, int Lineage, Revision At);
 
-    private bool TryFind(ReadOnlySpan<byte> key, Revision? at, out Found found)
+    private bool TryFind(ReadOnlySpan<byte> key, Revision? at, out FoundVersion found)
     {
         while (true)
         {
@@ -164,7 +164,7 @@ public abstract class RangeReader
             if (revision >= CompactRevision)
             {
                 bool isThere = isFound && !version.IsTombstone;
-                found = isThere ? new Found(index, IdOf(version), version.Lineage, revision) : default;
+                found = isThere ? new FoundVersion(index, IdOf(version), version.Lineage, revision) : default;
                 return isThere;
             }
             if (at is not null) throw new CompactedException(revision, CompactRevision);
@@ -174,7 +174,7 @@ public abstract class RangeReader
     /// <summary>
     /// Throws unless a missing record was reclaimed after the index lookup, in which case the reader retries.
     /// </summary>
-    private void RequireReclaimed(ReadOnlySpan<byte> key, in Found found)
+    private void RequireReclaimed(ReadOnlySpan<byte> key, in FoundVersion found)
     {
         if (_hasEnded) throw new SnapshotEndedException(found.At);
         if (found.Index == Index
@@ -194,7 +194,7 @@ public abstract class RangeReader
     /// <paramref name="bytesMax"/>.</returns>
     /// <exception cref="CompactedException">The revision has been compacted.</exception>
     /// <exception cref="SnapshotEndedException">The range was dropped and its records are reclaimed.</exception>
-    /// <exception cref="RecordDamagedException">A record is corrupt.</exception>
+    /// <exception cref="RecordCorruptException">A record is corrupt.</exception>
     public ValueTask<int> GetManyAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
         int bytesMax, Revision? at = null)
     {
@@ -397,8 +397,9 @@ public abstract class RangeReader
     {
         var record = StoredRecord.Parse(bytes, id);
         if (!record.Key.SequenceEqual(key))
-            throw new RecordDamagedException(
-                $"record (range incarnation {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) belongs to another "
+            throw new RecordCorruptException(
+                $"record (range incarnation {id.Incarnation.Value}, revision {id.Revision}, sub {id.Sub}) "
+                + "belongs to another "
                 + "key; the replica must be rebuilt") { IsConfined = true };
         var memory = bytes.AsMemory(StoredRecord.HeaderBytes);
         return new KeyValue(memory[..key.Length], memory.Slice(key.Length, record.Value.Length), record.Create,
@@ -408,8 +409,9 @@ public abstract class RangeReader
         };
     }
 
-    internal static RecordDamagedException Missing(in RecordId id) =>
+    internal static RecordCorruptException Missing(in RecordId id) =>
         new(
-            $"record (range incarnation {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) is in the index but not "
+            $"record (range incarnation {id.Incarnation.Value}, revision {id.Revision}, sub {id.Sub}) is in the "
+            + "index but not "
             + "in the store; the replica must be rebuilt") { IsConfined = true };
 }

@@ -28,7 +28,7 @@ public sealed class RangeSnapshot : IDisposable
     public RangeDescription Description { get; }
 
     /// <summary>Returns the live keys in [start, end) in order. An empty end means the end of the range.</summary>
-    /// <exception cref="RecordDamagedException">A record is corrupt.</exception>
+    /// <exception cref="RecordCorruptException">A record is corrupt.</exception>
     public IEnumerable<KeyValue> Scan(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
         ScanOrder order = ScanOrder.Ascending, ScanContent content = ScanContent.KeysAndValues)
     {
@@ -53,7 +53,7 @@ public sealed class RangeSnapshot : IDisposable
     /// <param name="limit">The maximum number of keys.</param>
     /// <param name="bytesMax">The maximum size of the keys and values, plus 32 bytes per key.</param>
     /// <returns>The keys and values, and whether more keys follow.</returns>
-    /// <exception cref="RecordDamagedException">A record is corrupt.</exception>
+    /// <exception cref="RecordCorruptException">A record is corrupt.</exception>
     public async ValueTask<(List<KeyValue> Values, bool More)> ReadPageAsync(ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end, ScanOrder order, ScanContent content, int limit, long bytesMax)
     {

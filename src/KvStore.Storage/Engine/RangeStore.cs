@@ -64,7 +64,7 @@ public sealed class RangeStore : RangeReader
     /// <summary>Gets the newest state of a key, including applied writes that are not published yet.</summary>
     public bool TryGetNewest(ReadOnlySpan<byte> key, out KeyState state) => TryGetNewest(_index.Find(key), out state);
 
-    private bool TryGetNewest(in KeyPlace place, out KeyState state)
+    private bool TryGetNewest(in KeyLocation place, out KeyState state)
     {
         bool isThere = _index.TryGetNewest(place, out var version) && !version.IsTombstone;
         state = isThere ? version.State : default;
@@ -109,7 +109,7 @@ public sealed class RangeStore : RangeReader
     }
 
     /// <summary>Reads a key's newest value, for comparisons during apply. It may block on the disk.</summary>
-    /// <exception cref="RecordDamagedException">The record is corrupt.</exception>
+    /// <exception cref="RecordCorruptException">The record is corrupt.</exception>
     public bool TryReadNewest(ReadOnlySpan<byte> key, out KeyValue value)
     {
         value = default;
@@ -162,13 +162,13 @@ public sealed class RangeStore : RangeReader
         {
             Deadline = deadline,
         };
-        Write(key, place, value, new RecordId(Stay, revision, sub), state, RecordKind.Value, leaseDeadline);
+        Write(key, place, value, new RecordId(Incarnation, revision, sub), state, RecordKind.Value, leaseDeadline);
         return state;
     }
 
     /// <summary>Writes one record that keeps the revisions and the version that it had in another store.</summary>
     public void Load(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, in KeyState state, uint sub) =>
-        Write(key, _index.Find(key), value, new RecordId(Stay, state.Modified, sub), state, RecordKind.Value);
+        Write(key, _index.Find(key), value, new RecordId(Incarnation, state.Modified, sub), state, RecordKind.Value);
 
     /// <summary>Writes a tombstone. Returns false and writes nothing if the key does not exist.</summary>
     public bool Delete(ReadOnlySpan<byte> key, Revision revision, uint sub) => Delete(key, revision, sub, out _);
@@ -179,7 +179,7 @@ public sealed class RangeStore : RangeReader
     {
         var place = _index.Find(key);
         if (!TryGetNewest(place, out before)) return false;
-        Write(key, place, [], new RecordId(Stay, revision, sub), new KeyState(default, revision, 0, 0),
+        Write(key, place, [], new RecordId(Incarnation, revision, sub), new KeyState(default, revision, 0, 0),
             RecordKind.Tombstone);
         return true;
     }
@@ -207,7 +207,7 @@ public sealed class RangeStore : RangeReader
                 ref readonly var before = ref _index.Resident.NewestOf(entries[i]);
                 Invariant.That(!before.IsTombstone, "a leaf marks only existing keys as live");
                 uint sub = tombstone.Sub + (uint)i;
-                _tombstones.Add(new RecordId(Stay, revision, sub), key);
+                _tombstones.Add(new RecordId(Incarnation, revision, sub), key);
                 deleted(key, sub, before.State);
             }
             _index.Resident.AddTombstones(entries[..count], tombstone);
@@ -222,7 +222,7 @@ public sealed class RangeStore : RangeReader
     /// Restores a record unchanged, when a snapshot is installed or a range is staged. Records must be restored in
     /// order of revision and sub-revision. The id must name this range incarnation or one of its ancestors.
     /// </summary>
-    /// <exception cref="RecordDamagedException">The bytes are not a valid record with that revision and
+    /// <exception cref="RecordCorruptException">The bytes are not a valid record with that revision and
     /// sub-revision.</exception>
     public void Restore(in RecordId id, ReadOnlySpan<byte> record)
     {
@@ -360,7 +360,7 @@ public sealed class RangeStore : RangeReader
         _backlog.AddSweep(this);
     }
 
-    private void Write(ReadOnlySpan<byte> key, in KeyPlace place, ReadOnlySpan<byte> value, in RecordId id,
+    private void Write(ReadOnlySpan<byte> key, in KeyLocation place, ReadOnlySpan<byte> value, in RecordId id,
         in KeyState state, RecordKind kind, ulong leaseDeadline = 0)
     {
         Invariant.That(id.Revision > Revision && id.Revision >= _written, "a write's revision is not yet published");

@@ -7,4 +7,4 @@ namespace KvStore.Storage.Engine;
 /// <see cref="Sub"/> is the sub-revision, which numbers the records of one revision from 0.
 /// </summary>
 [StructLayout(LayoutKind.Sequential)]
-public readonly record struct RecordId(Stay Stay, Revision Revision, uint Sub);
+public readonly record struct RecordId(RangeIncarnation Incarnation, Revision Revision, uint Sub);

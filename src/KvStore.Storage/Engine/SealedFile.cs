@@ -35,7 +35,7 @@ internal static class SealedFile
     }
 
     /// <summary>Returns the content, or null if the file does not exist.</summary>
-    /// <exception cref="StoreDamagedException">The file is corrupt.</exception>
+    /// <exception cref="StoreCorruptException">The file is corrupt.</exception>
     public static byte[]? Read(IFileSystem fileSystem, string directory, string name)
     {
         var path = $"{directory}/{name}";
@@ -43,9 +43,9 @@ internal static class SealedFile
         using var file = fileSystem.Open(path, FileOpen.ReadOnly);
         var bytes = new byte[file.Length];
         if (file.ReadAt(bytes, 0) != bytes.Length)
-            throw new StoreDamagedException(path, "the file cannot be read completely");
+            throw new StoreCorruptException(path, "the file cannot be read completely");
         return ProblemOf(bytes) is { } problem
-            ? throw new StoreDamagedException(path, problem) : bytes[HeaderBytes..^TrailerBytes];
+            ? throw new StoreCorruptException(path, problem) : bytes[HeaderBytes..^TrailerBytes];
     }
 
     /// <summary>Reads and verifies the content, bypassing the page cache.</summary>

@@ -9,18 +9,19 @@ namespace KvStore.Storage.Engine;
 /// If that fails in any way, it rebuilds the pages from all records. Keys whose pages can be neither loaded nor written
 /// stay in memory.
 /// </summary>
-internal sealed class StoreRecovery(string directory, IRecordStore records, IndexSpace space,
+internal sealed class StoreRecovery(string directory, IRecordStore records, IndexResources space,
     IReadOnlyList<StoredRange> stored, ILogger logger)
 {
     private enum Overflow { ToPages, InMemory }
 
     /// <returns>One index per stored range.</returns>
-    /// <exception cref="StoreDamagedException">The records do not match the checkpoint's state.</exception>
+    /// <exception cref="StoreCorruptException">The records do not match the checkpoint's state.</exception>
     public List<RangeIndex> Run(ReadOnlyMemory<byte> catalog)
     {
-        var twice = stored.CountBy(range => range.Description.Stay).FirstOrDefault(stay => stay.Value > 1);
+        var twice = stored.CountBy(range => range.Description.Incarnation).FirstOrDefault(incarnation =>
+            incarnation.Value > 1);
         if (twice.Value > 1)
-            throw new StoreDamagedException(directory,
+            throw new StoreCorruptException(directory,
                 $"the checkpoint lists range incarnation {twice.Key.Value} twice");
         var saved = PageCatalog.Decode(space.Budget.PageBytes, catalog);
         space.Open(saved ?? []);
@@ -56,7 +57,7 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
         catch (IOException failure)
         {
             StoreLog.RebuildingPages(logger, directory,
-                failure is StoreDamagedException ? "they do not match the records" : failure.Message);
+                failure is StoreCorruptException ? "they do not match the records" : failure.Message);
             space.Clear([]);
             return null;
         }
@@ -95,18 +96,20 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
         space.Budget.Rebalance();
         return indexes;
 
-        IndexRecovery Begin(RangeDescription range) => saved.Find(pages => pages.Stay == range.Stay) is { } pages
+        IndexRecovery Begin(RangeDescription range) =>
+            saved.Find(pages => pages.Incarnation == range.Incarnation) is { } pages
             ? new(space, range, space.LoadPages(pages, new KeyBounds(range.Start, range.End)), spill: null)
             : new(space, range, saved: null, overflow == Overflow.ToPages ? new PageRebuild(space, range) : null);
     }
 
     private CanSkip AreSettled(List<SavedPages> saved)
     {
-        var inherited = stored.SelectMany(range => range.Description.Lineage).Select(each => each.Stay).ToList();
-        var settled = saved.Where(pages => !inherited.Contains(pages.Stay))
-            .ToDictionary(pages => pages.Stay, pages => pages.Settled);
-        return (stay, newest, keyBytesMax) =>
-            keyBytesMax <= space.Budget.KeyBytesMax && settled.TryGetValue(stay, out var through) && newest <= through;
+        var inherited = stored.SelectMany(range => range.Description.Lineage).Select(each => each.Incarnation).ToList();
+        var settled = saved.Where(pages => !inherited.Contains(pages.Incarnation))
+            .ToDictionary(pages => pages.Incarnation, pages => pages.Settled);
+        return (incarnation, newest, keyBytesMax) =>
+            keyBytesMax <= space.Budget.KeyBytesMax && settled.TryGetValue(incarnation, out var through)
+                && newest <= through;
     }
 
     private void Verify(StoredRange expected, RangeIndex index)
@@ -117,11 +120,12 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
             if (range.LineageOf(id) >= 0 && id.Revision <= range.Revision
                 && index.TryGetNewest(index.Find(key), out var newest) && !newest.IsTombstone
                 && newest.Modified < id.Revision.Value)
-                throw new StoreDamagedException(directory, $"the store has lost the record of revision {id.Revision}");
+                throw new StoreCorruptException(directory, $"the store has lost the record of revision {id.Revision}");
         // FASTER's scan silently skips holes in the log, so the totals are compared to detect them.
         if (index.Tables.LiveKeys != keys || index.Tables.LiveBytes != bytes)
-            throw new StoreDamagedException(directory,
-                $"range incarnation {range.Stay.Value} has {index.Tables.LiveKeys} keys with {index.Tables.LiveBytes} "
+            throw new StoreCorruptException(directory,
+                $"range incarnation {range.Incarnation.Value} has {index.Tables.LiveKeys} keys with "
+                + $"{index.Tables.LiveBytes} "
                 + $"bytes instead of {keys} keys with {bytes} bytes");
     }
 }

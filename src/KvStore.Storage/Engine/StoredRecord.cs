@@ -70,9 +70,9 @@ public readonly ref struct StoredRecord
     internal static StoredRecord ViewHead(ReadOnlySpan<byte> head) => new(head);
 
     /// <summary>Returns the id of a record in a range incarnation, from the record's unverified header.</summary>
-    public static RecordId IdIn(Stay stay, ReadOnlySpan<byte> bytes) => bytes.Length < HeaderBytes
-        ? new RecordId(stay, default, 0)
-        : new RecordId(stay, new StoredRecord(bytes).Modified, new StoredRecord(bytes).Sub);
+    public static RecordId IdIn(RangeIncarnation incarnation, ReadOnlySpan<byte> bytes) => bytes.Length < HeaderBytes
+        ? new RecordId(incarnation, default, 0)
+        : new RecordId(incarnation, new StoredRecord(bytes).Modified, new StoredRecord(bytes).Sub);
 
     /// <summary>Copies the record for another range.</summary>
     /// <param name="sub">The record's sub-revision in the target range.</param>
@@ -92,23 +92,23 @@ public readonly ref struct StoredRecord
     }
 
     /// <summary>Verifies a record's length, format, checksum and id.</summary>
-    /// <exception cref="RecordDamagedException">One of the checks failed.</exception>
+    /// <exception cref="RecordCorruptException">One of the checks failed.</exception>
     public static StoredRecord Parse(ReadOnlySpan<byte> bytes, scoped in RecordId id)
     {
-        if (bytes.Length < HeaderBytes) throw Damaged(id, $"it is only {bytes.Length} bytes long");
+        if (bytes.Length < HeaderBytes) throw Corrupt(id, $"it is only {bytes.Length} bytes long");
         uint stored = BinaryPrimitives.ReadUInt32LittleEndian(bytes), computed = Crc32C.Of(bytes[4..]);
-        if (stored != computed) throw Damaged(id, $"checksum {computed:x8} instead of {stored:x8}");
+        if (stored != computed) throw Corrupt(id, $"checksum {computed:x8} instead of {stored:x8}");
         var record = new StoredRecord(bytes);
         bool hasLongKey = HasLongKey(bytes) && record.KeyLength is > ushort.MaxValue and <= KeyBytesMax;
         if ((bytes[4] != Format && !hasLongKey)
             || bytes[5] is not (0 or TombstoneFlag or DeadlineFlag or LeaseDeadlineFlag))
-            throw Damaged(id, $"unknown format {bytes[4]}, flags {bytes[5]}");
+            throw Corrupt(id, $"unknown format {bytes[4]}, flags {bytes[5]}");
         long length = HeaderBytes + (long)record.KeyLength + record.TrailerLength;
         length = hasLongKey
             ? Math.Max(length, bytes.Length) : length + BinaryPrimitives.ReadUInt32LittleEndian(bytes[44..]);
-        if (length != bytes.Length) throw Damaged(id, $"{bytes.Length} bytes instead of {length}");
+        if (length != bytes.Length) throw Corrupt(id, $"{bytes.Length} bytes instead of {length}");
         if (record.Modified != id.Revision || record.Sub != id.Sub)
-            throw Damaged(id, $"found the record of revision {record.Modified}, sub {record.Sub} in its place");
+            throw Corrupt(id, $"found the record of revision {record.Modified}, sub {record.Sub} in its place");
         return record;
     }
 
@@ -144,9 +144,10 @@ public readonly ref struct StoredRecord
         BinaryPrimitives.WriteUInt32LittleEndian(target, Crc32C.Of(target[4..]));
     }
 
-    private static RecordDamagedException Damaged(in RecordId id, string what) =>
+    private static RecordCorruptException Corrupt(in RecordId id, string what) =>
         new(
-            $"record (range incarnation {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) is corrupted: {what}; "
+            $"record (range incarnation {id.Incarnation.Value}, revision {id.Revision}, sub {id.Sub}) is "
+            + $"corrupted: {what}; "
             + "the replica must be rebuilt") { IsConfined = true };
 }
 

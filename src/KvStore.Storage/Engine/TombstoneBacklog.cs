@@ -79,6 +79,6 @@ public sealed class TombstoneBacklog
             return _keys.AsSpan(_taken - length, length);
         }
 
-        private static RecordId After(in RecordId id) => new(id.Stay, id.Revision, id.Sub + 1);
+        private static RecordId After(in RecordId id) => new(id.Incarnation, id.Revision, id.Sub + 1);
     }
 }

@@ -19,16 +19,16 @@ public sealed class WriteCursor : IDisposable
     private readonly Pin _pin;
     private readonly IndexPage _page = new();
     /// <summary>A journal position at or before the first write after <see cref="Position"/>.</summary>
-    private JournalPlace _anchor;
-    private JournalPlace _pageStart;
-    private JournalPlace _next;
+    private JournalPosition _anchor;
+    private JournalPosition _pageStart;
+    private JournalPosition _next;
     /// <summary>
     /// The revision of the last write that was read into a page. It is at least <see cref="Position"/>.
     /// </summary>
     private Revision _read;
 
     internal WriteCursor(IRecordStore records, RangeIndex index, RangeDescription description, Pin pin,
-        JournalPlace place)
+        JournalPosition place)
     {
         (_records, _index, _description, _pin) = (records, index, description, pin);
         _anchor = _pageStart = _next = place;
@@ -66,7 +66,7 @@ public sealed class WriteCursor : IDisposable
     /// <param name="values">Receives one entry per write. The entry of a deleted key has no value.</param>
     /// <param name="largeMax">The read stops after this many of the records that are stored in pieces.</param>
     /// <returns>The number of writes that were read.</returns>
-    /// <exception cref="RecordDamagedException">A record is corrupt.</exception>
+    /// <exception cref="RecordCorruptException">A record is corrupt.</exception>
     public int Read(ReadOnlySpan<int> writes, Span<KeyValue> values, int largeMax = int.MaxValue)
     {
         var records = JournalRecords.Read(_records, _description, _page, writes);
@@ -83,7 +83,7 @@ public sealed class WriteCursor : IDisposable
     /// <summary>
     /// Reads the value that a write's key had before the write's revision. Returns false if the key did not exist.
     /// </summary>
-    /// <exception cref="RecordDamagedException">The record is corrupt.</exception>
+    /// <exception cref="RecordCorruptException">The record is corrupt.</exception>
     public bool TryReadPrevious(int write, out KeyValue value)
     {
         value = default;

@@ -234,7 +234,7 @@ internal sealed class VoteFile : IDisposable
     {
         long length = _file.Length;
         if (length == 0 || length % (2 * VoteSlot.Bytes) != 0)
-            throw Damage(
+            throw Corruption(
                 string.Create(CultureInfo.InvariantCulture,
                     $"its length of {length} bytes is not a multiple of the size of two slots"), 0);
         _slots = new VoteSlot[length / (2 * VoteSlot.Bytes)];
@@ -242,14 +242,14 @@ internal sealed class VoteFile : IDisposable
         {
             VoteSlot? a = ReadCopy(slot, VoteCopy.A);
             VoteSlot? b = ReadCopy(slot, VoteCopy.B);
-            if (a is null && b is null) throw DamageOrForeign(slot);
+            if (a is null && b is null) throw CorruptionOrForeign(slot);
             VoteSlot newest = b is null || (a is not null && a.Value.Generation >= b.Value.Generation)
                 ? a!.Value : b.Value;
             _slots[slot] = newest;
             Generation = Math.Max(Generation, newest.Generation);
             SequenceSeen = Math.Max(SequenceSeen, newest.Sequence);
             if (newest.Group is { } group && !_slotOf.TryAdd(group, slot))
-                throw Damage($"group {group} has two slots", OffsetOf(slot, VoteCopy.A, _slots.Length));
+                throw Corruption($"group {group} has two slots", OffsetOf(slot, VoteCopy.A, _slots.Length));
             if (a == b) continue;
             if (a is null || b is null)
                 WalLog.VoteCopyDamaged(logger, _file.Path, slot, a is null ? VoteCopy.A : VoteCopy.B);
@@ -294,16 +294,17 @@ internal sealed class VoteFile : IDisposable
         return count == VoteSlot.Bytes ? VoteSlot.TryRead(_block, _walId, slot, copy) : null;
     }
 
-    private WalCorruptionException DamageOrForeign(int slot)
+    private WalCorruptionException CorruptionOrForeign(int slot)
     {
         long offset = OffsetOf(slot, VoteCopy.A, _slots.Length);
         _file.ReadAt(_block, offset);
         return VoteSlot.TryReadOwner(_block) is { } owner && owner != _walId
-            ? Damage($"it belongs to the WAL {owner:x16}, not to {_walId:x16}", offset)
-            : Damage(string.Create(CultureInfo.InvariantCulture, $"both copies of slot {slot} are invalid"), offset);
+            ? Corruption($"it belongs to the WAL {owner:x16}, not to {_walId:x16}", offset)
+            : Corruption(string.Create(CultureInfo.InvariantCulture, $"both copies of slot {slot} are invalid"),
+            offset);
     }
 
-    private WalCorruptionException Damage(string what, long offset) => new(
+    private WalCorruptionException Corruption(string what, long offset) => new(
         $"The votes file '{_file.Path}' is corrupted at offset {offset}: {what}. This replica might vote twice in a "
         + "term, so the node does not start. To repair the node, start it with an empty data directory and run "
         + $"{WalFormat.RepairCommand}", _file.Path, offset);

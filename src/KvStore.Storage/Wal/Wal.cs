@@ -28,7 +28,7 @@ public sealed class Wal : IDisposable
     /// If the free space is below this multiple of the reserve, spare segment files are deleted, because checkpoints
     /// and other writers need the space more.
     /// </summary>
-    private const int RoomyFactor = 4;
+    private const int SpareFilesReserveFactor = 4;
 
     private readonly IFileSystem _fileSystem;
     private readonly WalOptions _options;
@@ -59,7 +59,7 @@ public sealed class Wal : IDisposable
     private bool _isQuietKnown;
     private Exception? _failure;
     /// <summary>The recovered outline of each group's log. It is null after <see cref="TakeRecovered"/>.</summary>
-    private SortedDictionary<GroupId, LogOutline>? _outlines;
+    private SortedDictionary<GroupId, RecoveredLogSummary>? _outlines;
     private volatile bool _hasRoom = true;
     private volatile bool _hasRoomForOthers = true;
     private GroupId? _pinning;
@@ -97,7 +97,7 @@ public sealed class Wal : IDisposable
             throw new ArgumentException(
                 $"SegmentBytes is {options.SegmentBytes}; expected a multiple of {WalFormat.BlockBytes}, at least "
                 + $"{4 * WalFormat.BlockBytes}", nameof(options));
-        WalOpening opening = new(fileSystem, options, walId, logger);
+        WalRecovery opening = new(fileSystem, options, walId, logger);
         try
         {
             opening.Run();
@@ -123,7 +123,7 @@ public sealed class Wal : IDisposable
     /// </summary>
     public IReadOnlyList<WalGroupRecovery> TakeRecovered()
     {
-        SortedDictionary<GroupId, LogOutline> found = _outlines
+        SortedDictionary<GroupId, RecoveredLogSummary> found = _outlines
             ?? throw new InvalidOperationException("the recovered groups were taken already");
         _outlines = null;
         SortedDictionary<GroupId, GroupLog> known = new(_groups);
@@ -178,7 +178,7 @@ public sealed class Wal : IDisposable
     }
 
     /// <summary>Deletes all spare segment files but one, to free disk space for other uses.</summary>
-    public void GiveBackRoom() => _segments.GiveBack();
+    public void DeleteSpareSegments() => _segments.GiveBack();
 
     /// <summary>
     /// Uses idle time to prepare, in small steps, the disk space that later batches would otherwise wait for.
@@ -476,7 +476,7 @@ public sealed class Wal : IDisposable
     private void CheckRoom()
     {
         long available = _fileSystem.AvailableBytes(_options.Directory);
-        if (available < RoomyFactor * _options.ReserveBytes && _segments.GiveBack())
+        if (available < SpareFilesReserveFactor * _options.ReserveBytes && _segments.GiveBack())
             available = _fileSystem.AvailableBytes(_options.Directory);
         _freeSpace.Observe(available);
         _hasRoom = available >= _options.ReserveBytes;

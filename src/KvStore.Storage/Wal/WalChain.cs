@@ -39,7 +39,7 @@ internal sealed class WalChain
         }
         ulong floor = whole[^1].Batches[^1].Header.Floor;
         if (floor > whole[^1].Segment)
-            throw Damage(whole[^1].Path, whole[^1].Batches[^1].Offset,
+            throw Corruption(whole[^1].Path, whole[^1].Batches[^1].Offset,
                 $"a batch names {floor} as the oldest required segment, which is newer than its own segment");
         List<SegmentScan> live = whole.FindAll(scan => scan.Segment >= floor);
         WalChain chain = new(live, [.. scans.Except(live)]);
@@ -63,13 +63,14 @@ internal sealed class WalChain
         ulong expected = floor;
         foreach (SegmentScan scan in Live)
         {
-            if (scan.Segment < expected) throw Damage(scan.Path, 0, $"segment {scan.Segment} is stored in two files");
+            if (scan.Segment < expected)
+                throw Corruption(scan.Path, 0, $"segment {scan.Segment} is stored in two files");
             if (scan.Segment > expected) throw Missing(expected, directory);
             expected++;
         }
         for (int i = 1; i < Live.Count; i++)
             if (Live[i - 1].LastSequence + 1 != Live[i].FirstSequence)
-                throw Damage(Live[i - 1].Path, Live[i - 1].End,
+                throw Corruption(Live[i - 1].Path, Live[i - 1].End,
                     $"batch {Live[i - 1].LastSequence + 1} is invalid, although later batches follow it");
     }
 
@@ -81,24 +82,24 @@ internal sealed class WalChain
         {
             bool headLost = witness.Batches.Count == 0 && witness.EvidenceOffset > 0;
             (string file, long offset) = Live.Count == 0 || headLost ? (witness.Path, 0) : (Newest.Path, Newest.End);
-            throw Damage(file, offset, string.Create(CultureInfo.InvariantCulture,
+            throw Corruption(file, offset, string.Create(CultureInfo.InvariantCulture,
                 $"batch {next} is invalid, although batch {witness.EvidenceSequence} follows it at offset "
                 + $"{witness.EvidenceOffset} of '{witness.Path}'"));
         }
         if (sequenceSynced >= next)
-            throw Damage(Live.Count == 0 ? directory : Newest.Path, Live.Count == 0 ? 0 : Newest.End,
+            throw Corruption(Live.Count == 0 ? directory : Newest.Path, Live.Count == 0 ? 0 : Newest.End,
                 $"it ends before batch {next}, but the votes file was written after batch {sequenceSynced} was synced");
     }
 
     private WalCorruptionException Missing(ulong segment, string directory)
     {
         SegmentScan? suspect = Stale.Find(scan => scan.Batches.Count == 0);
-        return Damage(suspect?.Path ?? directory, 0,
+        return Corruption(suspect?.Path ?? directory, 0,
             $"segment {segment} is missing"
             + (suspect is null ? "" : ": this file does not start with a complete batch"));
     }
 
-    private static WalCorruptionException Damage(string file, long offset, string what) => new(
+    private static WalCorruptionException Corruption(string file, long offset, string what) => new(
         $"The WAL is corrupted at offset {offset} of '{file}': {what}. Acknowledged writes may be lost here, so the "
         + "node does not start. To repair the node, start it with an empty data directory and run "
         + $"{WalFormat.RepairCommand}", file, offset);

@@ -14,7 +14,7 @@ internal sealed class WalReplay(string directory)
     /// invalid.
     /// </summary>
     public Dictionary<GroupId, ulong> RemovedUpToGeneration { get; } = [];
-    public SortedDictionary<GroupId, LogOutline> Outlines { get; } = [];
+    public SortedDictionary<GroupId, RecoveredLogSummary> Outlines { get; } = [];
 
     public void Apply(SegmentScan scan, IFile file)
     {
@@ -80,8 +80,8 @@ internal sealed class WalReplay(string directory)
         if (record.EntryCount == 0 || record.Index == LogIndex.None)
             throw new InvalidDataException("an entries record is empty or has no index");
         GroupLog log = LogOf(record.Group);
-        if (!Outlines.TryGetValue(record.Group, out LogOutline? outline))
-            Outlines.Add(record.Group, outline = new LogOutline());
+        if (!Outlines.TryGetValue(record.Group, out RecoveredLogSummary? outline))
+            Outlines.Add(record.Group, outline = new RecoveredLogSummary());
         int at = record.EntriesStart;
         for (int i = 0; i < record.EntryCount; i++)
         {

@@ -55,15 +55,15 @@ internal sealed class AcknowledgedWrites
                 ? VirtualBatch.Put(key, value) : new Command { Delete = new() { Key = ByteString.CopyFromUtf8(key) } };
             while (writes[^1].Acknowledged is null)
             {
-                var patience = _world.DelayAsync(TimeSpan.FromSeconds(0.3));
+                var timeLimit = _world.DelayAsync(TimeSpan.FromSeconds(0.3));
                 var done = _world.LeaderOf(range.Group) is { } leader ? _world.Propose(leader, range, command) : null;
-                await Task.WhenAny(done ?? patience, patience);
+                await Task.WhenAny(done ?? timeLimit, timeLimit);
                 if (done is { IsCompletedSuccessfully: true } && await done is [{ Status: CommandStatus.Ok } result])
                 {
                     writes[^1] = writes[^1] with { Acknowledged = _world.WallClock };
                     Revision = Math.Max(Revision, result.Revision.Value);
                 }
-                else await patience;
+                else await timeLimit;
             }
             await _world.DelayAsync(_random.Between(TimeSpan.Zero, pauseMax));
         }

@@ -85,8 +85,8 @@ public sealed class SnapshotTests(SingleNode node) : CrossRangeTest(node)
 
     private static async Task<IEnumerable<string>> ChangesAsync(KvClient client, KvResumeToken token, int count)
     {
-        using var patience = new CancellationTokenSource(Patiently.Limit);
-        var events = await client.WatchAsync(KvRange.All, new KvWatchOptions { ResumeFrom = token }, patience.Token)
+        using var timeLimit = new CancellationTokenSource(Patiently.Limit);
+        var events = await client.WatchAsync(KvRange.All, new KvWatchOptions { ResumeFrom = token }, timeLimit.Token)
             .SelectMany(batch => batch.Events).Take(count).ToListAsync();
         return events.Select(each => $"{each.Entry.KeyText}={each.Entry.ValueText}").Order(StringComparer.Ordinal);
     }

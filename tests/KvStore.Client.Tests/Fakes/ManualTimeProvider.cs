@@ -6,7 +6,7 @@ namespace KvStore.Client.Tests.Fakes;
 /// </summary>
 internal sealed class ManualTimeProvider : TimeProvider
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60);
     private const int FiredMax = 10_000;
     private readonly Lock _gate = new();
     private readonly List<ManualTimer> _timers = [];
@@ -50,7 +50,7 @@ internal sealed class ManualTimeProvider : TimeProvider
             if (_timers.Exists(timer => timer.Due == due)) return Task.CompletedTask;
             var set = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _awaited.Add((due, set));
-            return set.Task.WaitAsync(Patience);
+            return set.Task.WaitAsync(TimeLimit);
         }
     }
 

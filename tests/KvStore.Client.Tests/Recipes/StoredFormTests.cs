@@ -23,13 +23,13 @@ public sealed class StoredFormTests
     [Fact]
     public void A_window_is_a_lease_and_a_count()
     {
-        var count = new WindowCount(new KvLeaseId(0xabc), 12);
+        var count = new RateLimitWindow(new KvLeaseId(0xabc), 12);
         Assert.Equal("abc 12", count.Value.ToString());
-        Assert.Equal(count, WindowCount.Read(Entry("limits/x", "abc 12", 1)));
+        Assert.Equal(count, RateLimitWindow.Read(Entry("limits/x", "abc 12", 1)));
         foreach (var wrong in (string[])["", "abc", "0 1", "abc -1", "abc 1 2", "xyz 1", "abc 99999999999"])
             Assert.Contains("limits/x",
                 Assert.Throws<KvPreconditionFailedException>(
-                    () => WindowCount.Read(Entry("limits/x", wrong, 1))).Message, StringComparison.Ordinal);
+                    () => RateLimitWindow.Read(Entry("limits/x", wrong, 1))).Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -53,19 +53,19 @@ public sealed class NodeChannelTests
         var connections = new List<Held>();
         using var http = Spread(connections);
         var calls =
-            Enumerable.Range(0, (2 * ConnectionSpread.CallsPerConnection) + 1).Select(_ => SendAsync(http)).ToList();
-        Assert.Equal([ConnectionSpread.CallsPerConnection, ConnectionSpread.CallsPerConnection, 1],
+            Enumerable.Range(0, (2 * NodeConnectionPool.CallsPerConnection) + 1).Select(_ => SendAsync(http)).ToList();
+        Assert.Equal([NodeConnectionPool.CallsPerConnection, NodeConnectionPool.CallsPerConnection, 1],
             connections.Select(connection => connection.Calls.Count));
 
         connections[0].Calls[0].SetResult(new HttpResponseMessage());
         await calls[0].Soon();
         calls.Add(SendAsync(http));
-        Assert.Equal(ConnectionSpread.CallsPerConnection + 1, connections[0].Calls.Count);
+        Assert.Equal(NodeConnectionPool.CallsPerConnection + 1, connections[0].Calls.Count);
 
         connections[0].Calls[1].SetException(new HttpRequestException("gone"));
         await Assert.ThrowsAsync<HttpRequestException>(() => calls[1].Soon());
         calls.Add(SendAsync(http));
-        Assert.Equal(ConnectionSpread.CallsPerConnection + 2, connections[0].Calls.Count);
+        Assert.Equal(NodeConnectionPool.CallsPerConnection + 2, connections[0].Calls.Count);
     }
 
     [Fact]
@@ -73,14 +73,14 @@ public sealed class NodeChannelTests
     {
         var connections = new List<Held>();
         using var http = Spread(connections);
-        for (var i = 0; i < ConnectionSpread.ConnectionsMax * (ConnectionSpread.CallsPerConnection + 1);
+        for (var i = 0; i < NodeConnectionPool.ConnectionsMax * (NodeConnectionPool.CallsPerConnection + 1);
              i++)
             _ = SendAsync(http);
-        Assert.Equal(Enumerable.Repeat(ConnectionSpread.CallsPerConnection + 1, ConnectionSpread.ConnectionsMax),
+        Assert.Equal(Enumerable.Repeat(NodeConnectionPool.CallsPerConnection + 1, NodeConnectionPool.ConnectionsMax),
             connections.Select(connection => connection.Calls.Count));
     }
 
-    private static HttpMessageInvoker Spread(List<Held> connections) => new(new ConnectionSpread(() =>
+    private static HttpMessageInvoker Spread(List<Held> connections) => new(new NodeConnectionPool(() =>
     {
         connections.Add(new Held());
         return connections[^1];

@@ -16,7 +16,7 @@ public sealed class SilentServerTests
                 CancellationToken.None);
         await using var connection = Assert.IsType<NetworkStream>(stream);
         Assert.Equal(OperatingSystem.IsLinux() ? TimeSpan.FromSeconds(4) : TimeSpan.Zero,
-            SilenceLimit.Of(connection.Socket));
+            TcpLivenessTimeout.Of(connection.Socket));
         Assert.Equal(1,
             Convert.ToInt32(connection.Socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive),
                 System.Globalization.CultureInfo.InvariantCulture));

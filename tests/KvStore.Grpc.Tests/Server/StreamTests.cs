@@ -75,7 +75,7 @@ public sealed class StreamTests(SingleNode node) : IClassFixture<SingleNode>
         // It would wait for ever for a stream that does not end with it.
         await using var server = new KvStoreServer(stopping.Options, NullLoggerFactory.Instance)
         {
-            CallersLeftMax = Timeout.InfiniteTimeSpan,
+            ClientDrainTimeout = Timeout.InfiniteTimeSpan,
         };
         await server.StartAsync(CancellationToken.None);
         await Patiently.UntilAsync(() => server.NotReadyReason is null, "the node is ready");

@@ -68,17 +68,17 @@ public sealed class LockHistoryTests : IDisposable
                 Seen(8, "v8", 40, 50)).Verdict);
     }
 
-    private static void Wrong(Judgement judgement, string reason)
+    private static void Wrong(HistoryCheckResult judgement, string reason)
     {
         Assert.Equal(Verdict.NotLinearizable, judgement.Verdict);
         Assert.Contains(reason, judgement.Text, StringComparison.Ordinal);
     }
 
-    private Judgement Lock(params Entry[] entries) => Judge(entries, LockHistory.Judge);
+    private HistoryCheckResult Lock(params Entry[] entries) => Judge(entries, LockHistory.Judge);
 
-    private Judgement Election(params Entry[] entries) => Judge(entries, ElectionHistory.Judge);
+    private HistoryCheckResult Election(params Entry[] entries) => Judge(entries, ElectionHistory.Judge);
 
-    private Judgement Judge(Entry[] entries, Func<string, CancellationToken, Judgement> judge)
+    private HistoryCheckResult Judge(Entry[] entries, Func<string, CancellationToken, HistoryCheckResult> judge)
     {
         using (var stream = File.Create(_file)) HistoryFile.Write(stream, entries);
         return judge(_file, CancellationToken.None);

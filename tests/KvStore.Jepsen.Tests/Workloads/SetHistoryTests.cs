@@ -102,7 +102,7 @@ public sealed class SetHistoryTests : IDisposable
             Outcome = Outcome.Completed,
         };
 
-    private Judgement Judge(IEnumerable<Entry> entries)
+    private HistoryCheckResult Judge(IEnumerable<Entry> entries)
     {
         using (var file = File.Create(_file)) HistoryFile.Write(file, entries);
         return SetHistory.Judge(_file, CancellationToken.None);

@@ -83,7 +83,7 @@ public sealed class WatchHistoryTests : IDisposable
             Outcome = Outcome.Completed,
         };
 
-    private Judgement Judge(Entry[] entries)
+    private HistoryCheckResult Judge(Entry[] entries)
     {
         using (var file = File.Create(_file)) HistoryFile.Write(file, entries);
         return WatchHistory.Judge(_file, CancellationToken.None);

@@ -7,7 +7,7 @@ using KvStore.Server.Configuration;
 using KvStore.Server.Grpc;
 using KvStore.Server.Metrics;
 using KvStore.Server.Routes;
-using KvStore.Server.Shares;
+using KvStore.Server.RateLimits;
 using KvStore.Server.Telemetry;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -26,7 +26,7 @@ internal sealed class NodeServer : ServiceBinderBase, IDisposable
     {
         var (options, ranges) = (new KvStoreServerOptions(), new RangeResolver(node));
         _router = new Router(node, clock, tls: null, static _ => false) { Timers = time };
-        _access = new NodeAccess(node, ranges, _router, options, clock, new FairShares(clock), audit: null, time);
+        _access = new NodeAccess(node, ranges, _router, options, clock, new UserRateLimiter(clock), audit: null, time);
         var api = new ClientApi(options, node, ranges, _router, _access, new OperationCounts(),
             new CallRecorder(new SlowCalls(NullLogger.Instance), clock), clock);
         var disk = new DiskSpace(static () => long.MaxValue, Reserve: 0);

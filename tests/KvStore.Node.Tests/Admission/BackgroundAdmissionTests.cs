@@ -85,7 +85,7 @@ public sealed class BackgroundAdmissionTests
     [Fact]
     public void A_stall_among_the_first_writes_of_a_node_does_not_become_the_usual_latency()
     {
-        var usual = new UsualLatency();
+        var usual = new BaselineLatency();
         foreach (var factor in (int[])[1000, 1, 1000]) usual.Add(factor * Usual);
         Assert.Equal(2 * Usual, usual.Value);
     }

@@ -8,7 +8,8 @@ internal static class SlowWrites
     public static void Report(VirtualCluster cluster)
     {
         foreach (var node in cluster.Nodes)
-            for (var write = 0; write < UsualLatency.BlockWrites; write++) Report(node, TimeSpan.FromMilliseconds(1));
+            for (var write = 0; write < BaselineLatency.BlockWrites; write++) Report(node,
+                TimeSpan.FromMilliseconds(1));
         cluster.RunFor(2 * BackgroundAdmission.Window);
         cluster.TurnEnded = (node, _) => Report(node, TimeSpan.FromHours(1));
     }

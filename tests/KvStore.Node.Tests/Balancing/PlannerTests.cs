@@ -41,7 +41,7 @@ public sealed class PlannerTests
         var groups = placement.Select((nodes, i) => new GroupDescriptor(new((ulong)i + 1),
             [.. nodes.Select(node => new ReplicaDescriptor(default, new((ulong)node), ReplicaKind.Voter))])).ToList();
 
-        var weights = GroupShares.WeightsOf(groups);
+        var weights = GroupSizeTargets.WeightsOf(groups);
 
         var held = Enumerable.Range(1, 5).Select(node => weights.Where((_, i) => placement[i].Contains(node)).Sum());
         // Equal groups would give 4 / 3.6.

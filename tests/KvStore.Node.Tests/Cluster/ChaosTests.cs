@@ -97,7 +97,7 @@ public class ChaosTests
     /// </summary>
     private sealed class Client(VirtualCluster cluster, string key)
     {
-        private static readonly TimeSpan Patience = TimeSpan.FromSeconds(6);
+        private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(6);
 
         public async Task RunAsync()
         {
@@ -120,7 +120,7 @@ public class ChaosTests
                     var opened = new TaskCompletionSource<LogIndex>();
                     leader.Node.Writes.OpenSession(range.Group, cluster.SoonEnough,
                         (index, error) => opened.TrySetResult(error is null ? index : LogIndex.None));
-                    if (await Task.WhenAny(opened.Task, cluster.DelayAsync(Patience)) == opened.Task
+                    if (await Task.WhenAny(opened.Task, cluster.DelayAsync(TimeLimit)) == opened.Task
                         && opened.Task.Result != LogIndex.None)
                         return opened.Task.Result;
                 }
@@ -134,7 +134,7 @@ public class ChaosTests
             var batch =
                 TestBatch.Of(range, cluster.SoonEnough, (session, range.Group), TestBatch.Increment(key, sequence));
             leader.Node.Writes.Propose(batch);
-            if (await Task.WhenAny(batch.Done, cluster.DelayAsync(Patience)) != batch.Done
+            if (await Task.WhenAny(batch.Done, cluster.DelayAsync(TimeLimit)) != batch.Done
                 || !batch.Done.IsCompletedSuccessfully)
                 return false;
             Assert.Equal((long)sequence, batch.Done.Result[0].Number);
@@ -151,7 +151,7 @@ public class ChaosTests
                 new GetQuery(new RangeRoute(range.Id, range.Epoch), System.Text.Encoding.UTF8.GetBytes(key),
                     consistency, default, null);
             var read = ReadAsync(node, query);
-            if (await Task.WhenAny(read, cluster.DelayAsync(Patience)) == read && read.IsCompletedSuccessfully)
+            if (await Task.WhenAny(read, cluster.DelayAsync(TimeLimit)) == read && read.IsCompletedSuccessfully)
                 Assert.Equal($"{expected}", System.Text.Encoding.UTF8.GetString(read.Result.Value!.Value.Value.Span));
         }
 

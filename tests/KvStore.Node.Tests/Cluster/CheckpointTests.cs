@@ -116,15 +116,15 @@ public class CheckpointTests
         var follower = cluster.Nodes.First(node => node != cluster.WaitForLeaderOf(group));
         follower.Crash();
         Fill(cluster, 300, 4000, "one");
-        var (lost, damaged) = (0, 0);
+        var (lost, corrupt) = (0, 0);
         cluster.Network.Filter = (_, _, frame) =>
         {
             if (frame.Chunks.Count + frame.Acknowledgements.Count == 0) return true;
             if (lost == 0 || cluster.Random.Chance(20)) return ++lost < 0;
             if (frame.Chunks.Count > 0 && frame.Chunks[0].Records.Count > 0
-                && (damaged == 0 || cluster.Random.Chance(20)))
+                && (corrupt == 0 || cluster.Random.Chance(20)))
             {
-                damaged++;
+                corrupt++;
                 frame.Chunks[0].Records[0].Revision ^= 1;
             }
             return true;
@@ -132,7 +132,7 @@ public class CheckpointTests
         follower.Start();
         cluster.WaitUntilReady();
         cluster.WaitUntilConverged(group);
-        Assert.True(lost > 0 && damaged > 0);
+        Assert.True(lost > 0 && corrupt > 0);
         for (var i = 0; i < 300;
              i++)
             Assert.StartsWith("one", cluster.Get($"a{i}", ReadConsistency.Stale, follower), StringComparison.Ordinal);

@@ -67,7 +67,8 @@ public sealed class CopyTests
         cluster.Configure = options => options with
         {
             Token = "trial", SeparateFromCluster = Convert.ToHexStringLower(map.ClusterId.Span),
-            Founders = [.. map.Nodes.Select(each => new Founder(each.Id, $"copy:710{each.Id}", $"copy:720{each.Id}"))],
+            Founders = [.. map.Nodes.Select(each =>
+                new InitialNode(each.Id, $"copy:710{each.Id}", $"copy:720{each.Id}"))],
         };
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();

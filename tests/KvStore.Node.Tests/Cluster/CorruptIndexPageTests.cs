@@ -45,7 +45,7 @@ public sealed class CorruptIndexPageTests : IDisposable
             _cluster.RunFor(TimeSpan.FromMilliseconds(50));
         }
 
-        Assert.IsType<RecordDamagedException>(Machine.Node.Failure);
+        Assert.IsType<RecordCorruptException>(Machine.Node.Failure);
         Machine.Kill();
         AssertStartsWithAllKeys();
     }

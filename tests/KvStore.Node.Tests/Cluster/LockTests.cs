@@ -116,7 +116,7 @@ public sealed class LockTests : IDisposable
         var lease = Grant(TimeSpan.FromMinutes(10));
         var waiting = Claim(lease);
         _cluster.RunUntil(() => Describe().WaitingCount == 1, TimeSpan.FromSeconds(5));
-        Assert.Equal(new LockAnswer(LockOutcome.Waiting), _cluster.Run(Claim(lease, LockPatience.OnlyIfFree)));
+        Assert.Equal(new LockClaimResult(LockOutcome.Waiting), _cluster.Run(Claim(lease, LockWaitMode.OnlyIfFree)));
         Assert.False(waiting.IsCompleted);
         Release(token);
         Assert.Equal(LockOutcome.Held, _cluster.Run(waiting).Outcome);
@@ -188,9 +188,9 @@ public sealed class LockTests : IDisposable
         return answer.Token;
     }
 
-    private Task<LockAnswer> Claim(LeaseId lease, LockPatience patience = LockPatience.Queue) =>
-        Answer<LockAnswer>(
-            done => Anyone.Node.Locks.Acquire(new LockAcquisition(Lock, lease) { Patience = patience },
+    private Task<LockClaimResult> Claim(LeaseId lease, LockWaitMode timeLimit = LockWaitMode.Queue) =>
+        Answer<LockClaimResult>(
+            done => Anyone.Node.Locks.Acquire(new LockAcquisition(Lock, lease) { TimeLimit = timeLimit },
                 _cluster.SoonEnough, done));
 
     private bool Release(ulong token) =>

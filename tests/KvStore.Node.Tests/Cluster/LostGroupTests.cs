@@ -102,10 +102,10 @@ public sealed class LostGroupTests : IDisposable
     }
 
     /// <summary>Crashes the group's nodes, and recovers the other groups that have lost their quorum.</summary>
-    private (VirtualNode Survivor, RecoveryMark Mark) LoseGroup()
+    private (VirtualNode Survivor, QuorumRecovery Mark) LoseGroup()
     {
         var map = World.Map;
-        var mark = new RecoveryMark([.. map.Find(_group)!.Replicas.Select(replica => replica.Node)],
+        var mark = new QuorumRecovery([.. map.Find(_group)!.Replicas.Select(replica => replica.Node)],
             World.WallClock.ToUnixTimeMilliseconds());
         foreach (var node in mark.LostNodes) World.MachineOf(node).Crash();
         World.RunFor(TimeSpan.FromSeconds(3));

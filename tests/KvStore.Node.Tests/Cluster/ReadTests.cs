@@ -108,7 +108,7 @@ public class ReadTests
         Assert.Null(cluster.StatusOf(leader, group).StoppedReason);
         Assert.Equal(NodeErrorCode.Unavailable,
             Assert.Throws<NodeException>(
-                () => Read(new RecordDamagedException("a record is not what was written"))).Error.Code);
+                () => Read(new RecordCorruptException("a record is not what was written"))).Error.Code);
         cluster.RunUntil(() => cluster.StatusOf(leader, group).StoppedReason is not null, TimeSpan.FromSeconds(5));
         Assert.Contains("a record is not what was written", cluster.StatusOf(leader, group).StoppedReason,
             StringComparison.Ordinal);

@@ -52,8 +52,8 @@ public class ReseedTests
         var (old, free) = (replicas[2], cluster.Nodes.Single(each => replicas.All(held => held.Node != each.Id)));
         var node = cluster.MachineOf(old.Node);
         node.Kill();
-        Damage(node, Group);
-        if (losesMap) Damage(node, GroupId.Meta);
+        Corruption(node, Group);
+        if (losesMap) Corruption(node, GroupId.Meta);
         MemberTests.Change(cluster, MemberTests.MoveTo(old.Id, free.Id));
         WaitUntilWhole(cluster, without: old.Id);
         node.Start();
@@ -80,8 +80,8 @@ public class ReseedTests
         WaitUntilWhole(cluster, without: Reseed(cluster, Group, node));
         var old = cluster.StatusOf(node, Group).Replica;
         node.Kill();
-        Damage(node, Group);
-        Damage(node, Group, "REPLICA");
+        Corruption(node, Group);
+        Corruption(node, Group, "REPLICA");
         node.Start();
         WaitUntilWhole(cluster, without: old);
     }
@@ -109,7 +109,7 @@ public class ReseedTests
         return cluster;
     }
 
-    private static void Damage(VirtualNode node, GroupId group, string file = "CURRENT") =>
+    private static void Corruption(VirtualNode node, GroupId group, string file = "CURRENT") =>
         DurableFile.Write(node.Disk, $"/data/{node.Id}/groups/{group}", file, "damage"u8.ToArray());
 
     private static ReplicaId Reseed(VirtualCluster cluster, GroupId group, VirtualNode node)

@@ -76,7 +76,7 @@ public sealed class StaleSurvivorTests
         MemberTests.Change(cluster, MemberTests.MoveTo(moving.Id, survivor.Id));
         cluster.RunUntil(() => survivor.Node.Map!.Find(Group)!.Replicas.All(replica => replica.Id != moving.Id), Limit);
         List<NodeId> lost = [.. replicas.Where(replica => replica != moving).Select(replica => replica.Node)];
-        var recovery = new RecoveryMark(lost, cluster.WallClock.ToUnixTimeMilliseconds());
+        var recovery = new QuorumRecovery(lost, cluster.WallClock.ToUnixTimeMilliseconds());
         Assert.Equal("the group has a leader, or this replica is not a voter",
             cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
         foreach (var node in lost) cluster.MachineOf(node).Crash();
@@ -117,12 +117,12 @@ public sealed class StaleSurvivorTests
             return true;
         };
 
-    private static RecoveryMark LoseOtherReplicas(VirtualCluster cluster, ClusterMap map, VirtualNode survivor)
+    private static QuorumRecovery LoseOtherReplicas(VirtualCluster cluster, ClusterMap map, VirtualNode survivor)
     {
         List<NodeId> lost = [.. map.Find(Group)!.Replicas.Select(each => each.Node).Where(node => node != survivor.Id)];
         foreach (var node in lost) cluster.MachineOf(node).Crash();
         cluster.RunUntil(() => cluster.StatusOf(survivor, Group).Leader == NodeId.None, Limit);
         cluster.WaitForLeaderOf(GroupId.Meta);
-        return new RecoveryMark(lost, cluster.WallClock.ToUnixTimeMilliseconds());
+        return new QuorumRecovery(lost, cluster.WallClock.ToUnixTimeMilliseconds());
     }
 }

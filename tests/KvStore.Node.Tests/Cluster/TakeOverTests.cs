@@ -9,7 +9,7 @@ namespace KvStore.Node.Tests.Cluster;
 public class TakeOverTests
 {
     private static readonly TimeSpan Enough = TimeSpan.FromSeconds(30);
-    private static readonly RecoveryMark Lost = new([new(2), new(3)], UnixTimeMilliseconds: 1_800_000_000_000);
+    private static readonly QuorumRecovery Lost = new([new(2), new(3)], UnixTimeMilliseconds: 1_800_000_000_000);
 
     [Fact]
     public void One_of_three_nodes_goes_on_with_all_that_it_holds()

@@ -23,13 +23,13 @@ public class UnreadableStoreTests
         cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();
-        var (damaged, other) = (cluster.RangeOf("apple").Group,
+        var (corrupt, other) = (cluster.RangeOf("apple").Group,
             cluster.Map.Groups.Select(group => group.Id).First(
                 id => id != cluster.RangeOf("apple").Group && id != GroupId.Meta));
-        stores.Broken[0] = $"/{damaged}/";
+        stores.Broken[0] = $"/{corrupt}/";
         for (var i = 0; i < 20; i++) cluster.PutUntilAcknowledged("apple", new string('x', 1000));
-        cluster.RunUntil(() => cluster.StatusOf(victim, damaged).StoppedReason is not null, TimeSpan.FromSeconds(10));
-        Assert.Equal(What, cluster.StatusOf(victim, damaged).StoppedReason);
+        cluster.RunUntil(() => cluster.StatusOf(victim, corrupt).StoppedReason is not null, TimeSpan.FromSeconds(10));
+        Assert.Equal(What, cluster.StatusOf(victim, corrupt).StoppedReason);
         Assert.Null(victim.Node.Failure);
         cluster.PutUntilAcknowledged("apple", "green");
         cluster.RunFor(TimeSpan.FromSeconds(2));
@@ -96,27 +96,27 @@ public class UnreadableStoreTests
         cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();
-        var damaged = cluster.RangeOf("apple").Group;
-        stores.Broken[0] = $"/{damaged}/";
+        var corrupt = cluster.RangeOf("apple").Group;
+        stores.Broken[0] = $"/{corrupt}/";
         for (var i = 0; i < 20; i++) cluster.PutUntilAcknowledged("apple", new string('x', 1000));
-        cluster.RunUntil(() => cluster.StatusOf(victim, damaged).StoppedReason is not null, TimeSpan.FromSeconds(10));
+        cluster.RunUntil(() => cluster.StatusOf(victim, corrupt).StoppedReason is not null, TimeSpan.FromSeconds(10));
         if (restarts)
         {
             victim.RecordStores = inner => stores with { Inner = inner, FailsToOpen = true };
             victim.Crash();
             victim.Start();
-            Assert.NotNull(cluster.StatusOf(victim, damaged).StoppedReason);
+            Assert.NotNull(cluster.StatusOf(victim, corrupt).StoppedReason);
         }
         stores.Broken[0] = null;
         cluster.Network.Filter = null;
         cluster.RunFor(TimeSpan.FromSeconds(1));
-        var before = cluster.Map.Find(damaged)!.Replicas.Single(replica => replica.Node == victim.Id);
+        var before = cluster.Map.Find(corrupt)!.Replicas.Single(replica => replica.Node == victim.Id);
         MemberTests.Change(cluster, new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.ChangingMap });
-        cluster.RunUntil(() => cluster.Map.Find(damaged) is { Wanted.Count: 0 } group && group.Replicas.Count == 3
+        cluster.RunUntil(() => cluster.Map.Find(corrupt) is { Wanted.Count: 0 } group && group.Replicas.Count == 3
             && group.Replicas.All(replica => replica.Id != before.Id), TimeSpan.FromSeconds(30),
             () => string.Join("; ", victim.Node.Status().Replicas));
         cluster.WaitUntilReady();
-        cluster.WaitUntilConverged(damaged);
+        cluster.WaitUntilConverged(corrupt);
     }
 
     /// <summary>It is never applied again, and what the others write must not fill the disk beside it.</summary>
@@ -137,18 +137,18 @@ public class UnreadableStoreTests
         cluster.Network.Filter = EarlierReleases.SayNothingOfVersions;
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();
-        var damaged = cluster.RangeOf("apple").Group;
-        var other = new[] { "horse", "pear", "zebra" }.First(key => cluster.RangeOf(key).Group != damaged);
-        stores.Broken[0] = $"/{damaged}/";
+        var corrupt = cluster.RangeOf("apple").Group;
+        var other = new[] { "horse", "pear", "zebra" }.First(key => cluster.RangeOf(key).Group != corrupt);
+        stores.Broken[0] = $"/{corrupt}/";
         for (var i = 0; i < 20; i++) cluster.PutUntilAcknowledged("apple", new string('x', 1000));
-        cluster.RunUntil(() => cluster.StatusOf(victim, damaged).StoppedReason is not null, TimeSpan.FromSeconds(10));
+        cluster.RunUntil(() => cluster.StatusOf(victim, corrupt).StoppedReason is not null, TimeSpan.FromSeconds(10));
         for (var i = 0; i < 200; i++) cluster.PutUntilAcknowledged(other, new string('x', 20_000));
         cluster.RunFor(TimeSpan.FromSeconds(5));
         Assert.InRange(victim.Node.Status().WalBytes, 1, TargetBytes);
         victim.Crash();
         victim.Start();
         cluster.RunFor(TimeSpan.FromSeconds(5));
-        Assert.NotNull(cluster.StatusOf(victim, damaged).StoppedReason);
+        Assert.NotNull(cluster.StatusOf(victim, corrupt).StoppedReason);
         cluster.WaitUntilConverged(cluster.RangeOf(other).Group);
     }
 
@@ -173,7 +173,7 @@ public class UnreadableStoreTests
         public long LogBytes => IsBroken ? 1L << 40 : inner.LogBytes;
         public void ScanRecovered(RecordScan onRecord)
         {
-            if (IsBroken && stores.FailsToOpen) throw new RecordDamagedException(What);
+            if (IsBroken && stores.FailsToOpen) throw new RecordCorruptException(What);
             inner.ScanRecovered(onRecord);
         }
 
@@ -188,16 +188,16 @@ public class UnreadableStoreTests
         public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)
         {
             if (!IsBroken || stores.FailsWhileReclaiming) return inner.BeginCheckpoint(state, completed);
-            completed(new RecordDamagedException(What));
+            completed(new RecordCorruptException(What));
             return true;
         }
 
         public long OldestFileEnd => inner.OldestFileEnd;
 
         public long? ReclaimOldestFile(IsLive isLive) =>
-            IsBroken ? throw new RecordDamagedException(What) : inner.ReclaimOldestFile(isLive);
+            IsBroken ? throw new RecordCorruptException(What) : inner.ReclaimOldestFile(isLive);
 
         public bool Reclaim(long until, long liveBytes, IsLive isLive) =>
-            IsBroken ? throw new RecordDamagedException(What) : inner.Reclaim(until, liveBytes, isLive);
+            IsBroken ? throw new RecordCorruptException(What) : inner.Reclaim(until, liveBytes, isLive);
     }
 }

@@ -86,7 +86,7 @@ public sealed class KeyExpiryTests
         foreach (var node in cluster.Nodes.Skip(1)) node.Crash();
         cluster.RunUntil(() => survivor.Node.Status().Replicas.All(replica => replica.Leader == NodeId.None),
             TimeSpan.FromSeconds(10));
-        var lost = new RecoveryMark([new(2), new(3)], UnixTimeMilliseconds: 1_800_000_000_000);
+        var lost = new QuorumRecovery([new(2), new(3)], UnixTimeMilliseconds: 1_800_000_000_000);
         foreach (var each in cluster.Map.Groups.ToList())
             Assert.Null(cluster.Run(survivor.Node.TakeOverAsync(each.Id, lost)));
         Assert.InRange(ExpiryOf(cluster) - written, TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(32));
@@ -98,13 +98,13 @@ public sealed class KeyExpiryTests
         using var cluster = VirtualCluster.Started(seed: 6);
         var range = cluster.RangeOf(Key);
         var leader = cluster.WaitForLeaderOf(range.Group);
-        const int Keys = 10 * ExpiryDuties.BatchKeys;
+        const int Keys = 10 * ExpiryTasks.BatchKeys;
         cluster.Run(cluster.Propose(leader, range, [.. Enumerable.Range(0, Keys).Select(i => PutOf($"a/{i}", 1))]));
         var store = leader.Node.Reads.Applied(range.Group).Find(range.Id)!.Store;
         cluster.RunUntil(() => store.Keys < Keys, TimeSpan.FromSeconds(2));
-        Assert.Equal(Keys - ExpiryDuties.BatchKeys, store.Keys);
+        Assert.Equal(Keys - ExpiryTasks.BatchKeys, store.Keys);
         cluster.Put(Key, "written meanwhile");
-        Assert.InRange(store.Keys, Keys - 3 * ExpiryDuties.BatchKeys, Keys);
+        Assert.InRange(store.Keys, Keys - 3 * ExpiryTasks.BatchKeys, Keys);
         cluster.RunUntil(() => store.Keys == 1, TimeSpan.FromSeconds(1));
     }
 

@@ -79,7 +79,7 @@ public sealed class HandOffCopiesTests
         foreach (var node in world.Nodes.Take(2)) node.Crash();
         world.RunUntil(() => survivor.Node.Status().Replicas.All(replica => replica.Leader == NodeId.None),
             MovingCluster.Enough);
-        var mark = new RecoveryMark([new(1), new(2)], UnixTimeMilliseconds: 1_800_000_000_000);
+        var mark = new QuorumRecovery([new(1), new(2)], UnixTimeMilliseconds: 1_800_000_000_000);
         foreach (var replica in survivor.Node.Status().Replicas)
             Assert.Null(world.Run(survivor.Node.TakeOverAsync(replica.Group, mark)));
 

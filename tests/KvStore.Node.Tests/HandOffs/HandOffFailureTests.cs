@@ -83,7 +83,7 @@ public sealed class HandOffFailureTests
         foreach (var node in world.Nodes.Take(2)) node.Crash();
         world.RunUntil(() => survivor.Node.Status().Replicas.All(replica => replica.Leader == NodeId.None),
             MovingCluster.Enough);
-        var mark = new RecoveryMark([new(1), new(2)], UnixTimeMilliseconds: 1_800_000_000_000);
+        var mark = new QuorumRecovery([new(1), new(2)], UnixTimeMilliseconds: 1_800_000_000_000);
         foreach (var replica in survivor.Node.Status().Replicas)
             Assert.Null(world.Run(survivor.Node.TakeOverAsync(replica.Group, mark)));
         world.RunUntil(() => world.RangeOf("d").Id == handOff.Moved.Id && world.RangeOf("d").Group == target,
@@ -106,7 +106,7 @@ public sealed class HandOffFailureTests
         foreach (var node in world.Nodes.Take(2)) node.Crash();
         world.RunUntil(() => survivor.Node.Status().Replicas.All(replica => replica.Leader == NodeId.None),
             MovingCluster.Enough);
-        var mark = new RecoveryMark([new(1), new(2)], UnixTimeMilliseconds: 1_800_000_000_000);
+        var mark = new QuorumRecovery([new(1), new(2)], UnixTimeMilliseconds: 1_800_000_000_000);
         foreach (var group in (GroupId[])[GroupId.Meta, handOff.TargetGroup, handOff.SourceGroup])
             Assert.Null(world.Run(survivor.Node.TakeOverAsync(group, mark)));
 

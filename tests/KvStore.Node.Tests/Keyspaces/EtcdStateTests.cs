@@ -48,7 +48,7 @@ public sealed class EtcdStateTests : IDisposable
         _cluster.Restart();
         AssertKept();
 
-        var (survivor, mark) = (World.Nodes[0].Node, new RecoveryMark([new(2), new(3)], 1_800_000_000_000));
+        var (survivor, mark) = (World.Nodes[0].Node, new QuorumRecovery([new(2), new(3)], 1_800_000_000_000));
         foreach (var node in World.Nodes.Skip(1)) node.Crash();
         World.RunUntil(() => survivor.Status().Replicas.All(replica => replica.Leader == NodeId.None), Enough);
         foreach (var replica in survivor.Status().Replicas)

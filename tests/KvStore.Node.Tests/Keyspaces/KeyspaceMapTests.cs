@@ -7,7 +7,7 @@ namespace KvStore.Node.Tests.Keyspaces;
 public sealed class KeyspaceMapTests
 {
     private ClusterMap _map = ClusterMapRecords
-        .TryBuild(FirstMap.Build(new Founding("token", [new(new(1), "host:1", "host:2", "")], 4, 1)))!
+        .TryBuild(InitialClusterMap.Build(new BootstrapSettings("token", [new(new(1), "host:1", "host:2", "")], 4, 1)))!
         .Next(clusterVersion: ClusterVersions.MovingRanges);
 
     [Fact]

@@ -8,7 +8,7 @@ namespace KvStore.Node.Tests.Locks;
 
 public sealed class FenceTableTests
 {
-    private readonly FenceTable _table = new(new EffectHash(0));
+    private readonly FenceTable _table = new(new StateHasher(0));
 
     private static LogIndex At(ulong index) => new(index);
 
@@ -75,7 +75,7 @@ public sealed class FenceTableTests
         for (var i = 0; i < FenceTable.RemovalsMax; i++) _table.Remove($"b{i}", 7, At(4 + (ulong)i));
         var state = new GroupState();
         _table.Capture(state);
-        var restored = new FenceTable(new EffectHash(0));
+        var restored = new FenceTable(new StateHasher(0));
         restored.Restore(GroupState.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(state)));
         var again = new GroupState();
         restored.Capture(again);

@@ -25,10 +25,10 @@ internal sealed class FencingModel
     private LockTable _home = NewHome();
     private readonly Dictionary<ulong, FenceTable> _groups = new()
     {
-        [1] = new FenceTable(new EffectHash(0)), [2] = new FenceTable(new EffectHash(0)),
+        [1] = new FenceTable(new StateHasher(0)), [2] = new FenceTable(new StateHasher(0)),
     };
 
-    private static LockTable NewHome() => new(new EffectHash(0), _ => true);
+    private static LockTable NewHome() => new(new StateHasher(0), _ => true);
 
     private LogIndex Next(ulong group) => new(++_indexes[group]);
 

@@ -8,7 +8,7 @@ namespace KvStore.Node.Tests.Placement;
 
 public sealed class ClusterMapTests
 {
-    private readonly ClusterMap _map = FirstMapTests.Map(FirstMapTests.Options(3));
+    private readonly ClusterMap _map = InitialClusterMapTests.Map(InitialClusterMapTests.Options(3));
 
     [Theory]
     [InlineData("", 1)]
@@ -51,11 +51,11 @@ public sealed class ClusterMapTests
 
     [Theory]
     [MemberData(nameof(Contradictions))]
-    public void A_map_that_contradicts_itself_is_refused(string what, Action<InitializeCluster> damage)
+    public void A_map_that_contradicts_itself_is_refused(string what, Action<InitializeCluster> corruption)
     {
-        var command = FirstMap.Build(FirstMapTests.Options(3).Founding);
+        var command = InitialClusterMap.Build(InitialClusterMapTests.Options(3).Founding);
         Assert.NotNull(ClusterMapRecords.TryBuild(command));
-        damage(command);
+        corruption(command);
         Assert.True(ClusterMapRecords.TryBuild(command) is null, what);
     }
 

@@ -116,7 +116,7 @@ public sealed class BudgetTests : IDisposable
         var (sink, route) = (new FirstEvent(), HandOffs.MovingCluster.RouteOf(_cluster.RangeOf("a")));
         var query = new WatchQuery(route, "a"u8.ToArray(), "a\0"u8.ToArray(), From: null);
         var watch = await _cluster.Far.Node.Watches.OpenAsync(query, sink, CancellationToken.None);
-        sink.HasNews(watch);
+        sink.OnBatchAvailable(watch);
         await _cluster.PutAsync("a");
         var time = await _cluster.TimeAsync(() => sink.Arrived);
         watch.Cancel();
@@ -144,8 +144,9 @@ public sealed class BudgetTests : IDisposable
         return new LeaseId((ulong)granted.Number);
     }
 
-    private Task<LockAnswer> ClaimAsync(LeaseId lease) =>
-        AnswerAsync<LockAnswer>(done => Leader.Locks.Acquire(new LockAcquisition(Lock, lease), World.SoonEnough, done));
+    private Task<LockClaimResult> ClaimAsync(LeaseId lease) =>
+        AnswerAsync<LockClaimResult>(done =>
+            Leader.Locks.Acquire(new LockAcquisition(Lock, lease), World.SoonEnough, done));
 
     private Task<bool> ReleaseAsync(ulong token) =>
         AnswerAsync<bool>(done => Leader.Locks.Release(Lock, token, World.SoonEnough, done));
@@ -167,7 +168,7 @@ public sealed class BudgetTests : IDisposable
 
         public Task Arrived => _arrived.Task;
 
-        public void HasNews(Watch watch)
+        public void OnBatchAvailable(Watch watch)
         {
             while (watch.TryTake(out var batch))
                 if (batch.Kind == WatchBatchKind.Events) _arrived.TrySetResult();

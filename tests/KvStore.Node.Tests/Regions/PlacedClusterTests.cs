@@ -91,7 +91,8 @@ public sealed class PlacedClusterTests
         world.Nodes[2].Kill();
         world.RunFor(TimeSpan.FromSeconds(3));
         world.Run(preferred.Node.Reads.InspectAsync(group, ReadConsistency.Stale, static (_, replica) => replica,
-            default).AsTask()).ReportDamage(new RecordDamagedException("a record is corrupt") { IsConfined = true });
+            default).AsTask())
+            .ReportCorruption(new RecordCorruptException("a record is corrupt") { IsConfined = true });
         world.RunUntil(() => world.LeaderOf(group) == world.Nodes[1], Enough);
         var term = preferred.Node.TermOf(group);
         world.RunFor(TimeSpan.FromSeconds(12));

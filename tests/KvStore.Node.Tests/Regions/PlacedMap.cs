@@ -15,8 +15,9 @@ internal sealed class PlacedMap
     public PlacedMap(string regions, int groups = 4)
     {
         var founders = regions.Split(' ').Select((region, i) =>
-            new Founder(new NodeId((ulong)i + 1), $"n{i}:1", $"n{i}:2", $"z{i + 1}") { Region = region });
-        Map = ClusterMapRecords.TryBuild(FirstMap.Build(new Founding("token", [.. founders], groups, 3)))!
+            new InitialNode(new NodeId((ulong)i + 1), $"n{i}:1", $"n{i}:2", $"z{i + 1}") { Region = region });
+        Map = ClusterMapRecords.TryBuild(
+            InitialClusterMap.Build(new BootstrapSettings("token", [.. founders], groups, 3)))!
             .Next(ClusterVersions.Newest, replicasPerGroup: 3);
         Settle();
     }
@@ -56,8 +57,8 @@ internal sealed class PlacedMap
     public void Settle()
     {
         var limit = TimeSpan.FromSeconds(1);
-        var silence = new NodeSilence(node => Dead.Contains(node.Value) ? limit : TimeSpan.Zero, limit, limit, limit);
-        for (var step = 0; (NextChange.Of(Map, silence) ?? NextHandOff()) is { } change; step++)
+        var silence = new NodeLiveness(node => Dead.Contains(node.Value) ? limit : TimeSpan.Zero, limit, limit, limit);
+        for (var step = 0; (MapChangePlanner.Of(Map, silence) ?? NextHandOff()) is { } change; step++)
         {
             Assert.True(step < StepsMax, $"the layout does not settle: {change}");
             Apply(change);

@@ -180,7 +180,7 @@ public sealed class PolicyLayoutTests
         Assert.Null(cluster.Place(Policy("eu", Zone)));
         Assert.Null(cluster.Request(new() { SetBalancing = (uint)BalancingMode.On }));
         var pool = cluster.Map.Groups.Where(group => !group.Placement.IsNone).ToList();
-        Assert.Equal(6 * NewGroups.ReplicasPerNode / 3, pool.Count);
+        Assert.Equal(6 * NewGroupPlanner.ReplicasPerNode / 3, pool.Count);
         Assert.All(pool, group => Assert.Equal("eu eu eu", cluster.LayoutOf(group.Id)));
     }
 

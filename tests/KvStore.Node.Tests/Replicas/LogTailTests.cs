@@ -11,9 +11,9 @@ public class LogTailTests
         FollowerLagBytesMax = 4000,
     };
 
-    private static LogTail Filled(int entries)
+    private static LogRetention Filled(int entries)
     {
-        var tail = new LogTail(Options, new NodeBudgets(Options), LogIndex.None);
+        var tail = new LogRetention(Options, new NodeBudgets(Options), LogIndex.None);
         for (var i = 1; i <= entries;
              i++)
             tail.Appended([new Entry(new Term(1), new LogIndex((ulong)i), EntryKind.Normal, new byte[68])]);

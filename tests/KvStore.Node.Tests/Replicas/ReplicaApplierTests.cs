@@ -32,7 +32,7 @@ public sealed class ReplicaApplierTests : IDisposable
             {
                 Time = null!, MapApplied = null!, LockWaits = new(), Admission = new(),
                 Checkpointed = (_, _, _, outcome) => _checkpoints.Add(outcome),
-                LongApply = new LongApplyPool(new IdleHost(), failure),
+                LongApply = new SlowApplyPool(new IdleHost(), failure),
                 Budgets = new NodeBudgets(options),
             });
     }

@@ -12,7 +12,8 @@ public class ChunkChecksumTests
         StreamId = 1, Number = 2, Term = 3, State = new GroupState { GroupId = 4, AppliedIndex = 5 },
         Records =
         {
-            new SnapshotRecord { Stay = 6, Revision = 7, Sub = 8, Record = ByteString.CopyFromUtf8("record bytes") },
+            new SnapshotRecord { Incarnation = 6, Revision = 7, Sub = 8,
+                Record = ByteString.CopyFromUtf8("record bytes") },
         },
     };
 
@@ -27,7 +28,7 @@ public class ChunkChecksumTests
         Action<SnapshotChunk>[] changes =
         [
             chunk => chunk.StreamId++, chunk => chunk.Number++, chunk => chunk.Term++, chunk => chunk.Done = true,
-            chunk => chunk.State.AppliedIndex++, chunk => chunk.State = null, chunk => chunk.Records[0].Stay++,
+            chunk => chunk.State.AppliedIndex++, chunk => chunk.State = null, chunk => chunk.Records[0].Incarnation++,
             chunk => chunk.Records[0].Revision++, chunk => chunk.Records[0].Sub++,
             chunk => chunk.Records[0].Record = ByteString.CopyFromUtf8("record byteS"), chunk => chunk.Records.Clear(),
         ];

@@ -13,7 +13,7 @@ public class ChangedNodesTests
     [Fact]
     public void Founders_and_token_play_no_part()
     {
-        List<Founder> founders = [.. Enumerable.Range(1, 3).Select(i => Founder(i, "configured"))];
+        List<InitialNode> founders = [.. Enumerable.Range(1, 3).Select(i => Founder(i, "configured"))];
         var options =
             new NodeOptions
             {
@@ -29,12 +29,12 @@ public class ChangedNodesTests
         var meta = new RecoveredReplica(GroupId.Meta, null, state, WalGroupRecovery.Empty(GroupId.Meta, null!), null);
         var identity = new NodeIdentity(map.ClusterId, options.Id, new byte[NodeIdentity.IncarnationBytes]);
 
-        var reconciled = FirstStart.Reconcile(options, identity, [meta], NullLogger.Instance);
+        var reconciled = BootstrapSettingsCheck.Reconcile(options, identity, [meta], NullLogger.Instance);
 
         Assert.Equal(1, reconciled.DataGroups);
     }
 
-    private static Founder Founder(int id, string host) =>
+    private static InitialNode Founder(int id, string host) =>
         new(new NodeId((ulong)id), $"{host}:710{id}", $"{host}:720{id}");
 
     private static GroupDescriptor Group(ulong id) =>

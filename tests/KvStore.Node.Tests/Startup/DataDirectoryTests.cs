@@ -12,7 +12,7 @@ public class DataDirectoryTests
     private static readonly NodeOptions Options = new()
     {
         Id = new NodeId(1), DataDirectory = "/data", Token = "t",
-        Founders = [new Founder(new NodeId(1), "a:1", "a:2"), new Founder(new NodeId(2), "b:1", "b:2")],
+        Founders = [new InitialNode(new NodeId(1), "a:1", "a:2"), new InitialNode(new NodeId(2), "b:1", "b:2")],
     };
 
     [Fact]

@@ -30,7 +30,7 @@ public sealed class CommandValidatorTests
         Assert.Null(CommandValidator.Check(batch.ToByteArray(), CommandLimits.Default, out var validated));
         Assert.Equal((new RangeRoute(new RangeId(3), 2), new SessionId(new GroupId(4), 17), 3),
             (validated.Route, validated.Session, validated.Count));
-        Assert.False(validated.OnlyStore);
+        Assert.False(validated.HasOnlyBlindWrites);
     }
 
     [Fact]
@@ -41,7 +41,7 @@ public sealed class CommandValidatorTests
         byte[] batch = [0x2A, (byte)operation.Length, .. operation, 0x30, 5];
         Assert.Null(CommandValidator.Check(batch, CommandLimits.Default, out var validated));
         Assert.Equal(1, validated.Count);
-        Assert.True(validated.OnlyStore);
+        Assert.True(validated.HasOnlyBlindWrites);
     }
 
     [Theory]

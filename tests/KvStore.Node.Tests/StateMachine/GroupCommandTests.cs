@@ -25,7 +25,7 @@ public sealed class GroupCommandTests : IDisposable
         Assert.Null(_group.Machine.Owned.Find(new RangeId(RangeNumber)));
         Assert.Equal([Changed], _group.Apply(CreateRange()));
         var owned = _group.Machine.Owned.Find(new RangeId(RangeNumber))!;
-        Assert.Equal(new Stay(_group.Machine.Applied.Value), owned.Store.Stay);
+        Assert.Equal(new RangeIncarnation(_group.Machine.Applied.Value), owned.Store.Incarnation);
         Assert.Equal((Epoch, new GroupId(1), KeyspaceId.Default),
             (owned.Descriptor.Epoch, owned.Descriptor.Group, owned.Descriptor.Keyspace));
     }
@@ -48,7 +48,7 @@ public sealed class GroupCommandTests : IDisposable
         Assert.Equal([Changed, Refused], _group.Apply(CreateRange(7, "a", "m"), CreateRange(8, "m", "z")));
         Assert.Equal([Changed], _group.Apply(CreateRange(8, "m", "z")));
         Assert.Equal([7UL, 8UL], _group.Machine.Owned.All.Select(r => r.Descriptor.Id.Value));
-        Assert.Equal(2, _group.Machine.Owned.All.Select(r => r.Store.Stay).Distinct().Count());
+        Assert.Equal(2, _group.Machine.Owned.All.Select(r => r.Store.Incarnation).Distinct().Count());
     }
 
     [Theory]
@@ -108,8 +108,8 @@ public sealed class GroupCommandTests : IDisposable
     public void The_first_map_wins()
     {
         using var meta = new GroupHarness(0);
-        var first = FirstMap.Build(FirstMapTests.Options(3).Founding);
-        var second = FirstMap.Build(FirstMapTests.Options(3).Founding with { DataGroups = 2 });
+        var first = InitialClusterMap.Build(InitialClusterMapTests.Options(3).Founding);
+        var second = InitialClusterMap.Build(InitialClusterMapTests.Options(3).Founding with { DataGroups = 2 });
         Assert.Null(meta.Machine.Map);
         Assert.Equal([Changed, Unchanged], meta.Apply(Initialize(first), Initialize(second)));
         var map = meta.Machine.Map!;
@@ -121,7 +121,7 @@ public sealed class GroupCommandTests : IDisposable
     [Fact]
     public void A_map_is_refused_outside_the_meta_group_and_when_it_contradicts_itself()
     {
-        var command = FirstMap.Build(FirstMapTests.Options(3).Founding);
+        var command = InitialClusterMap.Build(InitialClusterMapTests.Options(3).Founding);
         Assert.Equal([Refused], _group.Apply(Initialize(command)));
         using var meta = new GroupHarness(0);
         var broken = command.Clone();
@@ -136,7 +136,7 @@ public sealed class GroupCommandTests : IDisposable
     {
         Assert.Null(_group.Machine.Compared);
         _group.Apply(new GroupCommand { CompareHash = new CompareHash() }, CreateRange());
-        var point = new HashPoint(_group.Machine.Applied, _group.Machine.Hash);
+        var point = new HashAtIndex(_group.Machine.Applied, _group.Machine.Hash);
         Assert.Equal(point, _group.Machine.Compared);
         _group.Apply(Put("k", "1"));
         Assert.Equal(point, _group.Machine.Compared);

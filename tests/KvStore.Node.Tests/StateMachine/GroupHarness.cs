@@ -43,7 +43,7 @@ internal sealed class GroupHarness : IDisposable
     public Term Term { get; set; } = new(1);
     public IReadOnlyList<Entry> Log => _log;
     public GroupStore GroupStore => _store;
-    public RangeStore Store => _store.FindRange(Machine.Owned.Find(new RangeId(RangeNumber))!.Store.Stay)!;
+    public RangeStore Store => _store.FindRange(Machine.Owned.Find(new RangeId(RangeNumber))!.Store.Incarnation)!;
 
     /// <summary>
     /// A group whose range 7, [a, m) of the default keyspace at epoch 3, is there, and which has one session of 1000
@@ -173,7 +173,7 @@ internal sealed class GroupHarness : IDisposable
             using var snapshot = range.Snapshot(null, SnapshotHistory.All);
             chunk.Records.AddRange(snapshot.Records(Revision.Zero).Select(each => new SnapshotRecord
             {
-                Stay = each.Id.Stay.Value, Revision = each.Id.Revision.Value, Sub = each.Id.Sub,
+                Incarnation = each.Id.Incarnation.Value, Revision = each.Id.Revision.Value, Sub = each.Id.Sub,
                 Record = ByteString.CopyFrom(each.Record),
             }));
         }

@@ -80,10 +80,10 @@ public sealed class RecoveryTests
     public void A_range_without_a_record_comes_back()
     {
         using var group = GroupHarness.WithRange(out _);
-        var stay = group.Store.Stay;
+        var incarnation = group.Store.Incarnation;
         group.Checkpoint();
         group.CrashAndRecover();
-        Assert.Equal(stay, group.Store.Stay);
+        Assert.Equal(incarnation, group.Store.Incarnation);
         Assert.Equal(new CommandResult(CommandStatus.Ok, new Storage.Engine.Revision(1)),
             group.Apply(GroupHarness.Put("k", "v")));
     }

@@ -9,7 +9,7 @@ namespace KvStore.Node.Tests.StateMachine;
 public sealed class SessionTableTests
 {
     private static readonly GroupId Group = new(1);
-    private readonly EffectHash _hash = new(0);
+    private readonly StateHasher _hash = new(0);
     private readonly SessionTable _table;
 
     public SessionTableTests() => _table = new SessionTable(_hash);
@@ -80,7 +80,7 @@ public sealed class SessionTableTests
     public void Capture_and_restore_change_nothing_that_comes_after(int seed)
     {
         var random = new Random(seed);
-        var restoredHash = new EffectHash(0);
+        var restoredHash = new StateHasher(0);
         var restored = new SessionTable(restoredHash);
         ulong now = 0;
         for (ulong index = 1; index < 800; index++)

@@ -135,7 +135,7 @@ public class TransactionFailureTests
     private static List<string> Recover(TransactionCluster cluster)
     {
         var (world, survivor) = (cluster.World, cluster.World.Nodes[2].Node);
-        var lost = new RecoveryMark([new(1), new(2)], UnixTimeMilliseconds: 1_800_000_000_000);
+        var lost = new QuorumRecovery([new(1), new(2)], UnixTimeMilliseconds: 1_800_000_000_000);
         foreach (var node in world.Nodes.Take(2)) node.Crash();
         cluster.DropNothing();
         world.RunUntil(() => cluster.Replicas.All(replica => replica.Leader == NodeId.None), TransactionCluster.Enough);

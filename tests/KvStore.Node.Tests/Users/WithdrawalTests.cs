@@ -92,7 +92,7 @@ public sealed class WithdrawalTests
     }
 
     private static bool Allows(UserTable users, ulong revision) => users.IsEmpty
-        || users.RightsOf($"{revision}")?.May(KeyRights.Read, "default", KeyOf(revision).Span, null) == true;
+        || users.RightsOf($"{revision}")?.May(KeyPermissions.Read, "default", KeyOf(revision).Span, null) == true;
 
     private static ByteString KeyOf(ulong revision) => ByteString.CopyFromUtf8($"{revision:D6}");
 
@@ -102,7 +102,7 @@ public sealed class WithdrawalTests
         var next = node.Users.Last.State.Revision + 1;
         var permission = new PermissionRecord
         {
-            Keyspace = "default", Start = KeyOf(next), End = KeyOf(next + 1), Rights = (uint)KeyRights.Read,
+            Keyspace = "default", Start = KeyOf(next), End = KeyOf(next + 1), Rights = (uint)KeyPermissions.Read,
         };
         var change = new ChangeUsers
         {

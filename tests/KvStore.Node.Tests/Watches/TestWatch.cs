@@ -16,7 +16,7 @@ internal sealed class TestWatch(WatchQuery query) : IWatchSink
     public ulong Position { get; private set; }
     public bool IsCancelled { get; private set; }
 
-    public void HasNews(Watch watch)
+    public void OnBatchAvailable(Watch watch)
     {
         Assert.False(_hasNews, "one word of news is enough until nothing is left");
         _hasNews = true;

@@ -57,8 +57,9 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
     public void Every_method_has_a_rule()
     {
         Assert.Contains(Methods, method => method.Name == "Session");
-        Assert.All(Methods, method => Assert.NotEqual(Scope.Nobody, Rules.Of(method.ServiceName, method.Name).Scope));
-        Assert.Equal(Scope.Nobody, Rules.Of("kvstore.v1.Kv", "Unheard").Scope);
+        Assert.All(Methods, method =>
+            Assert.NotEqual(Scope.Nobody, MethodAccessRules.Of(method.ServiceName, method.Name).Scope));
+        Assert.Equal(Scope.Nobody, MethodAccessRules.Of("kvstore.v1.Kv", "Unheard").Scope);
     }
 
     [Fact]
@@ -98,7 +99,8 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
     public async Task A_user_of_other_keys_is_refused_also_when_speaking_as_a_node(string name, bool asNode) =>
         await ExpectAsync(await cluster.AddAsync(name, UserCluster.On("app/")),
             path => ForAllUsers.Concat(ForUsersWithKeys).Contains(path) ? default : ErrorCode.PermissionDenied,
-            asNode ? new Metadata { { "kvstore-forwarded", "1" }, { Callers.Header, "1,root,127.0.0.1,0" } } : null);
+            asNode ? new Metadata { { "kvstore-forwarded", "1" },
+                { CallerAuthenticator.Header, "1,root,127.0.0.1,0" } } : null);
 
     [Fact]
     public Task What_a_node_passes_on_has_not_the_nodes_rights() =>

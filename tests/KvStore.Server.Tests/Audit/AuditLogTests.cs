@@ -29,9 +29,9 @@ public sealed class AuditLogTests : IDisposable
     [InlineData("", "", "", false)]
     public void What_could_touch_a_prefix_is_audited(string prefixes, string key, string? end, bool isAudited)
     {
-        var demand = Get(Encoding.UTF8.GetBytes(key));
-        if (end is not null) demand = demand with { End = Encoding.UTF8.GetBytes(end) };
-        Assert.Equal(isAudited, new AuditedKeys(prefixes).Touches(demand));
+        var access = Get(Encoding.UTF8.GetBytes(key));
+        if (end is not null) access = access with { End = Encoding.UTF8.GetBytes(end) };
+        Assert.Equal(isAudited, new AuditedKeys(prefixes).Touches(access));
     }
 
     [Fact]
@@ -39,10 +39,11 @@ public sealed class AuditLogTests : IDisposable
     {
         File.WriteAllText(PathOf("data"), "{\"time");
         using var audit = Open(_directory);
-        var demand = new AccessRequest("get", Scope.Keys) { Keys = { Get([.. "\"\n"u8]), Get([255]), Get(new byte[9000]) } };
-        audit.Note(App, demand, null);
-        audit.Note(App with { IsForwarded = true }, demand, null);
-        audit.Note(App, demand, new NodeError(NodeErrorCode.Unavailable, "later"));
+        var access =
+            new AccessRequest("get", Scope.Keys) { Keys = { Get([.. "\"\n"u8]), Get([255]), Get(new byte[9000]) } };
+        audit.Note(App, access, null);
+        audit.Note(App with { IsForwarded = true }, access, null);
+        audit.Note(App, access, new NodeError(NodeErrorCode.Unavailable, "later"));
         var keys = JsonNode.Parse(Assert.Single(File.ReadLines(PathOf("data")).Skip(1)))!["keys"]!;
         Assert.Equal(("\"\n", "/w==", 9000),
             ((string)keys[0]!["key"]!, (string)keys[1]!["key_base64"]!, (int)keys[2]!["key_bytes"]!));
@@ -89,13 +90,13 @@ public sealed class AuditLogTests : IDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
-    private static KeyDemand Get(byte[] key) => new("get", KeyRights.Read, "default", key);
+    private static KeyAccess Get(byte[] key) => new("get", KeyPermissions.Read, "default", key);
 
     /// <summary>More than three files full.</summary>
     private static void Flood(AuditLog audit)
     {
-        var demand = new AccessRequest("drain", Scope.Cluster) { Subject = new string('x', 4000) };
-        for (var i = 0; i < 900; i++) audit.Note(App, demand, Denied);
+        var access = new AccessRequest("drain", Scope.Cluster) { Subject = new string('x', 4000) };
+        for (var i = 0; i < 900; i++) audit.Note(App, access, Denied);
     }
 
     private string PathOf(string kind) => Path.Combine(_directory, $"{kind}.jsonl");

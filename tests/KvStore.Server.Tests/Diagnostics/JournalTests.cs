@@ -132,9 +132,9 @@ public sealed class JournalTests
         Assert.Empty(JournalLoggers.Events.Keys.Except(messages));
     }
 
-    private Journal Open()
+    private EventJournal Open()
     {
-        var journal = new Journal(_clocks, _clocks);
+        var journal = new EventJournal(_clocks, _clocks);
         journal.Open(new JournalFile(_disk, Directory), _log);
         return journal;
     }

@@ -103,7 +103,7 @@ public sealed class SamplerTests
     [InlineData("/registry/pods/x", "", 2, "/registry/pods/")]
     public void A_prefix_ends_at_a_slash_after_the_filter(string key, string filter, int depth, string prefix) =>
         Assert.Equal(prefix, Encoding.UTF8.GetString(
-            new KeyFilter(null, ByteString.CopyFromUtf8(filter), depth).PrefixOf(Encoding.UTF8.GetBytes(key))));
+            new TopKeyFilter(null, ByteString.CopyFromUtf8(filter), depth).PrefixOf(Encoding.UTF8.GetBytes(key))));
 
     private static MonotonicTime At(double seconds) => new((long)(seconds * 1e9));
 

@@ -8,7 +8,7 @@ namespace KvStore.Server.Tests.EndToEnd;
 /// <summary>Elections are told by every node that can know, of two nodes.</summary>
 public sealed class ObserveTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60);
 
     [Fact]
     public async Task Each_node_tells_of_an_election_with_or_without_a_replica_of_it()
@@ -62,14 +62,14 @@ public sealed class ObserveTests
         await nodes.EndAsync(2);
         var ended =
             await Assert.ThrowsAsync<RpcException>(
-                () => observed.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+                () => observed.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TimeLimit));
         Assert.Equal(StatusCode.Unavailable, ended.StatusCode);
         Assert.Contains("no leader", ended.Status.Detail, StringComparison.Ordinal);
     }
 
     private static async Task<LeaderResponse> NextAsync(AsyncServerStreamingCall<LeaderResponse> observed)
     {
-        Assert.True(await observed.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+        Assert.True(await observed.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TimeLimit));
         return observed.ResponseStream.Current;
     }
 }

@@ -50,7 +50,7 @@ public sealed class OtlpTests : IAsyncLifetime
     [Fact]
     public async Task Histograms_keep_their_counts_and_sum_and_a_series_that_has_ended_is_not_exported()
     {
-        var durations = new DurationCounts();
+        var durations = new DurationHistogram();
         durations.Add(TimeSpan.FromMilliseconds(3), times: 5);
         durations.Add(TimeSpan.FromSeconds(30));
         MetricSeries[] series = [new([new("group", 1)], 1), new([new("group", 2)], 1)];

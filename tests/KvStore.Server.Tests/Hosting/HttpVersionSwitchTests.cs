@@ -87,7 +87,7 @@ public sealed class HttpVersionSwitchTests : IAsyncLifetime
     private async Task<IPEndPoint> StartAsync(TimeSpan silenceMax)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Services.AddPartOfNode(NullLoggerFactory.Instance);
+        builder.Services.AddNodeWebHost(NullLoggerFactory.Instance);
         builder.Services.Configure<Microsoft.Extensions.Hosting.HostOptions>(host => host.ShutdownTimeout = Never);
         ListenOptions? port = null;
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>

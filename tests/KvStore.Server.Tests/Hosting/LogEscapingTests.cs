@@ -11,7 +11,7 @@ public sealed class LogEscapingTests
     public void A_node_escapes_control_characters_in_its_log()
     {
         using var log = new LineLog();
-        using var loggers = new PacedLoggerFactory(log);
+        using var loggers = new ThrottledLoggerFactory(log);
         loggers.CreateLogger("test").Log(LogLevel.Warning, default, "key a\nb\u001b[2J", null, (text, _) => text);
         log.Await(@"key a\nb\x1b[2J");
     }

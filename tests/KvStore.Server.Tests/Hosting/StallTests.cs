@@ -1,7 +1,7 @@
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
-using KvStore.Server.Hosting.Turns;
+using KvStore.Server.Hosting.Workers;
 using KvStore.Server.Telemetry.Stalls;
 using KvStore.Server.Tests.Tls;
 using KvStore.Storage.FileSystem;

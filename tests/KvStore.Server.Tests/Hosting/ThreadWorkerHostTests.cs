@@ -3,13 +3,13 @@ using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
-using KvStore.Server.Hosting.Turns;
+using KvStore.Server.Hosting.Workers;
 
 namespace KvStore.Server.Tests.Hosting;
 
 public sealed class ThreadWorkerHostTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(1);
     private readonly HeldClock _clock = new();
     private readonly ThreadWorkerHost _host;
 
@@ -26,7 +26,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
     {
         var worker = new Recorder { IsBrief = true };
         var wakeup = StartHeld(worker);
-        using (BorrowedTurns.Collect())
+        using (InlineIterations.Collect())
         {
             wakeup.Wake();
             wakeup.Wake();
@@ -41,19 +41,19 @@ public sealed class ThreadWorkerHostTests : IDisposable
         Recorder first = new() { IsBrief = true }, second = new() { IsBrief = true }, slow = new();
         var wakeFirst = StartHeld(first);
         var (wakeSecond, wakeSlow) = (_host.Start(second), _host.Start(slow));
-        using (BorrowedTurns.Collect())
-        using (BorrowedTurns.Collect())
+        using (InlineIterations.Collect())
+        using (InlineIterations.Collect())
         {
             wakeSlow.Wake();
             wakeFirst.Wake();
             wakeSecond.Wake();
         }
-        Assert.True(second.Ran.WaitOne(Patience) && slow.Ran.WaitOne(Patience));
+        Assert.True(second.Ran.WaitOne(TimeLimit) && slow.Ran.WaitOne(TimeLimit));
         Assert.Equal(Environment.CurrentManagedThreadId, first.Thread);
         _clock.LetGo();
         wakeFirst.Wake();
-        Assert.True(first.Ran.WaitOne(Patience));
-        while (first.Turns < 2) Assert.True(first.Ran.WaitOne(Patience));
+        Assert.True(first.Ran.WaitOne(TimeLimit));
+        while (first.Turns < 2) Assert.True(first.Ran.WaitOne(TimeLimit));
         Assert.DoesNotContain(Environment.CurrentManagedThreadId, new[] { first.Thread, second.Thread, slow.Thread });
     }
 
@@ -65,10 +65,10 @@ public sealed class ThreadWorkerHostTests : IDisposable
         var (wakeFirst, wakeSecond) = (StartHeld(first), StartHeld(second));
         first.Turn = wakeSecond.Wake;
         second.Turn = wakeThird.Wake;
-        using (BorrowedTurns.Collect()) wakeFirst.Wake();
+        using (InlineIterations.Collect()) wakeFirst.Wake();
         Assert.Equal((1, Environment.CurrentManagedThreadId), (first.Turns, first.Thread));
         Assert.Equal((1, Environment.CurrentManagedThreadId), (second.Turns, second.Thread));
-        Assert.True(third.Ran.WaitOne(Patience));
+        Assert.True(third.Ran.WaitOne(TimeLimit));
         Assert.NotEqual(Environment.CurrentManagedThreadId, third.Thread);
     }
 
@@ -77,13 +77,13 @@ public sealed class ThreadWorkerHostTests : IDisposable
     {
         var worker = new Recorder { IsBrief = true };
         var wakeup = StartHeld(worker);
-        using (BorrowedTurns.Collect())
+        using (InlineIterations.Collect())
         {
             wakeup.Wake();
             worker.IsBrief = false;
         }
         _clock.LetGo();
-        Assert.True(worker.Ran.WaitOne(Patience));
+        Assert.True(worker.Ran.WaitOne(TimeLimit));
         Assert.NotEqual(Environment.CurrentManagedThreadId, worker.Thread);
     }
 
@@ -97,10 +97,10 @@ public sealed class ThreadWorkerHostTests : IDisposable
             if (worker.Turns == 1) self!.Wake();
         };
         self = StartHeld(worker);
-        using (BorrowedTurns.Collect()) self.Wake();
+        using (InlineIterations.Collect()) self.Wake();
         Assert.Equal((1, Environment.CurrentManagedThreadId), (worker.Turns, worker.Thread));
         _clock.LetGo();
-        while (worker.Turns < 2) Assert.True(worker.Ran.WaitOne(Patience));
+        while (worker.Turns < 2) Assert.True(worker.Ran.WaitOne(TimeLimit));
         Assert.NotEqual(Environment.CurrentManagedThreadId, worker.Thread);
     }
 
@@ -109,8 +109,8 @@ public sealed class ThreadWorkerHostTests : IDisposable
     {
         var worker = new Recorder { IsBrief = true, Again = TimeSpan.FromMilliseconds(1) };
         var wakeup = _host.Start(worker);
-        using (BorrowedTurns.Collect()) wakeup.Wake();
-        while (worker.Turns < 3) Assert.True(worker.Ran.WaitOne(Patience));
+        using (InlineIterations.Collect()) wakeup.Wake();
+        while (worker.Turns < 3) Assert.True(worker.Ran.WaitOne(TimeLimit));
         Assert.NotEqual(Environment.CurrentManagedThreadId, worker.Thread);
     }
 
@@ -131,7 +131,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         {
             for (var i = 0; i < Rounds; i++)
             {
-                using (BorrowedTurns.Collect())
+                using (InlineIterations.Collect())
                 {
                     Interlocked.Increment(ref asked);
                     wakeup.Wake();
@@ -141,7 +141,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         })).ToList();
         foreach (var thread in threads) thread.Start();
         foreach (var thread in threads) thread.Join();
-        while (Volatile.Read(ref seen) < Wakers * Rounds) Assert.True(worker.Ran.WaitOne(Patience));
+        while (Volatile.Read(ref seen) < Wakers * Rounds) Assert.True(worker.Ran.WaitOne(TimeLimit));
     }
 
     [Fact]
@@ -158,17 +158,17 @@ public sealed class ThreadWorkerHostTests : IDisposable
         var wakeup = StartHeld(worker);
         var borrower = new Thread(() =>
         {
-            using (BorrowedTurns.Collect()) wakeup.Wake();
+            using (InlineIterations.Collect()) wakeup.Wake();
         });
         borrower.Start();
-        Assert.True(entered.Wait(Patience));
+        Assert.True(entered.Wait(TimeLimit));
         _clock.LetGo();
         var stopper = new Thread(_host.Stop);
         stopper.Start();
         Assert.False(stopper.Join(TimeSpan.FromMilliseconds(50)));
         leave.Set();
-        Assert.True(stopper.Join(Patience) && borrower.Join(Patience));
-        using (BorrowedTurns.Collect()) wakeup.Wake();
+        Assert.True(stopper.Join(TimeLimit) && borrower.Join(TimeLimit));
+        using (InlineIterations.Collect()) wakeup.Wake();
         Assert.Equal(1, worker.Turns);
     }
 
@@ -209,7 +209,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
 
         public void Hold(IWorker worker) => _held[worker.Name] = new ManualResetEventSlim();
 
-        public void WaitUntilHeld(IWorker worker) => Assert.True(_held[worker.Name].Wait(Patience));
+        public void WaitUntilHeld(IWorker worker) => Assert.True(_held[worker.Name].Wait(TimeLimit));
 
         public void LetGo() => _letGo.Set();
     }

@@ -10,7 +10,7 @@ public sealed class PrometheusTextTests
     public void Counters_gauges_and_histograms_are_printed_with_type_help_and_labels()
     {
         using var meter = new Meter("test");
-        var durations = new DurationCounts();
+        var durations = new DurationHistogram();
         using var reader =
             new MetricReader(meter,
                 new DurationFamily("latency_seconds", "Latency.", () => [new MetricSeries([], 0, durations)]));

@@ -21,7 +21,7 @@ public sealed class NodeFileMutationTests
     private static readonly NodeOptions Options = new()
     {
         Id = new NodeId(1), DataDirectory = Data, Token = "token",
-        Founders = [new Founder(new NodeId(1), "127.0.0.1:1", "127.0.0.1:2")],
+        Founders = [new InitialNode(new NodeId(1), "127.0.0.1:1", "127.0.0.1:2")],
     };
 
     private static readonly string Cluster =

@@ -20,7 +20,7 @@ public sealed class SnapshotChunkMutationTests
         GroupId = 2, From = 1, To = 2, StreamId = 5, Term = 3, Done = true,
         State = new GroupState
         {
-            GroupId = 2, AppliedIndex = 9, Ranges = { new RangeState { Stay = 1, Revision = Keys } },
+            GroupId = 2, AppliedIndex = 9, Ranges = { new RangeState { Incarnation = 1, Revision = Keys } },
         },
     };
 
@@ -29,7 +29,7 @@ public sealed class SnapshotChunkMutationTests
         var disk = new MemoryFileSystem();
         using var store =
             GroupStore.Open(disk, GroupDirectory, new MemoryRecordStoreFactory(disk), NullLogger.Instance);
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         for (ulong key = 1; key <= Keys; key++) range.Put([(byte)key], "value"u8, new Revision(key), 0, 0);
         range.Publish(new Revision(Keys));
         using var snapshot = range.Snapshot(history: SnapshotHistory.All);
@@ -37,7 +37,8 @@ public sealed class SnapshotChunkMutationTests
         {
             _chunk.Records.Add(new SnapshotRecord
             {
-                Stay = id.Stay.Value, Revision = id.Revision.Value, Sub = id.Sub, Record = ByteString.CopyFrom(record),
+                Incarnation = id.Incarnation.Value, Revision = id.Revision.Value, Sub = id.Sub,
+                    Record = ByteString.CopyFrom(record),
             });
         }
         _chunk.Crc = ChunkChecksum.Of(_chunk);
@@ -65,7 +66,7 @@ public sealed class SnapshotChunkMutationTests
                 if (SnapshotChunk.Parser.ParseFrom(bytes) is not { Number: 0, State: not null } chunk) return;
                 Receive(chunk);
             },
-            error => error is InvalidProtocolBufferException or InvalidDataException or RecordDamagedException);
+            error => error is InvalidProtocolBufferException or InvalidDataException or RecordCorruptException);
         Assert.NotEqual(0, refused);
     }
 
@@ -103,5 +104,5 @@ public sealed class SnapshotChunkMutationTests
     }
 
     private static (ulong, ulong, uint, string) Content(SnapshotRecord record) =>
-        (record.Stay, record.Revision, record.Sub, record.Record.ToBase64());
+        (record.Incarnation, record.Revision, record.Sub, record.Record.ToBase64());
 }

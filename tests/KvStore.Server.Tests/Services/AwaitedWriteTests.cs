@@ -49,7 +49,7 @@ public sealed class AwaitedWriteTests
 
     private static Task<T> Soon<T>(Task<T> task) => task.WaitAsync(TimeSpan.FromMinutes(1));
 
-    private AwaitedWrite<T> Write<T>(Respond<T> respond) =>
+    private AwaitedWrite<T> Write<T>(ResponseFactory<T> respond) =>
         new(_completions, Range, respond)
         {
             Commands = default, Deadline = default, Begin = default, Kind = OperationKind.Put,

@@ -9,7 +9,7 @@ namespace KvStore.Server.Tests.Services;
 
 public sealed class WriteProposalsTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(1);
 
     private readonly WriteCompletions _completions =
         new(new CallRecorder(new SlowCalls(NullLogger.Instance), new BootTimeSource()));
@@ -38,7 +38,7 @@ public sealed class WriteProposalsTests
             {
                 var write = writes[caller, i] = new CountedWrite(_completions);
                 proposals.Add(write);
-                if (!SpinWait.SpinUntil(() => Volatile.Read(ref write.Proposed) > 0, Patience))
+                if (!SpinWait.SpinUntil(() => Volatile.Read(ref write.Proposed) > 0, TimeLimit))
                     Interlocked.Increment(ref forgotten);
             }
         })).ToList();
@@ -91,7 +91,7 @@ public sealed class WriteProposalsTests
     }
 
     private static void AwaitProposal(CountedWrite write) =>
-        Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref write.Proposed) == 1, Patience));
+        Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref write.Proposed) == 1, TimeLimit));
 
     private sealed class CountedWrite : UnaryWrite
     {

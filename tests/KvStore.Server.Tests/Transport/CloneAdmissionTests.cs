@@ -3,7 +3,7 @@ using KvStore.Node.Peer;
 using KvStore.Node.Startup;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
-using KvStore.Server.Hosting.Turns;
+using KvStore.Server.Hosting.Workers;
 using KvStore.Server.Identity;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Transport;
@@ -38,7 +38,7 @@ public sealed class CloneAdmissionTests
         DurableFile.Write(
             disk, Data, "PEER-RUNS", ChecksummedText.Encode("kvstore-peer-runs 1", [$"3 03 2 {Original} 5 9"]));
         using var copies = new CopyDetection(node, disk, Data, failure => throw failure, NullLogger.Instance);
-        (restarted.Transport.Copies, restarted.Transport.OriginalPatience) = (copies, Patiently.Limit);
+        (restarted.Transport.Copies, restarted.Transport.OriginalConnectTimeout) = (copies, Patiently.Limit);
         restarted.Start([]);
 
         Dial(clone, Clone, restarted);
@@ -70,7 +70,7 @@ public sealed class CloneAdmissionTests
         return KvNode.Open(
             new NodeOptions
             {
-                Id = id, DataDirectory = Data, Token = "t", Founders = [new Founder(id, "node:7101", "node:7201")],
+                Id = id, DataDirectory = Data, Token = "t", Founders = [new InitialNode(id, "node:7101", "node:7201")],
                 WalSegmentBytes = 1 << 20, DiskReserveBytes = 1 << 20,
             },
             new NodeServices(disk, new MemoryRecordStoreFactory(disk), time, end.Transport, new ThreadWorkerHost(time),

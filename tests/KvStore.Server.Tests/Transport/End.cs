@@ -17,8 +17,8 @@ internal sealed class End : IFrameReceiver, IDisposable
 {
     // No test waits for what a link does by itself after a time, and none fails because this machine took its time.
     private static readonly TimeSpan Never = TimeSpan.FromMinutes(30);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan SilenceMax = 2 * Patience;
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan SilenceMax = 2 * TimeLimit;
     private readonly BlockingCollection<PeerFrame> _received = [];
     private readonly BlockingCollection<NodeId> _unreachable = [];
     private readonly PeerIdentity _identity;
@@ -61,12 +61,12 @@ internal sealed class End : IFrameReceiver, IDisposable
     }
 
     public PeerFrame Take() =>
-        _received.TryTake(out var frame, Patience) ? frame : throw new TimeoutException("no frame came");
+        _received.TryTake(out var frame, TimeLimit) ? frame : throw new TimeoutException("no frame came");
 
     // Frames are dropped until the link is up, as Raft expects.
     public void SendUntilReceived(End other)
     {
-        var end = DateTime.UtcNow + Patience;
+        var end = DateTime.UtcNow + TimeLimit;
         while (DateTime.UtcNow < end)
         {
             Transport.Send(other._identity.Node, Frame(0, []));
@@ -79,7 +79,7 @@ internal sealed class End : IFrameReceiver, IDisposable
     public void Received(NodeId from, PeerFrame frame) => _received.Add(frame);
 
     public NodeId TakeUnreachable() =>
-        _unreachable.TryTake(out var node, Patience)
+        _unreachable.TryTake(out var node, TimeLimit)
             ? node : throw new TimeoutException("no link noticed anything");
 
     public void Unreachable(NodeId node) => _unreachable.Add(node);

@@ -9,7 +9,7 @@ namespace KvStore.Server.Tests.Transport;
 
 public sealed class TcpTransportTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60);
 
     [Fact]
     public void Frames_arrive_whole_and_in_order()
@@ -116,10 +116,10 @@ public sealed class TcpTransportTests
         var frame = PeerFraming.Encode(End.Frame(1, [1, 2, 3]));
         for (var bit = 32; bit < frame.Count * 8; bit++)
         {
-            var damaged = frame.ToArray();
-            damaged[bit / 8] ^= (byte)(1 << (bit % 8));
+            var corrupt = frame.ToArray();
+            corrupt[bit / 8] ^= (byte)(1 << (bit % 8));
             Assert.Throws<InvalidDataException>(
-                () => PeerFraming.Verify(damaged, damaged.AsSpan(PeerFraming.HeaderBytes)));
+                () => PeerFraming.Verify(corrupt, corrupt.AsSpan(PeerFraming.HeaderBytes)));
         }
     }
 
@@ -149,7 +149,7 @@ public sealed class TcpTransportTests
             new Dictionary<NodeId, IReadOnlyList<string>> { [new NodeId(2)] = [mute.LocalEndpoint.ToString()!] });
         using var dialled = await mute.AcceptSocketAsync();
         Assert.NotEqual(0, await dialled.ReceiveAsync(new byte[1]));
-        await Task.Run(a.Dispose).WaitAsync(Patience);
+        await Task.Run(a.Dispose).WaitAsync(TimeLimit);
     }
 
     [Fact]
@@ -197,7 +197,7 @@ public sealed class TcpTransportTests
 
     private static int ReadToEnd(NetworkStream stream)
     {
-        stream.ReadTimeout = (int)Patience.TotalMilliseconds;
+        stream.ReadTimeout = (int)TimeLimit.TotalMilliseconds;
         var buffer = new byte[16];
         try { return stream.Read(buffer); }
         catch (IOException e)

@@ -40,8 +40,9 @@ internal sealed class ModelCluster
     public ModelCluster(ModelData data, int seed)
     {
         (Data, _random, _surveyor) = (data, new Random(seed), new Surveyor(Policy));
-        var first = FirstMap.Build(new Founding("model",
-            [.. Enumerable.Range(1, Founders).Select(i => new Founder(new((ulong)i), $"n{i}:1", $"n{i}:2", ZoneOf(i)))],
+        var first = InitialClusterMap.Build(new BootstrapSettings("model",
+            [.. Enumerable.Range(1, Founders).Select(i =>
+            new InitialNode(new((ulong)i), $"n{i}:1", $"n{i}:2", ZoneOf(i)))],
             _defaults.DataGroups, _defaults.ReplicasPerGroup));
         (first.ClusterVersion, first.Balancing) = (ClusterVersions.Newest, true);
         var map = ClusterMapRecords.TryBuild(first)!;
@@ -180,10 +181,10 @@ internal sealed class ModelCluster
 
     private void Place()
     {
-        var silence = new NodeSilence(node => _downSince.TryGetValue(node, out var since) ? Now - since : default,
+        var silence = new NodeLiveness(node => _downSince.TryGetValue(node, out var since) ? Now - since : default,
             _defaults.ElectionTimeoutMax, _defaults.MoveBackAfter, _defaults.ReplaceSilentAfter);
         // The meta group's leader proposes five changes per second.
-        for (var i = 0; i < 5 && NextChange.Of(Map, silence) is { } change; i++)
+        for (var i = 0; i < 5 && MapChangePlanner.Of(Map, silence) is { } change; i++)
         {
             Apply(change);
             if (change.TakeMoveBack is { } back) _replicaCopies.Remove(new GroupId(back.GroupId));

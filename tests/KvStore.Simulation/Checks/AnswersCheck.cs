@@ -12,7 +12,7 @@ internal sealed class AnswersCheck(VirtualClock clock, Findings findings)
     public const string Name = "every write is answered";
 
     /// <summary>Deadlines are a second away; a leader that lost leadership waits another one for the outcome.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(10);
 
     private readonly SortedDictionary<long, (NodeLife Life, MonotonicTime Asked)> _open = [];
     private long _asked;
@@ -32,7 +32,7 @@ internal sealed class AnswersCheck(VirtualClock clock, Findings findings)
     public void Finish()
     {
         foreach (var (life, asked) in _open.Values)
-            if (!life.HasEnded && clock.Now - asked > Patience)
+            if (!life.HasEnded && clock.Now - asked > TimeLimit)
                 findings.Report(Name,
                     $"node {life.Node.Id} was asked for a write {clock.Now - asked} ago and has not answered");
     }

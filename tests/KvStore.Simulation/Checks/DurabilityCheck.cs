@@ -6,7 +6,7 @@ namespace KvStore.Simulation.Checks;
 /// A replica that told others that it holds entries still holds them after every crash; and it does not say so of
 /// entries that it does not have.
 /// </summary>
-internal sealed class DurabilityCheck(Findings findings, Func<ObservedReplica, bool> isDamaged)
+internal sealed class DurabilityCheck(Findings findings, Func<ObservedReplica, bool> isCorrupt)
     : ReplicaCheck("acknowledged entries are durable", findings)
 {
     public override void Sent(ObservedReplica replica, in SentMessage message)
@@ -23,7 +23,7 @@ internal sealed class DurabilityCheck(Findings findings, Func<ObservedReplica, b
 
     public override void Started(ObservedReplica replica, RaftStart start)
     {
-        if (isDamaged(replica)) return;
+        if (isCorrupt(replica)) return;
         var last = start.SnapshotIndex + (ulong)start.Entries.Count;
         if (last < replica.Acknowledged)
             Report($"{replica} starts with a log that ends at {last}, though it had acknowledged entry "

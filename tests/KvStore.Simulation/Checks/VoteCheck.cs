@@ -6,7 +6,7 @@ namespace KvStore.Simulation.Checks;
 /// A replica votes for one candidate a term, for ever, through all its crashes; and what binds it to a term is durable
 /// before it says so. Seen on the wire.
 /// </summary>
-internal sealed class VoteCheck(Findings findings, Func<ObservedReplica, bool> isDamaged)
+internal sealed class VoteCheck(Findings findings, Func<ObservedReplica, bool> isCorrupt)
     : ReplicaCheck("one vote a term", findings)
 {
     private readonly Dictionary<(GroupId, ReplicaId, Term), ReplicaId> _votes = [];
@@ -24,7 +24,7 @@ internal sealed class VoteCheck(Findings findings, Func<ObservedReplica, bool> i
     public override void Started(ObservedReplica replica, RaftStart start)
     {
         var term = start.HardState.Term > start.SnapshotTerm ? start.HardState.Term : start.SnapshotTerm;
-        if (term < replica.BoundTo && !isDamaged(replica))
+        if (term < replica.BoundTo && !isCorrupt(replica))
             Report($"{replica} starts in term {term}, though it had spoken for term {replica.BoundTo}");
     }
 

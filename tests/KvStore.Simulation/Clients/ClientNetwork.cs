@@ -15,11 +15,11 @@ internal sealed class ClientNetwork(VirtualCluster cluster)
     /// <summary>Requests, and answers, of a thousand that get lost.</summary>
     public int LostOfThousand { get; set; }
 
-    public Task<Reply<T>> CallAsync<T>(VirtualNode node, TimeSpan patience,
+    public Task<Reply<T>> CallAsync<T>(VirtualNode node, TimeSpan timeLimit,
         Action<VirtualNode, Action<Reply<T>>> request)
     {
         var reply = new TaskCompletionSource<Reply<T>>();
-        cluster.Clock.After(patience, () => reply.TrySetResult(Reply<T>.Lost));
+        cluster.Clock.After(timeLimit, () => reply.TrySetResult(Reply<T>.Lost));
         if (!_random.ChanceIn(LostOfThousand)) cluster.Clock.After(Delay(node), () => Arrive(node, request, reply));
         return reply.Task;
     }

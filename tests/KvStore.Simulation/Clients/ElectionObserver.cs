@@ -85,7 +85,7 @@ internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck che
         if (life.HasEnded) return null;
         try
         {
-            return node.Node.Locks.HearsOf(check.Election);
+            return node.Node.Locks.KnowsLeaderOf(check.Election);
         }
         catch (NodeException)
         {

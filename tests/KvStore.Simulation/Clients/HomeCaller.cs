@@ -13,7 +13,7 @@ internal sealed class HomeCaller(SimulatedClient client)
 {
     /// <summary>Long enough for a claim to wait.</summary>
     public static readonly TimeSpan AttemptTime = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(15);
     private VirtualNode? _node;
     /// <summary>
     /// Had no answer to the last attempt: another node is asked next, for one that was wiped never answers.
@@ -28,7 +28,7 @@ internal sealed class HomeCaller(SimulatedClient client)
     public async Task<Reply<T>> RepeatAsync<T>(string name, Action<VirtualNode, GroupId, Action<Reply<T>>> request,
         TimeSpan? attemptTime = null)
     {
-        var until = Run.Cluster.Clock.Now + Patience;
+        var until = Run.Cluster.Clock.Now + TimeLimit;
         while (true)
         {
             if (Run.HomeOf(name) is { } home)

@@ -33,11 +33,11 @@ internal sealed class LockCaller(SimulatedClient client)
     public async Task<ulong> AcquireAsync(LockAcquisition acquisition)
     {
         var reply =
-            await _home.RepeatAsync<LockAnswer>(acquisition.Lock,
+            await _home.RepeatAsync<LockClaimResult>(acquisition.Lock,
                 (node, _, answer) =>
                     node.Node.Locks.Acquire(acquisition, ClientBatch.DeadlineOf(node, HomeCaller.AttemptTime),
             (outcome, error) =>
-                answer(error is null ? Reply<LockAnswer>.Of(outcome) : Reply<LockAnswer>.Refused(error))));
+                answer(error is null ? Reply<LockClaimResult>.Of(outcome) : Reply<LockClaimResult>.Refused(error))));
         return reply.Answer.Token;
     }
 

@@ -16,7 +16,7 @@ namespace KvStore.Simulation.Clients;
 /// </summary>
 internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor range, WatchCheck check)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(1);
 
     private readonly VirtualNode _node = client.Random.Pick(client.Run.Cluster.Nodes);
     private readonly ProgressSequencer _sequencer = new();
@@ -173,7 +173,7 @@ internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor 
 
     private Task<Reply<T>> CallAsync<T>(Func<KvNode, Task<T>> call)
     {
-        return client.Run.ClientNetwork.CallAsync<T>(_node, Patience, Send);
+        return client.Run.ClientNetwork.CallAsync<T>(_node, TimeLimit, Send);
 
         async void Send(VirtualNode node, Action<Reply<T>> answer)
         {
@@ -201,6 +201,6 @@ internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor 
         public Watch? Watch { get; set; }
         public SequencedWatch? Sequenced { get; set; }
 
-        void IWatchSink.HasNews(Watch watch) => ready.Enqueue(this);
+        void IWatchSink.OnBatchAvailable(Watch watch) => ready.Enqueue(this);
     }
 }

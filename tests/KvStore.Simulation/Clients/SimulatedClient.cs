@@ -19,7 +19,7 @@ namespace KvStore.Simulation.Clients;
 /// </summary>
 internal sealed class SimulatedClient
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(12);
 
     private readonly SimulationRun _run;
     private readonly SortedDictionary<GroupId, SessionId> _sessions = [];
@@ -74,7 +74,7 @@ internal sealed class SimulatedClient
         var since = _run.Cluster.Clock.Now;
         var ambiguous = false;
         if (Map.RangeOf(key) is not { } range) return new WriteOutcome(WriteKnowledge.Failed, default);
-        var session = await SessionAsync(range.Group, since + Patience);
+        var session = await SessionAsync(range.Group, since + TimeLimit);
         if (UsesSessions && session.IsNone) return new WriteOutcome(WriteKnowledge.Failed, default);
         if (UsesSessions) command.Sequence = ++_sequence;
         while (true)
@@ -86,7 +86,7 @@ internal sealed class SimulatedClient
                 {
                     _sessions.Remove(session.Group);
                     // Moves end sessions often. If no attempt can have applied, the SDK opens a new one and retries.
-                    if (_run.Options.MovesRanges && !ambiguous && _run.Cluster.Clock.Now < since + Patience)
+                    if (_run.Options.MovesRanges && !ambiguous && _run.Cluster.Clock.Now < since + TimeLimit)
                         return await WriteAsync(key, command);
                     return new WriteOutcome(WriteKnowledge.Unknown, default);
                 }
@@ -99,7 +99,7 @@ internal sealed class SimulatedClient
             }
             else if (reply.IsLost || reply.Error!.OutcomeUnknown) ambiguous = true;
             if (ambiguous && !UsesSessions) return new WriteOutcome(WriteKnowledge.Unknown, default);
-            if (_run.IsHalted || _run.Cluster.Clock.Now > since + Patience)
+            if (_run.IsHalted || _run.Cluster.Clock.Now > since + TimeLimit)
                 return new WriteOutcome(ambiguous ? WriteKnowledge.Unknown : WriteKnowledge.Failed, default);
             await BackOffAsync(range.Group, reply.Error);
             range = Map.RangeOf(key)!;
@@ -127,7 +127,7 @@ internal sealed class SimulatedClient
                 return new ReadAnswer(reply.Answer.Value is { } found
                     ? Encoding.UTF8.GetString(found.Value.Span) : null, reply.Answer.Revision);
             }
-            if (_run.IsHalted || _run.Cluster.Clock.Now > since + Patience) return null;
+            if (_run.IsHalted || _run.Cluster.Clock.Now > since + TimeLimit) return null;
             await BackOffAsync(range.Group, reply.Error);
             range = Map.RangeOf(key)!;
         }
@@ -143,7 +143,7 @@ internal sealed class SimulatedClient
     /// <summary>The same for a call whose group may change between the attempts.</summary>
     public async Task<Reply<T>> CallRoutedAsync<T>(Func<GroupId?> route, Func<VirtualNode, Task<T>> call)
     {
-        var until = _run.Cluster.Clock.Now + Patience;
+        var until = _run.Cluster.Clock.Now + TimeLimit;
         while (true)
         {
             var leaderOf = route();
@@ -180,7 +180,7 @@ internal sealed class SimulatedClient
     /// </summary>
     public async Task<(SessionId Session, ulong Sequence)> SequenceAsync(GroupId group)
     {
-        var session = await SessionAsync(group, _run.Cluster.Clock.Now + Patience);
+        var session = await SessionAsync(group, _run.Cluster.Clock.Now + TimeLimit);
         return session.IsNone ? default : (session, ++_sequence);
     }
 

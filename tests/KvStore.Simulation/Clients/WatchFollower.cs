@@ -89,7 +89,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
         if (client.Random.Chance(20) && !life.HasEnded) AskForProgress(node, watch);
         while (cluster.Clock.Now < until && !life.HasEnded && !isDone() && !client.Run.IsHalted)
         {
-            if (node.IsFrozen || !consumer.HasNews)
+            if (node.IsFrozen || !consumer.OnBatchAvailable)
             {
                 await cluster.DelayAsync(
                     client.Random.Between(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(40)));
@@ -97,7 +97,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
             }
             if (!watch.TryTake(out var piece))
             {
-                consumer.HasNews = false;
+                consumer.OnBatchAvailable = false;
                 continue;
             }
             // On its way to the client it gets lost with the connection.
@@ -130,9 +130,9 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
 
     private sealed class Consumer : IWatchSink
     {
-        public bool HasNews { get; set; }
+        public bool OnBatchAvailable { get; set; }
         public bool IsGone { get; set; }
 
-        void IWatchSink.HasNews(Watch watch) => HasNews = true;
+        void IWatchSink.OnBatchAvailable(Watch watch) => OnBatchAvailable = true;
     }
 }

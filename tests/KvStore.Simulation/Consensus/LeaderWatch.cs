@@ -8,7 +8,7 @@ namespace KvStore.Simulation.Consensus;
 /// </summary>
 internal sealed class LeaderWatch
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(700);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromMilliseconds(700);
     private readonly Dictionary<(ReplicaId From, ReplicaId To), MonotonicTime> _heard = [];
     private readonly Dictionary<ReplicaId, State> _states = [];
 
@@ -63,20 +63,21 @@ internal sealed class LeaderWatch
     {
         var options = leader.Options;
         var node = leader.Node;
-        if (now - state.DiskMovedAt > options.DiskStallMax + Patience)
+        if (now - state.DiskMovedAt > options.DiskStallMax + TimeLimit)
             Check.That(false,
                 $"replica {leader.Id} leads though its disk has stood still for {now - state.DiskMovedAt}");
         var since = state.LeaderSince;
-        if (now - since <= options.ElectionTimeoutMax + Patience) return;
+        if (now - since <= options.ElectionTimeoutMax + TimeLimit) return;
         var configuration = node.Configuration;
         Check.That(HearsMajority(configuration.Voters) && HearsMajority(configuration.Outgoing),
-            $"replica {leader.Id} leads {configuration} though no majority has answered for {options.ElectionTimeoutMax + Patience}");
+            $"replica {leader.Id} leads {configuration} though no majority has answered for "
+            + $"{options.ElectionTimeoutMax + TimeLimit}");
 
         bool HearsMajority(IReadOnlyList<ReplicaId> voters) =>
             voters.Count == 0
                 || voters.Count(
                     voter => voter == leader.Id
                         || (_heard.TryGetValue((voter, leader.Id), out var at)
-                            && now - at <= options.ElectionTimeoutMax + Patience)) > voters.Count / 2;
+                            && now - at <= options.ElectionTimeoutMax + TimeLimit)) > voters.Count / 2;
     }
 }

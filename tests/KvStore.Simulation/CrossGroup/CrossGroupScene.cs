@@ -61,7 +61,7 @@ internal sealed class CrossGroupScene
     /// <summary>Key locks belong to parts, so none remains without one.</summary>
     private IEnumerable<string> Leftovers() =>
         from node in _run.Cluster.Up
-        where !_run.Machines.IsDamaged(node)
+        where !_run.Machines.IsCorrupt(node)
         from replica in node.Node.Status().Replicas
         where replica.PreparedParts + replica.CommitRecords > 0
         select $"group {replica.Group} on node {node.Id} still has {replica.PreparedParts} prepared parts and "

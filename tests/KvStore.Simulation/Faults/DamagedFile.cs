@@ -10,7 +10,7 @@ namespace KvStore.Simulation.Faults;
 /// the WAL, and in both copies of a vote, it cannot be made good: the node has to refuse to start, and stays down for
 /// the rest of the run. One copy of a vote is enough to go on. At most one node of a run is damaged.
 /// </summary>
-internal sealed class DamagedFile : IFault
+internal sealed class CorruptFile : IFault
 {
     private const int BlockBytes = 4096, HeaderBytes = 64;
     private const uint BatchMagic = 0x4257564B;
@@ -24,7 +24,7 @@ internal sealed class DamagedFile : IFault
     {
         var machines = scene.Run.Machines;
         if (scene.Cluster.Nodes.Any(each => !each.IsUp || each.Disk.StopAtOperation > 0)
-            || scene.RunningNode() is not { } node || !machines.MayDamage(node))
+            || scene.RunningNode() is not { } node || !machines.MayCorrupt(node))
             return null;
         var directory = $"{scene.Cluster.OptionsOf(node.Id).DataDirectory}/wal";
         node.Kill();
@@ -40,7 +40,7 @@ internal sealed class DamagedFile : IFault
 
     private static void Refuses(FaultScene scene, VirtualNode node, string what)
     {
-        scene.Run.Machines.MarkDamaged(node);
+        scene.Run.Machines.MarkCorrupt(node);
         scene.Run.Machines.Start(node);
         if (node.IsUp) scene.Run.Findings.Report("damage is refused", $"node {node.Id} starts although {what}");
     }
@@ -67,9 +67,9 @@ internal sealed class DamagedFile : IFault
                 batch => batch.Segment == newest.Segment && batch.Path == newest.Path
                     && batch.Sequence + BatchesBehind <= newest.Sequence).ToList();
         if (old.Count == 0) return null;
-        var damaged = random.Pick(old);
-        disk.FlipBit(damaged.Path, (damaged.Offset + HeaderBytes) * 8 + random.Next((BlockBytes - HeaderBytes) * 8));
-        return $"batch {damaged.Sequence} of its WAL is damaged, which batch {newest.Sequence} follows";
+        var corrupt = random.Pick(old);
+        disk.FlipBit(corrupt.Path, (corrupt.Offset + HeaderBytes) * 8 + random.Next((BlockBytes - HeaderBytes) * 8));
+        return $"batch {corrupt.Sequence} of its WAL is damaged, which batch {newest.Sequence} follows";
     }
 
     private static string FlipVote(MemoryFileSystem disk, string directory, VirtualRandom random, int copies)

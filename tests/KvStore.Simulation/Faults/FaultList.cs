@@ -11,7 +11,7 @@ internal static class FaultList
         new StallWorker(), new FailingSync(), new DiskFull(), new CrowdAtFullDisk(), new ClockDrift(),
         new TransferLeadership(),
         new OrderlyStop(flipsBits: false), new OrderlyStop(flipsBits: true),
-        new DamagedFile(), new WipedNode(), new CorruptSnapshot(),
+        new CorruptFile(), new WipedNode(), new CorruptSnapshot(),
     ];
 
     /// <summary>Every run across groups has these too. In <see cref="All"/>, they would change all seeds.</summary>

@@ -16,11 +16,11 @@ internal sealed class FlippedIndexPage : IFault
 
     public Action? Begin(FaultScene scene)
     {
-        if (scene.RunningNode() is not { Disk.IsStopped: false } node || !scene.Run.Machines.MayDamage(node))
+        if (scene.RunningNode() is not { Disk.IsStopped: false } node || !scene.Run.Machines.MayCorrupt(node))
             return null;
         var files = PageFiles(node.Disk, scene.Cluster.OptionsOf(node.Id).DataDirectory).ToList();
         if (files.Count == 0) return null;
-        scene.Run.Machines.MarkDamaged(node);
+        scene.Run.Machines.MarkCorrupt(node);
         foreach (var path in files)
         {
             using var file = node.Disk.Open(path, FileOpen.ReadOnly);

@@ -19,7 +19,7 @@ internal sealed class OrderlyStop(bool flipsBits) : IFault
     public Action? Begin(FaultScene scene)
     {
         if (!scene.MayTakeDown() || scene.RunningNode() is not { } node
-            || (flipsBits && !scene.Run.Machines.MayDamage(node)))
+            || (flipsBits && !scene.Run.Machines.MayCorrupt(node)))
             return null;
         Stop(scene, node);
         return () => scene.Run.Machines.Start(node);
@@ -41,7 +41,7 @@ internal sealed class OrderlyStop(bool flipsBits) : IFault
         var isSealed = node.Node.Failure is null && !node.Disk.IsStopped;
         if (isSealed) node.Stopped();
         else node.Kill();
-        if (flipsBits && isSealed && scene.Run.Machines.MayDamage(node)) Flip(scene, node);
+        if (flipsBits && isSealed && scene.Run.Machines.MayCorrupt(node)) Flip(scene, node);
         // Its end has passed already if the stop took longer than the fault was to last.
         scene.Cluster.Clock.After(scene.Time, () => scene.Run.Machines.Start(node));
     }
@@ -51,7 +51,7 @@ internal sealed class OrderlyStop(bool flipsBits) : IFault
         var files = new List<string>();
         Collect(node.Disk, "/data", files);
         if (files.Count == 0) return;
-        scene.Run.Machines.MarkDamaged(node);
+        scene.Run.Machines.MarkCorrupt(node);
         for (var i = 1 + scene.Random.Next(3); i > 0; i--)
         {
             var path = scene.Random.Pick(files);

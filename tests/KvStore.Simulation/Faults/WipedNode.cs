@@ -16,7 +16,7 @@ internal sealed class WipedNode : IFault
     {
         var machines = scene.Run.Machines;
         if (scene.Cluster.Nodes.Any(each => !each.IsUp || each.IsFrozen || each.HasDiskFault)
-            || scene.RunningNode() is not { } node || !machines.MayDamage(node))
+            || scene.RunningNode() is not { } node || !machines.MayCorrupt(node))
             return null;
         var others = scene.Cluster.Nodes.Where(other => other != node).ToList();
         var known = node.Node.Identity;
@@ -24,7 +24,7 @@ internal sealed class WipedNode : IFault
         if (!node.IsUp) return FaultScene.Over;
         node.Kill();
         node.Disk.DeleteDirectory(scene.Cluster.OptionsOf(node.Id).DataDirectory);
-        machines.MarkDamaged(node);
+        machines.MarkCorrupt(node);
         machines.Start(node);
         if (!node.IsUp) return FaultScene.Over;
         var wiped = node.Node.Identity;

@@ -264,7 +264,7 @@ internal sealed class MemoryRecordStore : IRecordStore
         for (var i = from; i < _records.Count; i++)
         {
             var (id, record) = (_records.IdAt(i), _records.RecordAt(i));
-            BinaryPrimitives.WriteUInt64LittleEndian(into, id.Stay.Value);
+            BinaryPrimitives.WriteUInt64LittleEndian(into, id.Incarnation.Value);
             BinaryPrimitives.WriteUInt64LittleEndian(into[8..], id.Revision.Value);
             BinaryPrimitives.WriteUInt32LittleEndian(into[16..], id.Sub);
             BinaryPrimitives.WriteInt32LittleEndian(into[20..], record.Length);
@@ -301,15 +301,15 @@ internal sealed class MemoryRecordStore : IRecordStore
         _dataChecksum = BinaryPrimitives.ReadUInt32LittleEndian(manifest.AsSpan(16));
         RecoveredState = manifest[ManifestHeaderBytes..];
         var path = PathOf(_generation);
-        if (!_fileSystem.FileExists(path)) throw new StoreDamagedException(path, "the file is missing");
+        if (!_fileSystem.FileExists(path)) throw new StoreCorruptException(path, "the file is missing");
         var buffer = ArrayPool<byte>.Shared.Rent(checked((int)_dataBytes));
         try
         {
             var data = buffer.AsSpan(0, (int)_dataBytes);
             using (var file = _fileSystem.Open(path, FileOpen.ReadOnly))
                 if (file.ReadAt(data, 0) != data.Length)
-                    throw new StoreDamagedException(path, $"the file is shorter than {data.Length} bytes");
-            if (Crc32C.Of(data) != _dataChecksum) throw new StoreDamagedException(path, "the checksum does not match");
+                    throw new StoreCorruptException(path, $"the file is shorter than {data.Length} bytes");
+            if (Crc32C.Of(data) != _dataChecksum) throw new StoreCorruptException(path, "the checksum does not match");
             Load(data);
         }
         finally
@@ -325,7 +325,7 @@ internal sealed class MemoryRecordStore : IRecordStore
     {
         while (!data.IsEmpty)
         {
-            var id = new RecordId(new Stay(BinaryPrimitives.ReadUInt64LittleEndian(data)),
+            var id = new RecordId(new RangeIncarnation(BinaryPrimitives.ReadUInt64LittleEndian(data)),
                 new Revision(BinaryPrimitives.ReadUInt64LittleEndian(data[8..])),
                 BinaryPrimitives.ReadUInt32LittleEndian(data[16..]));
             var length = BinaryPrimitives.ReadInt32LittleEndian(data[20..]);

@@ -69,6 +69,6 @@ internal sealed class RecordTable
     }
 
     private int ChainOf(in RecordId id) =>
-        (int)(((id.Stay.Value * GoldenRatio + id.Revision.Value) * GoldenRatio + id.Sub) * GoldenRatio >> (64
+        (int)(((id.Incarnation.Value * GoldenRatio + id.Revision.Value) * GoldenRatio + id.Sub) * GoldenRatio >> (64
             - BitOperations.TrailingZeroCount(_chains.Length)));
 }

@@ -31,7 +31,7 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
     private readonly List<string> _longLived = [];
     private readonly List<ulong> _longLeases = [];
     private ClusterMap _map = null!;
-    private IReadOnlyList<GroupId> _damaged = [];
+    private IReadOnlyList<GroupId> _corrupt = [];
     private bool _isOver;
     private int _numbers;
 
@@ -40,9 +40,9 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
     private GroupId Home => _map.Resolve(KeyspaceId.System, LockKeys.KeyOf("lock"))!.Group;
 
     /// <summary>Attaches a key in every group to a long lease of every group, before anything can be lost.</summary>
-    public async Task PrepareAsync(ClusterMap map, IReadOnlyList<GroupId> damaged)
+    public async Task PrepareAsync(ClusterMap map, IReadOnlyList<GroupId> corrupt)
     {
-        (_map, _damaged) = (map, damaged);
+        (_map, _corrupt) = (map, corrupt);
         foreach (var owner in Prefixes.Select(prefix => RangeOf(prefix).Group).Distinct())
         {
             if (await GrantAsync(owner, LongTime) is not { } lease) continue;
@@ -126,7 +126,7 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
         var gone = new HashSet<string>(StringComparer.Ordinal);
         while (!_isOver)
         {
-            var watched = _shortLived.FindAll(each => each.Owner != GroupId.Meta && !_damaged.Contains(each.Owner));
+            var watched = _shortLived.FindAll(each => each.Owner != GroupId.Meta && !_corrupt.Contains(each.Owner));
             foreach (var (key, _) in watched)
             {
                 var exists = await ExistsAsync(key);

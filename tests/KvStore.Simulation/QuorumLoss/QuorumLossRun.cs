@@ -68,10 +68,10 @@ internal sealed class QuorumLossRun : IDisposable
         _cluster.WaitUntilReady();
         var map = _cluster.Map;
         var (behind, lost) = PickVictims(map);
-        var damaged = map.Groups
+        var corrupt = map.Groups
             .Where(group => group.Replicas.Count(replica => lost.Contains(replica.Node)) > group.Replicas.Count / 2)
             .ToList();
-        _cluster.Run(clients.PrepareAsync(map, [.. damaged.Select(group => group.Id)]));
+        _cluster.Run(clients.PrepareAsync(map, [.. corrupt.Select(group => group.Id)]));
         var working = clients.RunAsync();
         RunFor(2, 4);
         _cluster.Network.Isolate(behind, _cluster.Nodes.Select(node => node.Id).Where(id => id != behind));
@@ -80,8 +80,8 @@ internal sealed class QuorumLossRun : IDisposable
         _faults += 1 + lost.Count;
         _cluster.Network.Heal();
         RunFor(2, 3);
-        foreach (var group in damaged) TakeOver(group, lost);
-        _counts["groups recovered"] = damaged.Count;
+        foreach (var group in corrupt) TakeOver(group, lost);
+        _counts["groups recovered"] = corrupt.Count;
         RunFor(5, 8);
         clients.Stop();
         _cluster.Run(working);
@@ -115,7 +115,7 @@ internal sealed class QuorumLossRun : IDisposable
             if (_cluster.Clock.Now > end) throw new SimulationException($"group {group.Id} cannot be taken over");
             var newest = _cluster.Up.Where(node => group.Replicas.Any(replica => replica.Node == node.Id))
                 .MaxBy(node => LogEndOf(_cluster.StatusOf(node, group.Id)))!;
-            var mark = new RecoveryMark(lost, _cluster.WallClock.ToUnixTimeMilliseconds());
+            var mark = new QuorumRecovery(lost, _cluster.WallClock.ToUnixTimeMilliseconds());
             try
             {
                 _cluster.Run(newest.Node.TakeOverAsync(group.Id, mark));

@@ -20,30 +20,30 @@ internal sealed class Machines(SimulationRun run)
     private static readonly TimeSpan RestartAfter = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Nodes whose files were damaged by a fault: they may refuse to start for good, or stop.</summary>
-    private readonly HashSet<NodeId> _damaged = [];
+    private readonly HashSet<NodeId> _corrupt = [];
 
     public VirtualNode? UnderRepair { get; private set; }
 
     /// <summary>The last node that was to leave: nobody repairs it.</summary>
     public VirtualNode? Leaving { get; set; }
 
-    public void MarkDamaged(VirtualNode node) => _damaged.Add(node.Id);
+    public void MarkCorrupt(VirtualNode node) => _corrupt.Add(node.Id);
 
     /// <summary>Only one node a run, so that what is committed has whole copies elsewhere.</summary>
-    public bool MayDamage(VirtualNode node) =>
-        IsDamaged(node) || (_damaged.Count == 0 && UnderRepair is null && HaveCopiesToSpare);
+    public bool MayCorrupt(VirtualNode node) =>
+        IsCorrupt(node) || (_corrupt.Count == 0 && UnderRepair is null && HaveCopiesToSpare);
 
     /// <summary>Each group would keep its quorum without one more disk.</summary>
     public bool HaveCopiesToSpare => run.NewestMap() is { } map && map.Groups.All(group =>
         !group.Replicas.Concat(group.Wanted).Any(map.IsLost)
         && group.Replicas.Count(replica => replica.Kind == ReplicaKind.Voter) >= 3);
 
-    public bool IsDamaged(VirtualNode node) => _damaged.Contains(node.Id);
+    public bool IsCorrupt(VirtualNode node) => _corrupt.Contains(node.Id);
 
     /// <summary>The node is to lose copies, and to get others; false while copies are missing already.</summary>
     public bool TryBeginRepair(VirtualNode node)
     {
-        if (_damaged.Count > 0 || node.HasDiskFault || node == Leaving || !HaveCopiesToSpare) return false;
+        if (_corrupt.Count > 0 || node.HasDiskFault || node == Leaving || !HaveCopiesToSpare) return false;
         UnderRepair = node;
         return true;
     }
@@ -81,7 +81,7 @@ internal sealed class Machines(SimulationRun run)
     /// <summary>The cluster would repair a replica that a crash has damaged, and so hide it.</summary>
     private void CheckReplicas(VirtualNode node)
     {
-        if (IsDamaged(node) || node == UnderRepair) return;
+        if (IsCorrupt(node) || node == UnderRepair) return;
         foreach (var replica in node.Node.Status().Replicas)
             if (replica.StoppedReason is { } reason && !reason.Contains("injected", StringComparison.Ordinal))
                 run.Findings.Report(Name, $"node {node.Id} starts without group {replica.Group}: {reason}");
@@ -93,7 +93,7 @@ internal sealed class Machines(SimulationRun run)
         if (IsExplained(node, refused))
         {
             if (HasCause<MachineStoppedException>(refused)) CutPower(node);
-            if (!IsDamaged(node)) run.Cluster.Clock.After(RestartAfter, () => Start(node));
+            if (!IsCorrupt(node)) run.Cluster.Clock.After(RestartAfter, () => Start(node));
         }
         else run.Findings.Report(Name, $"node {node.Id} refuses to start: {refused}");
     }
@@ -119,8 +119,8 @@ internal sealed class Machines(SimulationRun run)
         for (var cause = reason; cause is not null; cause = cause.InnerException)
         {
             if (cause is IOException && cause.Message.Contains("injected", StringComparison.Ordinal)) return true;
-            if (IsDamaged(node)
-                && cause is WalCorruptionException or StoreDamagedException or RecordDamagedException
+            if (IsCorrupt(node)
+                && cause is WalCorruptionException or StoreCorruptException or RecordCorruptException
                     or NodeStartException)
                 return true;
         }

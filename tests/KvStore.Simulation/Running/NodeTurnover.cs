@@ -14,7 +14,7 @@ internal sealed class NodeTurnover(SimulationRun run)
 
     private readonly VirtualRandom _random = VirtualRandom.Stream(run.Seed, "node turnover");
 
-    private VirtualNode? Damaged => run.Cluster.Nodes.FirstOrDefault(run.Machines.IsDamaged);
+    private VirtualNode? Corrupt => run.Cluster.Nodes.FirstOrDefault(run.Machines.IsCorrupt);
 
     public async Task RunAsync()
     {
@@ -50,7 +50,7 @@ internal sealed class NodeTurnover(SimulationRun run)
         await run.Operator.UntilAsync($"node {node.Id} is switched off", () => run.Cluster.Clock.Now >= off);
         run.Cluster.TakeOutOfService(node);
         run.Count("nodes removed");
-        if (Damaged is { } dead) await RemoveAsync(dead);
+        if (Corrupt is { } dead) await RemoveAsync(dead);
     }
 
     /// <summary>Its replicas may need the nodes that somebody has drained, and a dead node has to go first.</summary>
@@ -62,6 +62,6 @@ internal sealed class NodeTurnover(SimulationRun run)
         return null;
 
         NodeState Wanted(NodeDescriptor node) =>
-            node.Id == leaving.Id || node.Id == Damaged?.Id ? NodeState.Leaving : NodeState.Active;
+            node.Id == leaving.Id || node.Id == Corrupt?.Id ? NodeState.Leaving : NodeState.Active;
     }
 }

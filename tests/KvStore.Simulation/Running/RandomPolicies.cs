@@ -59,7 +59,7 @@ internal sealed class RandomPolicies
     /// <summary>A node with damaged files never returns, so a policy that needs it cannot be met.</summary>
     public void WaitUntilMet()
     {
-        if (_run.IsHalted || _run.Cluster.Nodes.Any(_run.Machines.IsDamaged)) return;
+        if (_run.IsHalted || _run.Cluster.Nodes.Any(_run.Machines.IsCorrupt)) return;
         new Recovery(_run).Wait(() => !Differences().Any(), () => string.Join("; ", Differences()));
         _run.Count("placement policies met", Map.Keyspaces.Count(IsPossible));
     }

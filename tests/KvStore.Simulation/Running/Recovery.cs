@@ -37,7 +37,7 @@ internal sealed class Recovery(SimulationRun run)
         WaitUntilWhole(healed);
         cluster.Network.Heal();
         foreach (var node in cluster.Nodes) run.Machines.Start(node);
-        var all = cluster.Nodes.Where(node => !run.Machines.IsDamaged(node)).ToList();
+        var all = cluster.Nodes.Where(node => !run.Machines.IsCorrupt(node)).ToList();
         cluster.Trace.Line(() => "all nodes are healed");
         WaitUntilWhole(all);
         run.WaitForClients();
@@ -57,7 +57,7 @@ internal sealed class Recovery(SimulationRun run)
     /// </summary>
     private List<VirtualNode> PickMajority()
     {
-        var healthy = run.Cluster.Nodes.Where(node => !run.Machines.IsDamaged(node)).ToList();
+        var healthy = run.Cluster.Nodes.Where(node => !run.Machines.IsCorrupt(node)).ToList();
         // Where replicas move, no map says for sure who the members are.
         if (run.Shape.HasSpareNodes) return healthy;
         for (var i = healthy.Count - 1; i > 0; i--)
@@ -100,7 +100,7 @@ internal sealed class Recovery(SimulationRun run)
     private bool HasSettled(VirtualNode node) =>
         node.IsUp && node.Node.Map is { } map
         && map.Revision == run.Cluster.Up.Max(other => other.Node.Map?.Revision ?? 0)
-        && (map.ClusterVersion < ClusterVersions.ChangingMap || NextChange.Of(map, Silence) is null)
+        && (map.ClusterVersion < ClusterVersions.ChangingMap || MapChangePlanner.Of(map, Silence) is null)
         && map.Groups.All(
             group => group.Wanted.Count == 0 && !group.Replicas.Any(map.IsLost)
             && (group.Id == GroupId.Meta
@@ -108,8 +108,8 @@ internal sealed class Recovery(SimulationRun run)
             && group.Replicas.Any(replica => replica.Node == node.Id) == node.Node.Status()
             .Replicas.Any(replica => replica.Group == group.Id));
 
-    private NodeSilence Silence => new(
-        id => run.Machines.IsDamaged(run.Cluster.MachineOf(id)) ? TimeSpan.MaxValue : TimeSpan.Zero,
+    private NodeLiveness Silence => new(
+        id => run.Machines.IsCorrupt(run.Cluster.MachineOf(id)) ? TimeSpan.MaxValue : TimeSpan.Zero,
         TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
 
     public void WaitUntilReady(IReadOnlyList<VirtualNode> nodes) =>

@@ -65,8 +65,8 @@ internal sealed class Repairs(SimulationRun run)
     {
         if (node.Node.Status().Replicas.ToList() is not { Count: > 0 } held) return;
         var old = _random.Pick(held);
-        var isDamaged = _random.Chance(50);
-        if (isDamaged)
+        var isCorrupt = _random.Chance(50);
+        if (isCorrupt)
         {
             node.Kill();
             DurableFile.Write(node.Disk, $"{run.Cluster.OptionsOf(node.Id).DataDirectory}/groups/{old.Group}",
@@ -75,10 +75,10 @@ internal sealed class Repairs(SimulationRun run)
         }
         var reseed = new ReseedReplica { GroupId = old.Group.Value, ReplicaId = old.Replica.Value };
         await run.Operator.UntilAsync(
-            $"{(isDamaged ? "damaged " : "")}replica {old.Replica} of group {old.Group} on node {node.Id} goes",
+            $"{(isCorrupt ? "damaged " : "")}replica {old.Replica} of group {old.Group} on node {node.Id} goes",
             () => Map.Find(old.Group)!.Replicas.All(replica => replica.Id != old.Replica) && node.IsUp
                 && node.Node.Status().Replicas.All(each => each.Replica != old.Replica && each.StoppedReason is null),
-            () => isDamaged ? null : new ChangeClusterMap { ReseedReplica = reseed });
+            () => isCorrupt ? null : new ChangeClusterMap { ReseedReplica = reseed });
         run.Count("replicas reseeded");
     }
 }

@@ -59,7 +59,7 @@ internal sealed class SimulationRun : IDisposable
         _book = new ReplicaBook(
         [
             .. CheckList.Make(Findings, TrustsLeases,
-                replica => Machines.IsDamaged(Cluster.MachineOf(replica.Node))),
+                replica => Machines.IsCorrupt(Cluster.MachineOf(replica.Node))),
             new LiveCopiesCheck(Findings, Cluster),
         ]);
         var replicas = new ReplicaWatch(Cluster, _book);

@@ -52,7 +52,7 @@ internal sealed class ElectionWorkload(SimulationRun run) : IWorkload
             var isOver = false;
             List<ElectionObserver> observers = [
                 .. run.Cluster.Nodes.Where(
-                    node => node.IsUp && !run.Machines.IsDamaged(node) && node.Node.Locks.IsHere(check.Election))
+                    node => node.IsUp && !run.Machines.IsCorrupt(node) && node.Node.Locks.IsHere(check.Election))
                     .Select(node => new ElectionObserver(client, check, node))];
             var observing = observers.Select(observer => ObserveOnAsync(observer, () => isOver)).ToList();
             var candidacy = await CampaignAsync(client, locks, check, TimeToLiveAtLast);

@@ -19,7 +19,7 @@ internal sealed class WatchProgressWorkload : IWorkload
     private const int Keys = 6, WatchesMin = 2, WatchesMax = 5;
     private const string Table = "ew/";
     private static readonly string[] Prefixes = [Table + "a", Table + "b"];
-    private static readonly TimeSpan FinalPatience = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan FinalTimeout = TimeSpan.FromSeconds(40);
 
     private readonly SimulationRun _run;
     private readonly CommittedWrites _log;
@@ -108,7 +108,7 @@ internal sealed class WatchProgressWorkload : IWorkload
 
     private async Task CatchUpAsync(SimulatedClient client, RangeDescriptor range, List<WatchLeg> legs)
     {
-        var limit = _run.Cluster.Clock.Now + FinalPatience;
+        var limit = _run.Cluster.Clock.Now + FinalTimeout;
         while (_run.Cluster.Clock.Now < limit && !_run.IsHalted)
         {
             var stream = new SharedWatchStream(client, range, _check);

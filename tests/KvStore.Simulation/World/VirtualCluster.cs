@@ -25,7 +25,7 @@ internal sealed class VirtualCluster : IDisposable
 
     private readonly VirtualContext _context = new();
     private readonly SynchronizationContext? _before = SynchronizationContext.Current;
-    private readonly IReadOnlyList<Founder> _founders;
+    private readonly IReadOnlyList<InitialNode> _founders;
     /// <summary>All that there ever were, in the order of their ids.</summary>
     private readonly List<VirtualNode> _nodes;
     /// <summary>How many workers of each node may run, as <see cref="CountRunnable"/> last found.</summary>
@@ -41,7 +41,7 @@ internal sealed class VirtualCluster : IDisposable
         Network = new VirtualNetwork(Clock, VirtualRandom.Stream(seed, "network"), Trace);
         _founders = [
             .. Enumerable.Range(1, nodes).Select(
-                i => new Founder(new NodeId((ulong)i), $"10.0.0.{i}:7100", $"10.0.0.{i}:7200"))];
+                i => new InitialNode(new NodeId((ulong)i), $"10.0.0.{i}:7100", $"10.0.0.{i}:7200"))];
         _nodes = [.. _founders.Select(founder => new VirtualNode(this, founder.Id))];
         _runnable = [.. _nodes.Select(_ => 0)];
         Nodes = [.. _nodes];

@@ -27,7 +27,7 @@ public sealed class BesideReadersTests
     {
         using var twins = new StoreTwins(kind, index: isPaged ? TinyIndexBudget.Create() : null);
         var store = twins.Open();
-        var range = store.CreateRange(new Stay(3));
+        var range = store.CreateRange(new RangeIncarnation(3));
         using var checkpointed = new SemaphoreSlim(0);
         var readers = Enumerable.Range(1, 3).Select(seed => Start(() => Read(range, new Random(seed)))).ToList();
         var reclaim = Start(() =>
@@ -60,7 +60,7 @@ public sealed class BesideReadersTests
         {
             using var twins = new StoreTwins(kind);
             var store = twins.Open();
-            var range = store.CreateRange(new Stay(3));
+            var range = store.CreateRange(new RangeIncarnation(3));
             for (ulong revision = 1; revision <= 4000; revision++) _writes.Apply(range, revision);
             range.Compact(new Revision(3000));
             GroupStoreTests.Checkpoint(store, "first");

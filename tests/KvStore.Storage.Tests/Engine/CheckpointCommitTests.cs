@@ -18,7 +18,7 @@ public sealed class CheckpointCommitTests : IDisposable
     public void The_manifest_is_written_neither_by_the_writer_nor_by_the_thread_pool()
     {
         using var store = _twins.Open();
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         GroupStoreTests.Put(range, "a", "1", 1);
         var committers = new ConcurrentQueue<(int Id, bool IsPooled)>();
         _twins.BeforeDirectorySync = () =>
@@ -76,7 +76,8 @@ public sealed class CheckpointCommitTests : IDisposable
         using var store = (FasterRecordStore)new FasterRecordStoreFactory(_twins.FileSystem, options)
             .Open(_twins.Directory);
         _twins.LogSyncsMayEnd.Reset();
-        store.Append(new RecordId(new Stay(1), new Revision(1), 0), new byte[PageBytes - store.LogEnd - HeaderBytes]);
+        store.Append(new RecordId(new RangeIncarnation(1), new Revision(1), 0),
+            new byte[PageBytes - store.LogEnd - HeaderBytes]);
         var end = store.LogEnd;
         // A smaller share makes every full page read-only.
         store.Resize(options with { MemoryBytes = 4 * PageBytes });
@@ -94,7 +95,7 @@ public sealed class CheckpointCommitTests : IDisposable
     public void A_reclaim_pass_does_not_cover_records_that_are_still_being_flushed()
     {
         using var store = _twins.Factory.Open(_twins.Directory);
-        store.Append(new RecordId(new Stay(1), new Revision(1), 0), "record"u8);
+        store.Append(new RecordId(new RangeIncarnation(1), new Revision(1), 0), "record"u8);
         _twins.LogSyncsMayEnd.Reset();
         store.BeginCheckpoint(default, _ => { });
 
@@ -113,7 +114,7 @@ public sealed class CheckpointCommitTests : IDisposable
     public void A_reclaim_pass_beside_a_slow_checkpoint_ends_at_a_completed_one()
     {
         using var store = _twins.Open();
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         GroupStoreTests.Put(range, "a", "1", 1);
         GroupStoreTests.Checkpoint(store, "completed");
         _twins.LogSyncsMayEnd.Reset();
@@ -133,7 +134,7 @@ public sealed class CheckpointCommitTests : IDisposable
     {
         const ulong Last = 1500;
         var store = _twins.Open();
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         GroupStoreTests.Put(range, "first", "kept", 1);
         for (ulong revision = 2; revision <= Last; revision++)
             GroupStoreTests.Put(range, "a", new string('v', 2000), revision);

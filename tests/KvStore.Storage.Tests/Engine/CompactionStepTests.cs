@@ -69,7 +69,7 @@ public sealed class CompactionStepTests
     {
         using var twins = new StoreTwins("memory");
         using var store = twins.Open();
-        var range = store.NarrowRange(CompactedAfterDelete(store).Stay, KeyOf(10), default);
+        var range = store.NarrowRange(CompactedAfterDelete(store).Incarnation, KeyOf(10), default);
 
         store.CompactionBacklog.FreeStep();
         Assert.True(store.CompactionBacklog.IsEmpty);
@@ -141,7 +141,7 @@ public sealed class CompactionStepTests
 
     private static RangeStore CompactedAfterDelete(GroupStore store)
     {
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         for (var key = 0; key < Keys; key++) range.Put(KeyOf(key), [], new Revision(1), (uint)key, 0);
         for (var key = 0; key < Keys; key++) range.Delete(KeyOf(key), new Revision(2), (uint)key);
         range.Publish(new Revision(2));

@@ -62,7 +62,7 @@ public sealed class EngineCrashTests
         private readonly MemoryRecordStoreFactory _factory = new(fileSystem, isPaged ? TinyIndexBudget.Create() : null);
         private GroupStore? _store;
         private RangeStore? _range;
-        private ulong _lastStay;
+        private ulong _lastIncarnation;
         private string? _completed = completed;
         private string? _underWay;
 
@@ -76,8 +76,8 @@ public sealed class EngineCrashTests
             try
             {
                 _store = GroupStore.Open(fileSystem, Directory, _factory, NullLogger.Instance);
-                _range = _store.Ranges.SingleOrDefault() ?? _store.CreateRange(new Stay(1));
-                _lastStay = _range.Stay.Value;
+                _range = _store.Ranges.SingleOrDefault() ?? _store.CreateRange(new RangeIncarnation(1));
+                _lastIncarnation = _range.Incarnation.Value;
                 for (var step = 1; step <= steps; step++) Step(step);
                 return true;
             }
@@ -107,7 +107,7 @@ public sealed class EngineCrashTests
         }
 
         private static string StateOf(RangeStore range) =>
-            $"{range.Stay.Value} {range.Revision.Value} {range.CompactRevision.Value}";
+            $"{range.Incarnation.Value} {range.Revision.Value} {range.CompactRevision.Value}";
 
         private void Step(int step)
         {
@@ -138,8 +138,9 @@ public sealed class EngineCrashTests
                 range = install.Store.CreateRange(
                     snapshot.Description with
                     {
-                        Stay = new Stay(++_lastStay),
-                        Lineage = [new RangeAncestor(_range.Stay, snapshot.Revision), .. snapshot.Description.Lineage],
+                        Incarnation = new RangeIncarnation(++_lastIncarnation),
+                        Lineage = [new RangeAncestor(_range.Incarnation, snapshot.Revision),
+                            .. snapshot.Description.Lineage],
                     });
                 foreach (var (id, record) in snapshot.Records(new Revision(1))) range.Restore(id, record);
                 range.Publish(snapshot.Revision);

@@ -6,7 +6,7 @@ namespace KvStore.Storage.Tests.Engine;
 
 public sealed class GroupStoreTests
 {
-    private static readonly Stay One = new(1);
+    private static readonly RangeIncarnation One = new(1);
 
     public static TheoryData<string> Kinds => StoreTwins.Kinds;
 
@@ -237,7 +237,7 @@ public sealed class GroupStoreTests
             GroupStore.BeginInstall(twins.FileSystem, twins.Directory, twins.Factory,
                 Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance))
         {
-            Put(install.Store.CreateRange(new Stay(9)), "new", "2", 7);
+            Put(install.Store.CreateRange(new RangeIncarnation(9)), "new", "2", 7);
             install.Commit(Encoding.UTF8.GetBytes("new")).Dispose();
         }
 
@@ -266,7 +266,7 @@ public sealed class GroupStoreTests
             twins.FileSystem.List(twins.Directory).Single(
                 entry => entry.StartsWith("store-", StringComparison.Ordinal));
         twins.FileSystem.DeleteFile($"{twins.Directory}/CURRENT");
-        var refusal = Assert.Throws<StoreDamagedException>(() => twins.Open());
+        var refusal = Assert.Throws<StoreCorruptException>(() => twins.Open());
         Assert.Contains("Do not delete the group's directory", refusal.Message, StringComparison.Ordinal);
         Assert.True(twins.FileSystem.DirectoryExists($"{twins.Directory}/{name}"));
     }
@@ -367,7 +367,7 @@ public sealed class GroupStoreTests
             for (var bit = 0; bit < length * 8; bit += kind == "faster" ? 11 : 1)
             {
                 Flip(twins.FileSystem, path, bit);
-                Assert.Throws<StoreDamagedException>(() => twins.Open().Dispose());
+                Assert.Throws<StoreCorruptException>(() => twins.Open().Dispose());
                 Flip(twins.FileSystem, path, bit);
             }
         }

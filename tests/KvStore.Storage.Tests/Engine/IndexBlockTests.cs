@@ -15,7 +15,7 @@ public sealed class IndexBlockTests
         {
             var key = new byte[random.Next(20) == 0 ? ushort.MaxValue : random.Next(6)];
             random.GetItems<byte>([0, 255], key);
-            var id = new RecordId(new Stay(Number()), new Revision(Number()), (uint)Number());
+            var id = new RecordId(new RangeIncarnation(Number()), new Revision(Number()), (uint)Number());
             var head = new RecordHead
             {
                 Key = key, Create = Number(), Version = Number(), LeaseOrDeadline = Number(), HasDeadline = Coin(),
@@ -38,9 +38,9 @@ public sealed class IndexBlockTests
     public void The_format_is_frozen()
     {
         using var block = new IndexBlockWriter();
-        block.Add(64, new RecordId(new Stay(3), new Revision(200), 0),
+        block.Add(64, new RecordId(new RangeIncarnation(3), new Revision(200), 0),
             new RecordHead { Key = "ab"u8, Create = 198, Version = 2, LeaseOrDeadline = 5, ValueLength = 7 }, false);
-        block.Add(160, new RecordId(new Stay(3), new Revision(199), 1),
+        block.Add(160, new RecordId(new RangeIncarnation(3), new Revision(199), 1),
             new RecordHead { Key = "ac"u8, IsTombstone = true }, true);
         Assert.Equal("18400390030002020A0700026162" + "05600101000900010163", Convert.ToHexString(block.Block));
         Assert.Equal("010163" + "0100000000000000020000000300000004000000",
@@ -48,7 +48,8 @@ public sealed class IndexBlockTests
     }
 
     private static string Show(int offset, in RecordId id, in RecordHead head, bool isAbandoned) =>
-        $"{offset} {id.Stay.Value} {id.Revision.Value} {id.Sub} {head.Key.Length} {Crc32C.Of(head.Key)} {head.Create} "
+        $"{offset} {id.Incarnation.Value} {id.Revision.Value} {id.Sub} {head.Key.Length} {Crc32C.Of(head.Key)} "
+        + $"{head.Create} "
         + $"{head.Version} {head.LeaseOrDeadline} {head.HasDeadline} {head.IsTombstone} {head.ValueLength} "
         + $"{isAbandoned}";
 }

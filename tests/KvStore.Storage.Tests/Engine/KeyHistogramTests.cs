@@ -16,13 +16,13 @@ public sealed class KeyHistogramTests
     {
         using var twins = new StoreTwins("memory");
         using var store = twins.Open();
-        var (range, revision) = (store.CreateRange(new Stay(1)), new Revision(1));
+        var (range, revision) = (store.CreateRange(new RangeIncarnation(1)), new Revision(1));
         var order = Enumerable.Range(0, keys).ToArray();
         new Random(1).Shuffle(order);
         foreach (var (sub, key) in order.Index())
             range.Put(KeyOf(key), new byte[key < keys / 2 ? 8 : 40], revision, (uint)sub, lease: 0);
         range.Publish(revision);
-        if (givenAway > 0) range = store.NarrowRange(range.Stay, KeyOf(givenAway), default);
+        if (givenAway > 0) range = store.NarrowRange(range.Incarnation, KeyOf(givenAway), default);
 
         var buckets = KeyHistogram.Of(range);
 

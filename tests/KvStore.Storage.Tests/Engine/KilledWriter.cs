@@ -29,7 +29,7 @@ internal static class KilledWriter
         var store =
             GroupStore.Open(fileSystem, directory, new FasterRecordStoreFactory(fileSystem, Options),
                 NullLogger.Instance);
-        var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new Stay(1));
+        var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new RangeIncarnation(1));
         using var checkpointed = new SemaphoreSlim(0);
         new Thread(() =>
         {

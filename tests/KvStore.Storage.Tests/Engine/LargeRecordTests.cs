@@ -19,7 +19,7 @@ public sealed class LargeRecordTests
         for (var start = 0; start < 2; start++)
         {
             using var store = twins.Open();
-            var range = store.FindRange(new Stay(1)) ?? store.CreateRange(new Stay(1));
+            var range = store.FindRange(new RangeIncarnation(1)) ?? store.CreateRange(new RangeIncarnation(1));
             if (start == 0)
                 foreach (var (key, value) in written) Put(range, key, value, range.Revision.Value + 1);
             Checkpoint(store, "");
@@ -53,7 +53,7 @@ public sealed class LargeRecordTests
         using var twins = new StoreTwins(kind);
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             Put(range, LongKey, Large, 1);
             Put(range, "a" + LongKey, Large, 2);
             Put(range, "b", Large, 3);
@@ -80,7 +80,7 @@ public sealed class LargeRecordTests
         var (kept, deleted) = (Text(1_200_000), "d" + Text(1_200_000));
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             Put(range, kept, "1", 1);
             Put(range, deleted, "2", 2);
             Delete(range, deleted, 3);
@@ -105,7 +105,7 @@ public sealed class LargeRecordTests
         var key = Text(70_000);
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             Put(range, key, "1", 1);
             Put(range, key, "2", 2);
             Checkpoint(store, "");
@@ -113,7 +113,7 @@ public sealed class LargeRecordTests
 
         // Each of the four pieces begins a page, and the eighth byte has the valid flag.
         twins.FileSystem.Flip($"{twins.Directory}/store-1/hlog.log.0", (2 << 16) + 7, 0x01);
-        Assert.Contains("lost the record of revision 2", Assert.Throws<StoreDamagedException>(twins.Open).Message,
+        Assert.Contains("lost the record of revision 2", Assert.Throws<StoreCorruptException>(twins.Open).Message,
             StringComparison.Ordinal);
     }
 
@@ -123,8 +123,8 @@ public sealed class LargeRecordTests
         Assert.False(RecordPieces.AreNeededFor(Record(4096, 3 << 20)));
         Assert.Equal((1, 2), (Record(ushort.MaxValue, 0)[4], Record(ushort.MaxValue + 1, 0)[4]));
         Assert.True(RecordPieces.AreNeededFor(Record(ushort.MaxValue + 1, 0)));
-        Assert.Equal(new RecordId(new Stay(0x0003_0000_0000_0007), new Revision(9), 4),
-            RecordPieces.IdOf(new RecordId(new Stay(7), new Revision(9), 1), 3));
+        Assert.Equal(new RecordId(new RangeIncarnation(0x0003_0000_0000_0007), new Revision(9), 4),
+            RecordPieces.IdOf(new RecordId(new RangeIncarnation(7), new Revision(9), 1), 3));
 
         static byte[] Record(int keyBytes, int valueBytes)
         {

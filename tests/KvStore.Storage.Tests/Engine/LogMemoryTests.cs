@@ -21,7 +21,7 @@ public sealed class LogMemoryTests
         var (record, most) = (new byte[RecordBytes], 0L);
         for (var i = 0; i < 5 * Math.Max(expected, 8) * PageBytes / RecordBytes; i++)
         {
-            store.Append(new RecordId(new Stay(1), new Revision((ulong)i + 1), 0), record);
+            store.Append(new RecordId(new RangeIncarnation(1), new Revision((ulong)i + 1), 0), record);
             most = Math.Max(most, store.MemoryBytes);
         }
 
@@ -52,7 +52,7 @@ public sealed class LogMemoryTests
         }
         for (var revision = 1UL; revision <= count; revision += 97)
         {
-            Assert.True(store.TryRead(new RecordId(new Stay(1), new Revision(revision), 0), out var found));
+            Assert.True(store.TryRead(new RecordId(new RangeIncarnation(1), new Revision(revision), 0), out var found));
             Assert.Equal(revision, BitConverter.ToUInt64(found));
         }
 
@@ -62,7 +62,7 @@ public sealed class LogMemoryTests
             for (var i = 0; i < pages * PageBytes / RecordBytes; i++)
             {
                 BitConverter.TryWriteBytes(record, ++count);
-                store.Append(new RecordId(new Stay(1), new Revision(count), 0), record);
+                store.Append(new RecordId(new RangeIncarnation(1), new Revision(count), 0), record);
                 most = Math.Max(most, store.MemoryBytes);
             }
             return most / PageBytes;
@@ -80,7 +80,7 @@ public sealed class LogMemoryTests
         var factory = new FasterRecordStoreFactory(twins.FileSystem, options);
         using var store = (FasterRecordStore)factory.Open(twins.Directory);
         for (var revision = 1UL; store.LogEnd < LogPages * PageBytes; revision++)
-            store.Append(new RecordId(new Stay(1), new Revision(revision), 0), new byte[RecordBytes]);
+            store.Append(new RecordId(new RangeIncarnation(1), new Revision(revision), 0), new byte[RecordBytes]);
         using var checkpointed = new SemaphoreSlim(0);
         Assert.True(store.BeginCheckpoint(default, _ => checkpointed.Release()));
         checkpointed.Wait();
@@ -101,7 +101,7 @@ public sealed class LogMemoryTests
         var factory = new FasterRecordStoreFactory(twins.FileSystem, KilledWriter.Options with { ReserveBytes = 1 });
         twins.FileSystem.CreateDirectory(twins.Directory);
         var store = (FasterRecordStore)factory.Open(twins.Directory);
-        store.Append(new RecordId(new Stay(1), new Revision(1), 0), new byte[RecordBytes]);
+        store.Append(new RecordId(new RangeIncarnation(1), new Revision(1), 0), new byte[RecordBytes]);
         var (array, start) = (store.LogPages.Arrays[0], (nint)store.LogPages.Starts[0]);
         Assert.True(PageCache.IsResident(start));
 
@@ -125,7 +125,7 @@ public sealed class LogMemoryTests
             using var store =
                 GroupStore.Open(twins.FileSystem, twins.Directory, factory,
                     Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance);
-            var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new Stay(1));
+            var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new RangeIncarnation(1));
             for (var i = 0; start > 0 && i < 100;
                  i++)
                 Assert.Equal(Value(revision - 99 + (ulong)i),

@@ -58,7 +58,7 @@ public sealed class LogSegmentTests
         [.. Enumerable.Range(0, length).Select(i => (byte)((at + i) * 7 / 5))];
 
     private void Write(long at, int length) =>
-        _segment.Write(Bytes(at, length), at, new PageWrites().Pace);
+        _segment.Write(Bytes(at, length), at, new PageWriteQueue().Pace);
 
     private IEnumerable<long> AheadAfterReading(long at, int length)
     {

@@ -16,7 +16,7 @@ public sealed class LogSweepTests : IDisposable
     {
         using (var store = _twins.Open())
         {
-            var (range, revision) = (store.CreateRange(new Stay(1)), 0UL);
+            var (range, revision) = (store.CreateRange(new RangeIncarnation(1)), 0UL);
             for (var i = 0; i < 900; i++) Put(range, $"{i}", Value, ++revision);
             for (var i = 0; i < 900; i += 3) Delete(range, $"{i}", ++revision);
             range.Compact(new Revision(revision));
@@ -49,7 +49,7 @@ public sealed class LogSweepTests : IDisposable
     {
         using (var store = _twins.Open())
         {
-            var (range, revision) = (store.CreateRange(new Stay(1)), 0UL);
+            var (range, revision) = (store.CreateRange(new RangeIncarnation(1)), 0UL);
             Put(range, "deleted", "1", ++revision);
             for (var i = 0; i < 200; i++)
                 if (i == 70) Delete(range, "deleted", ++revision);

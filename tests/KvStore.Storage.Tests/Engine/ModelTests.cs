@@ -26,7 +26,7 @@ public sealed class ModelTests
         var random = new Random(seed);
         using var twins = new StoreTwins(kind);
         var store = twins.Open();
-        var range = store.CreateRange(new Stay(5));
+        var range = store.CreateRange(new RangeIncarnation(5));
         for (var step = 0; step < 1500; step++)
         {
             var key = $"key/{random.Next(60):00}";

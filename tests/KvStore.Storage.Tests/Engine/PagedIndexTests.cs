@@ -106,7 +106,7 @@ public sealed class PagedIndexTests
 
         using (var store = twins.Open())
         {
-            var failure = Assert.Throws<RecordDamagedException>(() => AssertAllThere(store.Ranges.Single(), Keys));
+            var failure = Assert.Throws<RecordCorruptException>(() => AssertAllThere(store.Ranges.Single(), Keys));
             Assert.Matches(@"pages\.0: the index page at offset \d+ fails its checksum; no data is lost",
                 failure.Message);
             Assert.True(failure.IsConfined);
@@ -200,11 +200,11 @@ public sealed class PagedIndexTests
         var budget = new IndexBudget(2 << 20);
         using var twins = new StoreTwins("memory", index: budget);
         using var store = twins.Open();
-        for (var stay = 1UL; stay <= 8; stay++)
+        for (var incarnation = 1UL; incarnation <= 8; incarnation++)
         {
-            var range = store.CreateRange(new Stay(stay));
+            var range = store.CreateRange(new RangeIncarnation(incarnation));
             // Every other range has too few keys for an ordinary sweep.
-            for (var write = 0; write < 2 * Keys; write++) Put(range, stay % 2 == 0 ? write % 10 : write);
+            for (var write = 0; write < 2 * Keys; write++) Put(range, incarnation % 2 == 0 ? write % 10 : write);
             Settle(store, range);
         }
 
@@ -218,7 +218,7 @@ public sealed class PagedIndexTests
     {
         using var twins = Tiny("memory");
         using var store = twins.Open();
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         for (var key = 0; key < 100; key++) Put(range, key);
         using var cursor = range.ReadWrites(range.Revision);
         var tables = range.Index.Tables;
@@ -251,7 +251,7 @@ public sealed class PagedIndexTests
         var budget = new IndexBudget(1 << 20);
         using var twins = new StoreTwins("memory", index: budget);
         using var store = twins.Open();
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         for (var key = 0; key < Keys; key++)
             range.Put([.. KeyOf(key), .. new byte[keyBytes - 16]], "value"u8, new Revision(1), (uint)key, 0);
         range.Publish(new Revision(1));
@@ -299,7 +299,7 @@ public sealed class PagedIndexTests
         var path = PagesOf(twins);
         using (var file = twins.FileSystem.Open(path, FileOpen.ReadOnly))
             Assert.Equal(0, file.Length + range.RecordBytes);
-        store.DropRange(range.Stay);
+        store.DropRange(range.Incarnation);
         Assert.Throws<SnapshotEndedException>(() => range.TryGet(KeyOf(1), null, out _));
         Assert.True(twins.FileSystem.FileExists(path));
         GroupStoreTests.Checkpoint(store, "");
@@ -311,7 +311,7 @@ public sealed class PagedIndexTests
     {
         using var twins = new StoreTwins("memory", index: new IndexBudget(4 << 20));
         using var store = twins.Open();
-        var (busy, quiet) = (store.CreateRange(new Stay(1)), store.CreateRange(new Stay(2)));
+        var (busy, quiet) = (store.CreateRange(new RangeIncarnation(1)), store.CreateRange(new RangeIncarnation(2)));
         for (var key = 0; key < 100; key++) Put(quiet, key);
         for (var key = 0; key < 6000; key++) Put(busy, key);
         Assert.Null(busy.CompactionForMemory);
@@ -369,7 +369,7 @@ public sealed class PagedIndexTests
     {
         using var twins = new StoreTwins("faster");
         using var store = twins.Open();
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         for (var write = 0; write < Keys; write++) Put(range, write % 10);
         Settle(store, range);
         GroupStoreTests.Checkpoint(store, "");
@@ -397,7 +397,7 @@ public sealed class PagedIndexTests
 
     private static RangeStore Fill(GroupStore store, int keys)
     {
-        var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new Stay(1));
+        var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new RangeIncarnation(1));
         for (var left = keys; left > 0; left--)
         {
             Put(range, (int)range.Keys);

@@ -35,7 +35,7 @@ public sealed class PagedModelTests : IDisposable
         _random = new Random(seed);
         _twins = new StoreTwins(kind, 256 << 10, TinyIndexBudget.Create(2 << seed % 4, readsInBackground: true));
         _store = _twins.Open();
-        _range = _store.CreateRange(new Stay(1));
+        _range = _store.CreateRange(new RangeIncarnation(1));
         for (var step = 0; step < 1200; step++)
         {
             switch (_random.Next(200))
@@ -179,7 +179,7 @@ public sealed class PagedModelTests : IDisposable
         EndSnapshots();
         var kept = _range.Bounds.Within(
             new KeyBounds(Bytes(KeyOf(_random.Next(Keys / 5))), Bytes(KeyOf(Keys - 1 - _random.Next(Keys / 5)))));
-        _range = _store.NarrowRange(_range.Stay, kept.Start, kept.End);
+        _range = _store.NarrowRange(_range.Incarnation, kept.Start, kept.End);
         for (var i = (int)_range.CompactRevision.Value; i < _revisions.Count; i++)
             _revisions[i] = _revisions[i].RemoveRange(_revisions[i].Keys.Where(key => !kept.Contains(Bytes(key))));
     }
@@ -188,13 +188,15 @@ public sealed class PagedModelTests : IDisposable
     private void Replace()
     {
         EndSnapshots();
-        var stay = new Stay(_range.Stay.Value + 1);
-        var copy = _store.CreateRange(RangeDescription.New(stay) with { CompactRevision = _range.CompactRevision });
+        var incarnation = new RangeIncarnation(_range.Incarnation.Value + 1);
+        var copy = _store.CreateRange(RangeDescription.New(incarnation) with { CompactRevision =
+            _range.CompactRevision });
         using (var snapshot = _range.Snapshot(null, SnapshotHistory.All))
-            foreach (var (id, record) in snapshot.Records(Revision.Zero)) copy.Restore(id with { Stay = stay }, record);
+            foreach (var (id, record) in snapshot.Records(Revision.Zero))
+                copy.Restore(id with { Incarnation = incarnation }, record);
         copy.Publish(_range.Revision);
         copy.Compact(_range.CompactRevision);
-        _store.DropRange(_range.Stay);
+        _store.DropRange(_range.Incarnation);
         _range = copy;
     }
 

@@ -13,8 +13,8 @@ public sealed class RecordHashTests
     [InlineData(1, 1, 0, 0xA974FEB86659FD93)]
     [InlineData(1, 4, 0, 0x22E0FEB86659FD94)]
     [InlineData(7, 1000, 3, 0x3CCF01C243F4B1EC)]
-    public void The_hash_is_the_one_of_the_format(ulong stay, ulong revision, uint sub, ulong hash) =>
-        Assert.Equal(hash, HashOf(stay, revision, sub));
+    public void The_hash_is_the_one_of_the_format(ulong incarnation, ulong revision, uint sub, ulong hash) =>
+        Assert.Equal(hash, HashOf(incarnation, revision, sub));
 
     [Fact]
     public void Four_revisions_share_a_bucket_and_the_next_four_the_next_one()
@@ -42,12 +42,12 @@ public sealed class RecordHashTests
         Assert.InRange(buckets.Count, 950, 1000);
     }
 
-    private static ulong BucketOf(ulong stay, ulong revision, uint sub = 0) =>
-        HashOf(stay, revision, sub) & ((1UL << TagShift) - 1);
+    private static ulong BucketOf(ulong incarnation, ulong revision, uint sub = 0) =>
+        HashOf(incarnation, revision, sub) & ((1UL << TagShift) - 1);
 
-    private static ulong HashOf(ulong stay, ulong revision, uint sub = 0)
+    private static ulong HashOf(ulong incarnation, ulong revision, uint sub = 0)
     {
-        var id = new RecordId(new Stay(stay), new Revision(revision), sub);
+        var id = new RecordId(new RangeIncarnation(incarnation), new Revision(revision), sub);
         return (ulong)Comparer.GetHashCode64(ref id);
     }
 }

@@ -14,13 +14,13 @@ public sealed class RecordStoreTests
     {
         using var twins = new StoreTwins(kind);
         using var store = twins.Open();
-        var parent = store.CreateRange(new Stay(1));
+        var parent = store.CreateRange(new RangeIncarnation(1));
         GroupStoreTests.Put(parent, "z", "old", 1);
         var child =
             store.CreateRange(
-                RangeDescription.New(new Stay(2)) with
+                RangeDescription.New(new RangeIncarnation(2)) with
                 {
-                    Start = "m"u8.ToArray(), Lineage = [new RangeAncestor(new Stay(1), new Revision(1))],
+                    Start = "m"u8.ToArray(), Lineage = [new RangeAncestor(new RangeIncarnation(1), new Revision(1))],
                 });
         using (var snapshot = parent.Snapshot(null, SnapshotHistory.All))
             foreach (var (id, record) in snapshot.Records(new Revision(1))) child.Restore(id, record);
@@ -39,7 +39,7 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins(kind);
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             GroupStoreTests.Put(range, "a", "1", 1);
             GroupStoreTests.Checkpoint(store, "");
             GroupStoreTests.Delete(range, "a", 2);
@@ -61,9 +61,9 @@ public sealed class RecordStoreTests
     {
         using var twins = new StoreTwins(kind);
         using var store = twins.Open();
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         GroupStoreTests.Put(range, "a", "1", 1);
-        store.DropRange(range.Stay);
+        store.DropRange(range.Incarnation);
         GroupStoreTests.Checkpoint(store, "");
         Assert.True(store.Reclaim());
         Assert.Throws<SnapshotEndedException>(() => GroupStoreTests.Get(range, "a"));
@@ -76,11 +76,11 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins(kind);
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             GroupStoreTests.Put(range, "a", "1", 1);
             for (ulong i = 2; i < 2400; i++) GroupStoreTests.Put(range, $"z{i}", new string('v', 2000), i);
             Assert.False(store.NeedsReclaim);
-            var kept = store.NarrowRange(range.Stay, default, "m"u8.ToArray());
+            var kept = store.NarrowRange(range.Incarnation, default, "m"u8.ToArray());
             GroupStoreTests.Checkpoint(store, "");
             Assert.True(store.NeedsReclaim);
             Assert.True(store.Reclaim());
@@ -99,7 +99,7 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins(kind);
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             GroupStoreTests.Put(range, "a", "1", 1);
             GroupStoreTests.Checkpoint(store, "first");
             GroupStoreTests.Put(range, "a", "2", 2);
@@ -123,7 +123,7 @@ public sealed class RecordStoreTests
     {
         using var twins = new StoreTwins(kind);
         using var store = twins.Open();
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         for (ulong revision = 1; revision <= 100; revision++) GroupStoreTests.Put(range, "a", "old", revision);
         GroupStoreTests.Checkpoint(store, "first");
         GroupStoreTests.Put(range, "a", "new", 101);
@@ -141,7 +141,7 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins(kind);
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             GroupStoreTests.Put(range, "a", "1", 1);
             GroupStoreTests.Checkpoint(store, "first");
             GroupStoreTests.Put(range, "a", "2", 2);
@@ -163,7 +163,7 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins("faster");
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             GroupStoreTests.Put(range, "a", "1", 1);
             GroupStoreTests.Checkpoint(store, "first");
             GroupStoreTests.Put(range, "a", "2", 2);
@@ -185,7 +185,7 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins("faster");
         using (var store = twins.Open())
         {
-            GroupStoreTests.Put(store.CreateRange(new Stay(1)), "a", "1", 1);
+            GroupStoreTests.Put(store.CreateRange(new RangeIncarnation(1)), "a", "1", 1);
             GroupStoreTests.Checkpoint(store, "first");
         }
 
@@ -225,15 +225,15 @@ public sealed class RecordStoreTests
         void Rest()
         {
             rests++;
-            if (isOutrun) Put(6 * FasterRecordStore.ReclaimStretch);
+            if (isOutrun) Put(6 * FasterRecordStore.ReclaimRecordsPerPause);
         }
 
         using var store =
             GroupStore.Open(twins.FileSystem, twins.Directory,
                 new FasterRecordStoreFactory(twins.FileSystem, KilledWriter.Options with { Rest = Rest }),
                 Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance);
-        range = store.CreateRange(new Stay(1));
-        Put(10 * FasterRecordStore.ReclaimStretch);
+        range = store.CreateRange(new RangeIncarnation(1));
+        Put(10 * FasterRecordStore.ReclaimRecordsPerPause);
         range.Compact(new Revision(revision));
         while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
         GroupStoreTests.Checkpoint(store, "");
@@ -248,7 +248,7 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins("faster");
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             for (ulong revision = 1; revision <= 9000;
                  revision++)
                 GroupStoreTests.Put(range, $"key{revision}", "x", revision);
@@ -269,7 +269,7 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins("faster");
         using (var store = twins.Open())
         {
-            GroupStoreTests.Put(store.CreateRange(new Stay(1)), "a", "1", 1);
+            GroupStoreTests.Put(store.CreateRange(new RangeIncarnation(1)), "a", "1", 1);
             GroupStoreTests.Checkpoint(store, "");
         }
 
@@ -278,7 +278,7 @@ public sealed class RecordStoreTests
         content[0] = (byte)format;
         // The first format did not begin with its number.
         SealedFile.Write(twins.FileSystem, log, FasterManifest.FileName, format == 1 ? content[1..] : content);
-        var refusal = Assert.Throws<StoreDamagedException>(() => twins.Open().Dispose());
+        var refusal = Assert.Throws<StoreCorruptException>(() => twins.Open().Dispose());
         Assert.Contains($"{log}/MANIFEST: the file has format {format}, but this release reads only format 2",
             refusal.Message, StringComparison.Ordinal);
     }
@@ -293,7 +293,7 @@ public sealed class RecordStoreTests
             GroupStore.Open(twins.FileSystem, twins.Directory, larger,
                 Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance))
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             for (ulong revision = 1; revision <= 3000;
                  revision++)
                 GroupStoreTests.Put(range, $"key{revision}", "x", revision);
@@ -311,7 +311,7 @@ public sealed class RecordStoreTests
         string first;
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             ulong revision = 0;
             while (revision < 6000) GroupStoreTests.Put(range, "key", new string('x', 1000), ++revision);
             GroupStoreTests.Checkpoint(store, "");
@@ -340,7 +340,7 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins("faster");
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             for (ulong revision = 1; revision <= 2000;
                  revision++)
                 GroupStoreTests.Put(range, $"key{revision}", new string('x', 100), revision);
@@ -349,7 +349,7 @@ public sealed class RecordStoreTests
 
         using (var file = twins.FileSystem.Open($"{twins.Directory}/store-1/hlog.log.0", FileOpen.OpenExisting))
             file.WriteAt(new byte[64 << 10], 64 << 10);
-        Assert.Throws<StoreDamagedException>(() => twins.Open().Dispose());
+        Assert.Throws<StoreCorruptException>(() => twins.Open().Dispose());
     }
 
     /// <summary>
@@ -367,7 +367,7 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins("faster");
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             for (ulong revision = 1; revision <= Keys;
                  revision++)
                 GroupStoreTests.Put(range, $"key{revision}", likeRecords, revision);
@@ -416,7 +416,7 @@ public sealed class RecordStoreTests
         GroupStore.BeginInstall(twins.FileSystem, twins.Directory, twins.Factory,
             Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance).Commit("x"u8.ToArray()).Dispose();
         twins.FileSystem.DeleteDirectory($"{twins.Directory}/store-2");
-        Assert.Throws<StoreDamagedException>(() => twins.Open().Dispose());
+        Assert.Throws<StoreCorruptException>(() => twins.Open().Dispose());
     }
 
     [Theory, InlineData("hlog.log.0"), InlineData("info.dat.0")]
@@ -426,7 +426,7 @@ public sealed class RecordStoreTests
         using var twins = new StoreTwins("faster");
         using (var store = twins.Open())
         {
-            var range = store.CreateRange(new Stay(1));
+            var range = store.CreateRange(new RangeIncarnation(1));
             for (ulong revision = 1; revision <= Keys;
                  revision++)
                 GroupStoreTests.Put(range, $"key{revision}", $"value {revision}", revision);
@@ -435,7 +435,7 @@ public sealed class RecordStoreTests
 
         var path = Assert.Single(System.IO.Directory.GetFiles(twins.Directory, name, SearchOption.AllDirectories));
         var whole = File.ReadAllBytes(path);
-        var (random, damages) = (new Random(3), 0);
+        var (random, corruptions) = (new Random(3), 0);
         for (var flip = 0; flip < 20; flip++)
         {
             var bit = random.Next(Math.Min(whole.Length, 40_000) * 8);
@@ -448,12 +448,13 @@ public sealed class RecordStoreTests
                 var range = Assert.Single(store.Ranges);
                 for (var i = 1; i <= Keys; i++) Assert.Equal($"value {i}", GroupStoreTests.Get(range, $"key{i}"));
             }
-            catch (IOException damage) when (damage is StoreDamagedException or RecordDamagedException)
+            catch (IOException corruption) when (corruption is StoreCorruptException or RecordCorruptException)
             {
-                damages++;
+                corruptions++;
             }
         }
 
-        Assert.True(name == "info.dat.0" ? damages == 20 : damages > 0, $"{damages} of 20 flips were found");
+        Assert.True(name == "info.dat.0"
+            ? corruptions == 20 : corruptions > 0, $"{corruptions} of 20 flips were found");
     }
 }

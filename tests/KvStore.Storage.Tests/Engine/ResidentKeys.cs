@@ -5,7 +5,7 @@ namespace KvStore.Storage.Tests.Engine;
 /// <summary>For tests of a <see cref="KeyIndex"/> that belongs to no range.</summary>
 internal static class ResidentKeys
 {
-    public static KeyPlace PlaceOf(KeyIndex index, byte[] key) =>
+    public static KeyLocation PlaceOf(KeyIndex index, byte[] key) =>
         new(KeyHash.Of(key), index.Tables.Find(key, KeyHash.Of(key)));
 
     public static (int Versions, int Keys, long RecordBytes) CountsOf(KeyIndex index) =>

@@ -30,7 +30,7 @@ public sealed class StoreMutationTests : IDisposable
                 using var store = _twins.Open();
                 for (var key = 1; key <= 4; key++) Assert.Equal($"value {key}", Get(store.Ranges.Single(), $"{key}"));
             },
-            error => error is StoreDamagedException or RecordDamagedException);
+            error => error is StoreCorruptException or RecordCorruptException);
         Assert.NotEqual(0, refused);
     }
 
@@ -62,7 +62,7 @@ public sealed class StoreMutationTests : IDisposable
                 SealedFile.Write(memory.FileSystem, directory, "MANIFEST", [.. manifest[..stateAt], .. state]);
                 memory.Open().Dispose();
             },
-            error => error is StoreDamagedException or InvalidDataException);
+            error => error is StoreCorruptException or InvalidDataException);
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class StoreMutationTests : IDisposable
                 var manifest = FasterManifest.Read(memory.FileSystem, memory.Directory);
                 Assert.InRange(FasterSizes.BucketsFor(new FasterOptions(), manifest), 1, 1L << 36);
             },
-            error => error is StoreDamagedException);
+            error => error is StoreCorruptException);
     }
 
     [Fact]
@@ -88,15 +88,15 @@ public sealed class StoreMutationTests : IDisposable
             bytes =>
             {
                 if (bytes.Length >= 4) BitConverter.TryWriteBytes(bytes, Crc32C.Of(bytes.AsSpan(4)));
-                var record = StoredRecord.Parse(bytes, new RecordId(new Stay(1), new Revision(1), 0));
+                var record = StoredRecord.Parse(bytes, new RecordId(new RangeIncarnation(1), new Revision(1), 0));
                 Assert.InRange(record.Key.Length + record.Value.Length, 0, bytes.Length);
             },
-            error => error is RecordDamagedException);
+            error => error is RecordCorruptException);
     }
 
     private static void Fill(GroupStore store)
     {
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         for (ulong key = 1; key <= 4; key++) Put(range, $"{key}", $"value {key}", key);
         Checkpoint(store, "state");
     }

@@ -40,7 +40,7 @@ public sealed class StoreScrubTests : IDisposable
     {
         TwoVersions().Dispose();
         _twins.FileSystem.Flip(Log, SecondRecord + offset, bit);
-        Assert.Throws<StoreDamagedException>(_twins.Open);
+        Assert.Throws<StoreCorruptException>(_twins.Open);
     }
 
     [Theory, InlineData(0), InlineData(100), InlineData(4096)]
@@ -79,7 +79,7 @@ public sealed class StoreScrubTests : IDisposable
         for (var life = 0; life < 3; life++)
         {
             using var store = _twins.Open();
-            var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new Stay(1));
+            var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new RangeIncarnation(1));
             revision = range.Revision.Value;
             var writing = Task.Run(async () =>
             {
@@ -115,7 +115,7 @@ public sealed class StoreScrubTests : IDisposable
     private GroupStore TwoVersions()
     {
         var store = _twins.Open();
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         Put(range, "k", "1", 1);
         Put(range, "k", "2", 2);
         Checkpoint(store, "state");

@@ -38,7 +38,7 @@ public sealed class StoredIndexHistoryTests
 
     private static async Task LiveAsync(GroupStore store, KnownWrites writes, Random random)
     {
-        var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new Stay(1));
+        var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new RangeIncarnation(1));
         for (var round = 0; round < 3; round++)
         {
             var reclaiming = random.Next(4) switch

@@ -47,11 +47,11 @@ public sealed class StoredIndexTests : IDisposable
     [InlineData("missing file", "index.1 is missing", 16)]
     [InlineData("empty file", "index.1 is truncated", 16)]
     [InlineData("flipped block", "index.1 fails its checksum", 1)]
-    public void The_damaged_part_of_an_index_is_rebuilt_once(string damage, string reason, int pages)
+    public void The_damaged_part_of_an_index_is_rebuilt_once(string corruption, string reason, int pages)
     {
         Write('a', keys: 36 * 31 + 1);
         var disk = _twins.FileSystem;
-        switch (damage)
+        switch (corruption)
         {
             case "no index": DeleteIndex(); break;
             case "flipped catalog": disk.Flip(Catalog, 100); break;
@@ -128,7 +128,7 @@ public sealed class StoredIndexTests : IDisposable
 
         using var store = _twins.Open();
         Assert.Equal(ValueOf('a'), Get(store.Ranges.Single(), KeyOf(0)));
-        Assert.Throws<RecordDamagedException>(() => Get(store.Ranges.Single(), KeyOf(1)));
+        Assert.Throws<RecordCorruptException>(() => Get(store.Ranges.Single(), KeyOf(1)));
         Assert.Equal(log, Assert.Throws<CorruptFileException>(() => store.RecordScrub!.VerifyAll()).Path);
     }
 
@@ -138,7 +138,7 @@ public sealed class StoredIndexTests : IDisposable
         Write('a');
         if (isMissing) File.Delete($"{Store}/hlog.log.1");
         else _twins.FileSystem.Overwrite($"{Store}/hlog.log.1", new byte[PageBytes]);
-        Assert.Contains("hlog.log.1", Assert.Throws<StoreDamagedException>(_twins.Open).Message,
+        Assert.Contains("hlog.log.1", Assert.Throws<StoreCorruptException>(_twins.Open).Message,
             StringComparison.Ordinal);
     }
 
@@ -148,7 +148,7 @@ public sealed class StoredIndexTests : IDisposable
         Write('a');
         DeleteIndex();
         _twins.FileSystem.Flip($"{Store}/hlog.log.0", SecondRecord + 9);
-        Assert.Throws<StoreDamagedException>(_twins.Open);
+        Assert.Throws<StoreCorruptException>(_twins.Open);
 
         _twins.FileSystem.Flip($"{Store}/hlog.log.0", SecondRecord + 9);
         AssertValues('a');
@@ -160,7 +160,7 @@ public sealed class StoredIndexTests : IDisposable
 
     private static RangeStore PutAll(GroupStore store, char letter, int keys)
     {
-        var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new Stay(1));
+        var range = store.Ranges.SingleOrDefault() ?? store.CreateRange(new RangeIncarnation(1));
         for (var i = 0; i < keys; i++) Put(range, KeyOf(i), ValueOf(letter), range.Revision.Value + 1);
         return range;
     }

@@ -63,7 +63,7 @@ public sealed class TombstoneBacklogTests
         {
             var range = Filled(store);
             Assert.Equal(1000, Delete(range, new KeyBounds(KeyOf(500), KeyOf(1500))));
-            range = store.NarrowRange(range.Stay, KeyOf(100), KeyOf(2000));
+            range = store.NarrowRange(range.Incarnation, KeyOf(100), KeyOf(2000));
             Assert.Equal(900, range.CountNewest(default, int.MaxValue));
             Assert.Equal(range.Bytes, range.NewestBytesIn(default));
             Assert.Equal(900, Delete(range, default));
@@ -91,7 +91,7 @@ public sealed class TombstoneBacklogTests
 
     private static RangeStore Filled(GroupStore store)
     {
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         for (var key = 0; key < Keys; key++) range.Put(KeyOf(key), "v"u8, new Revision(1), (uint)key, 0);
         range.Publish(new Revision(1));
         return range;

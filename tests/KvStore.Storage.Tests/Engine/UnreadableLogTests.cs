@@ -13,7 +13,7 @@ public sealed class UnreadableLogTests
 
     private static RangeStore Fill(GroupStore store)
     {
-        var range = store.CreateRange(new Stay(1));
+        var range = store.CreateRange(new RangeIncarnation(1));
         for (ulong revision = 1; revision <= Writes;
              revision++)
             GroupStoreTests.Put(range, $"key{revision % 10}", new string('x', ValueBytes), revision);
@@ -41,10 +41,10 @@ public sealed class UnreadableLogTests
         {
             Fill(store).Compact(new Revision(Writes));
             twins.FailingLogReads = int.MaxValue;
-            var damage = Assert.Throws<RecordDamagedException>(() => store.Reclaim());
+            var corruption = Assert.Throws<RecordCorruptException>(() => store.Reclaim());
             Assert.Matches(@"hlog\.log\.\d+' failed: injected \(errno 5\), at offset \d+, after 3 attempts",
-                damage.Message);
-            Assert.IsType<RecordDamagedException>(GroupStoreTests.TryCheckpoint(store, "after"));
+                corruption.Message);
+            Assert.IsType<RecordCorruptException>(GroupStoreTests.TryCheckpoint(store, "after"));
         }
 
         // Nothing of it was made durable.
@@ -60,8 +60,8 @@ public sealed class UnreadableLogTests
         using var store = twins.Open();
         var range = Fill(store);
         twins.FailingLogReads = int.MaxValue;
-        var damage = Assert.Throws<RecordDamagedException>(() => range.TryGet("key1"u8, new Revision(1), out _));
-        Assert.Contains("(errno 5)", damage.Message, StringComparison.Ordinal);
+        var corruption = Assert.Throws<RecordCorruptException>(() => range.TryGet("key1"u8, new Revision(1), out _));
+        Assert.Contains("(errno 5)", corruption.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class UnreadableLogTests
         using var twins = new StoreTwins("faster") { NothingIsCached = true };
         using (var store = twins.Open()) Fill(store);
         twins.FailingLogReads = int.MaxValue;
-        var damage = Assert.ThrowsAny<IOException>(() => twins.Open().Dispose());
-        Assert.Contains("(errno 5)", damage.Message, StringComparison.Ordinal);
+        var corruption = Assert.ThrowsAny<IOException>(() => twins.Open().Dispose());
+        Assert.Contains("(errno 5)", corruption.Message, StringComparison.Ordinal);
     }
 }

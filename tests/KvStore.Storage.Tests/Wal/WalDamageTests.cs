@@ -6,7 +6,7 @@ using static KvStore.Storage.Tests.Wal.WalBench;
 
 namespace KvStore.Storage.Tests.Wal;
 
-public sealed class WalDamageTests
+public sealed class WalCorruptionTests
 {
     private const int Block = 4096;
     private const string Segment1 = $"{WalDirectory}/00000001.wal";
@@ -52,9 +52,9 @@ public sealed class WalDamageTests
         string whole = Recover(fileSystem.CrashClone(0), Small);
         for (long bit = 4L * Block * 8; bit < 5L * Block * 8; bit += 61)
         {
-            MemoryFileSystem damaged = fileSystem.CrashClone(0);
-            damaged.FlipBit(Segment1, bit);
-            Assert.Equal(whole, Recover(damaged, Small));
+            MemoryFileSystem corrupt = fileSystem.CrashClone(0);
+            corrupt.FlipBit(Segment1, bit);
+            Assert.Equal(whole, Recover(corrupt, Small));
         }
     }
 
@@ -65,9 +65,9 @@ public sealed class WalDamageTests
         string cut = Recover(TwoBatches().CrashClone(0), Small);
         for (long bit = 3L * Block * 8; bit < 4L * Block * 8; bit += 61)
         {
-            MemoryFileSystem damaged = fileSystem.CrashClone(0);
-            damaged.FlipBit(Segment1, bit);
-            Assert.Equal(cut, Recover(damaged, Small));
+            MemoryFileSystem corrupt = fileSystem.CrashClone(0);
+            corrupt.FlipBit(Segment1, bit);
+            Assert.Equal(cut, Recover(corrupt, Small));
         }
     }
 

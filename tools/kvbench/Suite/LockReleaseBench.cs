@@ -23,7 +23,7 @@ internal sealed class LockReleaseBench(LocalCluster cluster, string[] endpoints,
         for (var attempt = 1; attempt <= AttemptsMax; attempt++)
         {
             cluster.PlaceLeaders(LeaderPlacement.Spread);
-            var (release, victim) = await KillAsync().ConfigureAwait(false);
+            var (release, victim) = await KillAsync();
             Console.Error.WriteLine($"  killed node {victim}: {release}");
             if (release.LockedKeys > 0) return release;
             cluster.Local("restart", victim);
@@ -38,26 +38,26 @@ internal sealed class LockReleaseBench(LocalCluster cluster, string[] endpoints,
         {
             Transport = KvTransport.Unary, BackoffMax = TimeSpan.FromMilliseconds(50),
             Timeout = TimeSpan.FromSeconds(30),
-        }, interrupted).ConfigureAwait(false);
-        var victim = await FindCoordinatorLeaderAsync(probe).ConfigureAwait(false);
+        }, interrupted);
+        var victim = await FindCoordinatorLeaderAsync(probe);
         using var process = cluster.Nodes().ElementAt(victim - 1);
-        await PutAllAsync(probe, Stopwatch.StartNew()).ConfigureAwait(false);
+        await PutAllAsync(probe, Stopwatch.StartNew());
 
-        await using var client = await KvClient.ConnectAsync(endpoints, null, interrupted).ConfigureAwait(false);
+        await using var client = await KvClient.ConnectAsync(endpoints, null, interrupted);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(interrupted);
         var load = Task.WhenAll(Enumerable.Range(0, Callers).Select(caller => LoadAsync(client, caller, stop.Token)));
-        await Task.Delay(LoadTime, interrupted).ConfigureAwait(false);
+        await Task.Delay(LoadTime, interrupted);
         var sinceKill = Stopwatch.StartNew();
         process.Kill();
-        await stop.CancelAsync().ConfigureAwait(false);
-        var release = await PutAllAsync(probe, sinceKill).ConfigureAwait(false);
-        await load.ConfigureAwait(false);
+        await stop.CancelAsync();
+        var release = await PutAllAsync(probe, sinceKill);
+        await load;
         return (release, victim);
     }
 
     private async Task<int> FindCoordinatorLeaderAsync(KvClient client)
     {
-        var map = await client.Cluster.MapAsync(interrupted).ConfigureAwait(false);
+        var map = await client.Cluster.MapAsync(interrupted);
         var (coordinator, participant) = (LeaderOf(CoordinatorPrefix), LeaderOf(ParticipantPrefix));
         return coordinator != 0 && coordinator != participant ? (int)coordinator
             : throw new BenchException("The two groups of the transactions must have different leaders.");
@@ -79,7 +79,7 @@ internal sealed class LockReleaseBench(LocalCluster cluster, string[] endpoints,
                 await client.Transaction().AcrossRanges()
                     .Then(KvOperation.Put(CoordinatorPrefix + caller, ""),
                         KvOperation.Put(ParticipantPrefix + caller, ""))
-                    .CommitAsync(cancellationToken: stop).ConfigureAwait(false);
+                    .CommitAsync(cancellationToken: stop);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or KvException && stop.IsCancellationRequested)
@@ -91,14 +91,13 @@ internal sealed class LockReleaseBench(LocalCluster cluster, string[] endpoints,
     private async Task<LockRelease> PutAllAsync(KvClient probe, Stopwatch sinceKill)
     {
         var coordinator = Task.WhenAll(Enumerable.Range(0, Callers).Select(i => PutAsync(CoordinatorPrefix + i)));
-        var participant = await Task.WhenAll(Enumerable.Range(0, Callers).Select(i => PutAsync(ParticipantPrefix + i)))
-            .ConfigureAwait(false);
-        await coordinator.ConfigureAwait(false);
+        var participant = await Task.WhenAll(Enumerable.Range(0, Callers).Select(i => PutAsync(ParticipantPrefix + i)));
+        await coordinator;
         return new LockRelease(sinceKill.Elapsed, participant.Count(time => time > UnlockedPutMax));
 
         async Task<TimeSpan> PutAsync(string key)
         {
-            await probe.PutAsync(key, "", cancellationToken: interrupted).ConfigureAwait(false);
+            await probe.PutAsync(key, "", cancellationToken: interrupted);
             return sinceKill.Elapsed;
         }
     }

@@ -11,12 +11,12 @@ internal static class Bank
     public const long Deposit = 100;
 
     public static IReadOnlyList<string> AccountKeys { get; } =
-        [.. Enumerable.Range(0, Accounts).Select(account => $"{KeyRing.Prefix(account)}/account/{account}")];
+        [.. Enumerable.Range(0, Accounts).Select(account => $"{RotatingKeys.Prefix(account)}/account/{account}")];
 
     public static IReadOnlyList<KvRange> AccountRanges { get; } =
-        [.. KeyRing.Prefixes.Select(prefix => KvRange.Prefix($"{prefix}/account/"))];
+        [.. RotatingKeys.Prefixes.Select(prefix => KvRange.Prefix($"{prefix}/account/"))];
 
-    public static string ReceiptKey(int transfer) => $"{KeyRing.Prefix(transfer)}/receipt/{transfer}";
+    public static string ReceiptKey(int transfer) => $"{RotatingKeys.Prefix(transfer)}/receipt/{transfer}";
 
     public static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 
@@ -27,7 +27,7 @@ internal static class Bank
         List<KvEntry> entries = [];
         foreach (var range in ranges)
         {
-            await foreach (var entry in reader.ScanAsync(range).ConfigureAwait(false)) entries.Add(entry);
+            await foreach (var entry in reader.ScanAsync(range)) entries.Add(entry);
         }
 
         return Describe(entries);

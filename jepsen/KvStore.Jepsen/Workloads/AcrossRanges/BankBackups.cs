@@ -9,7 +9,7 @@ internal sealed class BankBackups : IAsyncDisposable
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RestartInterval = TimeSpan.FromSeconds(7);
     private static readonly TimeSpan CatchUpTimeMax = TimeSpan.FromSeconds(60);
-    private readonly WorkloadSite _site;
+    private readonly WorkloadContext _site;
     private readonly KvBackupStore _store;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _continuous;
@@ -19,7 +19,7 @@ internal sealed class BankBackups : IAsyncDisposable
     private volatile string _lastError = "none";
 
     /// <summary>Starts the continuous backup.</summary>
-    public BankBackups(WorkloadSite site)
+    public BankBackups(WorkloadContext site)
     {
         _site = site;
         _store = new KvBackupStore(Directory.CreateDirectory(ContinuousLocation).FullName);
@@ -39,9 +39,9 @@ internal sealed class BankBackups : IAsyncDisposable
     {
         for (var waited = TimeSpan.Zero; waited < CatchUpTimeMax; waited += Interval)
         {
-            await Task.Delay(Interval, cancellationToken).ConfigureAwait(false);
-            if (_continuous.IsCompleted) await _continuous.ConfigureAwait(false);
-            var windows = await _store.ListRecoveryWindowsAsync(cancellationToken).ConfigureAwait(false);
+            await Task.Delay(Interval, cancellationToken);
+            if (_continuous.IsCompleted) await _continuous;
+            var windows = await _store.ListRecoveryWindowsAsync(cancellationToken);
             if (windows.Count > 1)
                 throw new InvalidOperationException($"the continuous backup has a gap after {windows[0].Until:O}");
             if (windows is [var window] && window.Until > instant) return window;
@@ -55,9 +55,8 @@ internal sealed class BankBackups : IAsyncDisposable
     /// <returns>The finished full backups, each with the period in which it was taken.</returns>
     public async Task<IReadOnlyList<(string Location, long From, long Until)>> StopAsync()
     {
-        await Task.WhenAny(_hasFullBackup.Task, _full.Value, Task.Delay(CatchUpTimeMax, _stop.Token))
-            .ConfigureAwait(false);
-        await CancelAsync().ConfigureAwait(false);
+        await Task.WhenAny(_hasFullBackup.Task, _full.Value, Task.Delay(CatchUpTimeMax, _stop.Token));
+        await CancelAsync();
         return _fullBackups.Count > 0 ? _fullBackups
             : throw new InvalidOperationException($"no full backup succeeded; last error: {_lastError}");
     }
@@ -72,8 +71,8 @@ internal sealed class BankBackups : IAsyncDisposable
 
     private async Task CancelAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_continuous, _full.Value).ConfigureAwait(false);
+        await _stop.CancelAsync();
+        await Task.WhenAll(_continuous, _full.Value);
     }
 
     /// <summary>The backup is interrupted regularly, and must resume without a gap.</summary>
@@ -84,8 +83,7 @@ internal sealed class BankBackups : IAsyncDisposable
         {
             using var turn = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
             turn.CancelAfter(RestartInterval);
-            await TryAsync(client => _store.RunContinuousBackupAsync(client, options, turn.Token), turn.Token)
-                .ConfigureAwait(false);
+            await TryAsync(client => _store.RunContinuousBackupAsync(client, options, turn.Token), turn.Token);
         }
     }
 
@@ -98,8 +96,7 @@ internal sealed class BankBackups : IAsyncDisposable
             var location = Path.Combine(_site.Directory, "backups", $"full-{number}");
             using var store = new KvBackupStore(location);
             var from = _site.Recorder.Now;
-            if (!await TryAsync(client => store.CreateBackupAsync(client, null, _stop.Token), _stop.Token)
-                .ConfigureAwait(false))
+            if (!await TryAsync(client => store.CreateBackupAsync(client, null, _stop.Token), _stop.Token))
                 continue;
             _fullBackups.Add((location, from, _site.Recorder.Now));
             _hasFullBackup.TrySetResult();
@@ -113,7 +110,7 @@ internal sealed class BankBackups : IAsyncDisposable
     {
         try
         {
-            await call(_site.Client.Current).ConfigureAwait(false);
+            await call(_site.Client.Current);
             return true;
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -123,7 +120,7 @@ internal sealed class BankBackups : IAsyncDisposable
         catch (Exception e) when ((e as KvException ?? e.InnerException) is KvException { IsTransient: true })
         {
             _lastError = e.Message;
-            await Task.Delay(Interval, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(Interval, CancellationToken.None);
             return false;
         }
     }

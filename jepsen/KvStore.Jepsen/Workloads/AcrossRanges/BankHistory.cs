@@ -17,7 +17,7 @@ internal sealed class BankHistory
     private readonly Dictionary<int, (Transfer Request, Entry Entry)> _transfers = [];
 
     /// <exception cref="UsageException">A line is malformed.</exception>
-    public static Judgement Judge(string file, CancellationToken cancellationToken)
+    public static HistoryCheckResult Judge(string file, CancellationToken cancellationToken)
     {
         var history = new BankHistory();
         var entries = HistoryFile.Read(file);
@@ -29,7 +29,8 @@ internal sealed class BankHistory
             cancellationToken.ThrowIfCancellationRequested();
             if (HistoryFile.Interpret(file, read, history.FindFault) is { } fault)
             {
-                return Judgement.OfInvariant(Verdict.NotLinearizable, $"the {read.Op} in line {read.Line} {fault}",
+                return HistoryCheckResult.OfInvariant(Verdict.NotLinearizable,
+                    $"the {read.Op} in line {read.Line} {fault}",
                     [read]);
             }
         }
@@ -37,8 +38,8 @@ internal sealed class BankHistory
         var committed = history._transfers.Values.Count(transfer => IsAcknowledged(transfer.Entry));
         var counts = string.Join(", ", reads.CountBy(read => read.Op).Select(kind => $"{kind.Value} {kind.Key}"));
         return committed == 0 || reads.Count == 0
-            ? Judgement.OfInvariant(Verdict.Unknown, "no transfer committed, or no read succeeded", [])
-            : Judgement.OfInvariant(Verdict.Linearizable,
+            ? HistoryCheckResult.OfInvariant(Verdict.Unknown, "no transfer committed, or no read succeeded", [])
+            : HistoryCheckResult.OfInvariant(Verdict.Linearizable,
                 $"{committed} transfers committed, and all reads have the exact total ({counts})", reads);
     }
 

@@ -17,16 +17,16 @@ internal sealed class BankRestoreWorkload : IWorkload
     private const long ClockTolerance = 50_000_000;
 
     private readonly CrossBankWorkload _bank = new();
-    private WorkloadSite _site = null!;
+    private WorkloadContext _site = null!;
     private BankBackups? _backups;
     private int _restores;
 
-    public async Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken)
+    public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
     {
         _site = site;
-        await _bank.PrepareAsync(site, cancellationToken).ConfigureAwait(false);
+        await _bank.PrepareAsync(site, cancellationToken);
         _backups = new BankBackups(site);
-        await _backups.AwaitWindowAsync(DateTimeOffset.MinValue, cancellationToken).ConfigureAwait(false);
+        await _backups.AwaitWindowAsync(DateTimeOffset.MinValue, cancellationToken);
     }
 
     public Task StepAsync(Actor actor, CancellationToken stop)
@@ -38,10 +38,10 @@ internal sealed class BankRestoreWorkload : IWorkload
     public async Task<bool> FinishAsync(Actor actor)
     {
         var (wallClock, recorderClock) = (DateTimeOffset.UtcNow, _site.Recorder.Now);
-        if (!await _bank.FinishAsync(actor).ConfigureAwait(false)) return false;
-        var window = await _backups!.AwaitWindowAsync(wallClock, CancellationToken.None).ConfigureAwait(false);
-        foreach (var (location, from, until) in await _backups.StopAsync().ConfigureAwait(false))
-            await RestoreAsync(actor, BankHistory.FullRestore, location, null, new(from, until)).ConfigureAwait(false);
+        if (!await _bank.FinishAsync(actor)) return false;
+        var window = await _backups!.AwaitWindowAsync(wallClock, CancellationToken.None);
+        foreach (var (location, from, until) in await _backups.StopAsync())
+            await RestoreAsync(actor, BankHistory.FullRestore, location, null, new(from, until));
         var seconds = (int)(window.Until - window.From).TotalSeconds;
         var points = Enumerable.Range(0, RecoveryPointsMax)
             .Select(i => window.From.AddSeconds((long)seconds * i / (RecoveryPointsMax - 1))).Distinct();
@@ -49,7 +49,7 @@ internal sealed class BankRestoreWorkload : IWorkload
         {
             var instant = recorderClock + (long)(point - wallClock).TotalNanoseconds;
             await RestoreAsync(actor, BankHistory.Restore, _backups.ContinuousLocation, point,
-                new(instant - ClockTolerance, instant + ClockTolerance)).ConfigureAwait(false);
+                new(instant - ClockTolerance, instant + ClockTolerance));
         }
 
         return true;
@@ -64,10 +64,8 @@ internal sealed class BankRestoreWorkload : IWorkload
         var client = _site.Client.Current;
         using var store = new KvBackupStore(location);
         await store.RestoreAsync(client,
-            new KvRestoreOptions { RecoveryPoint = point, Prefix = new KvRestorePrefix("") { TargetPrefix = prefix } })
-            .ConfigureAwait(false);
-        var state = await Bank.ScanAsync(await client.SnapshotAsync().ConfigureAwait(false), [KvRange.Prefix(prefix)])
-            .ConfigureAwait(false);
-        await actor.ReadAsync("", op, period, _ => Task.FromResult(state)).ConfigureAwait(false);
+            new KvRestoreOptions { RecoveryPoint = point, Prefix = new KvRestorePrefix("") { TargetPrefix = prefix } });
+        var state = await Bank.ScanAsync(await client.SnapshotAsync(), [KvRange.Prefix(prefix)]);
+        await actor.ReadAsync("", op, period, _ => Task.FromResult(state));
     }
 }

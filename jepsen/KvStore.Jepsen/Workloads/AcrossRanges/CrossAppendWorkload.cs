@@ -12,7 +12,7 @@ namespace KvStore.Jepsen.Workloads.AcrossRanges;
 internal sealed class CrossAppendWorkload : IWorkload
 {
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15);
-    private readonly KeyRing _lists = new("lists", 12, TimeSpan.FromSeconds(10));
+    private readonly RotatingKeys _lists = new("lists", 12, TimeSpan.FromSeconds(10));
     private int _elements;
 
     public async Task StepAsync(Actor actor, CancellationToken stop)
@@ -27,10 +27,10 @@ internal sealed class CrossAppendWorkload : IWorkload
             < 9 => SwapAsync(actor, keys[0]),
             < 14 => AppendOnceAsync(actor, keys),
             _ => AppendUntilCommittedAsync(actor, keys),
-        }).ConfigureAwait(false);
+        });
         // Just after a commit is acknowledged, the groups other than the coordinator may not have applied it yet.
-        if (actor.Role == ActorRole.Writer) await RegisterOperations.GetAsync(actor, keys[1]).ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        if (actor.Role == ActorRole.Writer) await RegisterOperations.GetAsync(actor, keys[1]);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public Task<bool> FinishAsync(Actor actor) =>
@@ -55,33 +55,32 @@ internal sealed class CrossAppendWorkload : IWorkload
     private static Transaction Gets(List<string> keys) => new([], [.. keys.Select(TransactionStep.Get)], []);
 
     private static async Task<IReadOnlyList<string?>?> ReadAsync(Actor actor, List<string> keys) =>
-        (await TransactionOperations.CallAcrossRangesAsync(actor, Gets(keys)).ConfigureAwait(false))?.Found;
+        (await TransactionOperations.CallAcrossRangesAsync(actor, Gets(keys)))?.Found;
 
     private static Task<bool> ReadSnapshotAsync(Actor actor, List<string> keys) =>
         actor.ReadAsync("", TransactionOperations.Op, TransactionOperations.Request(Gets(keys)), async client =>
         {
-            var snapshot = await client.SnapshotAsync(keys.Select(key => KvRange.Single(key))).ConfigureAwait(false);
+            var snapshot = await client.SnapshotAsync(keys.Select(key => KvRange.Single(key)));
             List<string?> lists = [];
-            foreach (var key in keys) lists.Add((await snapshot.GetAsync(key).ConfigureAwait(false))?.ValueText);
+            foreach (var key in keys) lists.Add((await snapshot.GetAsync(key))?.ValueText);
             return Committed(lists);
         });
 
     private async Task SwapAsync(Actor actor, string key)
     {
-        if (await ReadAsync(actor, [key]).ConfigureAwait(false) is not [var list]) return;
-        await RegisterOperations.SwapAsync(actor, key, list, Appended(list, NewElement()), _ => { })
-            .ConfigureAwait(false);
+        if (await ReadAsync(actor, [key]) is not [var list]) return;
+        await RegisterOperations.SwapAsync(actor, key, list, Appended(list, NewElement()), _ => { });
     }
 
     /// <summary>Appends to all keys but one, whose value the transaction returns.</summary>
     private async Task AppendOnceAsync(Actor actor, List<string> keys)
     {
         var written = keys[1..];
-        if (await ReadAsync(actor, written).ConfigureAwait(false) is not { } lists) return;
+        if (await ReadAsync(actor, written) is not { } lists) return;
         var puts = written.Zip(lists, (key, list) => TransactionStep.Put(key, Appended(list, NewElement())));
         await TransactionOperations.CallAcrossRangesAsync(actor,
             new Transaction([.. written.Zip(lists, (key, list) => new KeyComparison(key, list))],
-                [.. puts, TransactionStep.Get(keys[0])], Gets(keys).Then)).ConfigureAwait(false);
+                [.. puts, TransactionStep.Get(keys[0])], Gets(keys).Then));
     }
 
     /// <summary>
@@ -99,7 +98,7 @@ internal sealed class CrossAppendWorkload : IWorkload
             (request["if"], request["then"]) = (reads, puts);
             foreach (var key in keys)
             {
-                var list = (await tx.GetAsync(key).ConfigureAwait(false))?.ValueText;
+                var list = (await tx.GetAsync(key))?.ValueText;
                 reads.Add(new JsonArray(key, list));
                 if (puts.Count == writes) continue;
                 tx.Put(key, Appended(list, element));

@@ -19,31 +19,30 @@ internal sealed class CrossBankWorkload : IWorkload
     private TimeSpan _nextAudit;
     private int _transfers;
 
-    public async Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken)
+    public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
     {
         await site.Client.Current.Transaction().AcrossRanges()
             .Then(Bank.AccountKeys.Select(key => KvOperation.Put(key, Bank.Text(Bank.Deposit))))
-            .CommitAsync(cancellationToken: cancellationToken).ConfigureAwait(false);
+            .CommitAsync(cancellationToken: cancellationToken);
         _age.Restart();
     }
 
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
-        if (actor.Role == ActorRole.Writer) await TransferAsync(actor).ConfigureAwait(false);
-        else if (TryClaimAudit()) await AuditAsync(actor).ConfigureAwait(false);
-        else await ReadAsync(actor).ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        if (actor.Role == ActorRole.Writer) await TransferAsync(actor);
+        else if (TryClaimAudit()) await AuditAsync(actor);
+        else await ReadAsync(actor);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     /// <summary>The last transaction needs a write lock on every account, so it fails if a lock was left.</summary>
     public async Task<bool> FinishAsync(Actor actor) =>
-        await FinalReads.RepeatAsync(() => AuditAsync(actor)).ConfigureAwait(false)
-        && await FinalReads.RepeatAsync(() => actor.WriteAsync("", "rewrite", null, RewriteAsync))
-            .ConfigureAwait(false);
+        await FinalReads.RepeatAsync(() => AuditAsync(actor))
+        && await FinalReads.RepeatAsync(() => actor.WriteAsync("", "rewrite", null, RewriteAsync));
 
     private static Task<JsonNode?> RewriteAsync(KvClient client) => client.RunAsync(async tx =>
     {
-        foreach (var key in Bank.AccountKeys) await tx.IncrementAsync(key, 0).ConfigureAwait(false);
+        foreach (var key in Bank.AccountKeys) await tx.IncrementAsync(key, 0);
         return (JsonNode?)null;
     });
 
@@ -59,7 +58,7 @@ internal sealed class CrossBankWorkload : IWorkload
     }
 
     private static Task<bool> AuditAsync(Actor actor) => actor.ReadAsync("", BankHistory.Audit, async client =>
-        await Bank.ScanAsync(await client.SnapshotAsync().ConfigureAwait(false), [KvRange.All]).ConfigureAwait(false));
+        await Bank.ScanAsync(await client.SnapshotAsync(), [KvRange.All]));
 
     private static Task<bool> ReadAsync(Actor actor) => actor.Random.Next(10) switch
     {
@@ -68,12 +67,11 @@ internal sealed class CrossBankWorkload : IWorkload
         < 3 => actor.ReadAsync("", BankHistory.Read, async client =>
         {
             var result = await client.Transaction().AcrossRanges()
-                .Then(Bank.AccountKeys.Select(key => KvOperation.Get(key))).CommitAsync().ConfigureAwait(false);
+                .Then(Bank.AccountKeys.Select(key => KvOperation.Get(key))).CommitAsync();
             return Bank.Describe(result.Results.Cast<KvGetResult>().Select(get => get.Entry).OfType<KvEntry>());
         }),
         _ => actor.ReadAsync("", BankHistory.Snapshot, async client => await Bank.ScanAsync(
-            await client.SnapshotAsync(Bank.AccountRanges).ConfigureAwait(false), Bank.AccountRanges)
-            .ConfigureAwait(false)),
+            await client.SnapshotAsync(Bank.AccountRanges), Bank.AccountRanges)),
     };
 
     private Task<bool> TransferAsync(Actor actor)
@@ -83,7 +81,7 @@ internal sealed class CrossBankWorkload : IWorkload
         var transfer = new Transfer(Interlocked.Increment(ref _transfers), from, to, actor.Random.Next(1, AmountMax));
         var isOneShot = actor.Random.Next(3) == 0;
         return actor.WriteAsync("", BankHistory.Transfer, transfer.ToJson(), async client =>
-            await (isOneShot ? CommitOnceAsync(client, transfer) : RunAsync(client, transfer)).ConfigureAwait(false));
+            await (isOneShot ? CommitOnceAsync(client, transfer) : RunAsync(client, transfer)));
     }
 
     /// <returns>False if the balance was too low.</returns>
@@ -93,11 +91,11 @@ internal sealed class CrossBankWorkload : IWorkload
         {
             await client.RunAsync(async tx =>
             {
-                if (await tx.IncrementAsync(transfer.FromKey, -transfer.Amount).ConfigureAwait(false) < 0)
+                if (await tx.IncrementAsync(transfer.FromKey, -transfer.Amount) < 0)
                     throw new InsufficientFundsException();
-                await tx.IncrementAsync(transfer.ToKey, transfer.Amount).ConfigureAwait(false);
+                await tx.IncrementAsync(transfer.ToKey, transfer.Amount);
                 tx.Put(Bank.ReceiptKey(transfer.Id), "");
-            }).ConfigureAwait(false);
+            });
             return true;
         }
         catch (InsufficientFundsException)
@@ -109,8 +107,8 @@ internal sealed class CrossBankWorkload : IWorkload
     /// <returns>False if the balance was too low or an account changed after it was read.</returns>
     private static async Task<bool> CommitOnceAsync(KvClient client, Transfer transfer)
     {
-        if (await client.GetAsync(transfer.FromKey).ConfigureAwait(false) is not { } source
-            || await client.GetAsync(transfer.ToKey).ConfigureAwait(false) is not { } target
+        if (await client.GetAsync(transfer.FromKey) is not { } source
+            || await client.GetAsync(transfer.ToKey) is not { } target
             || Bank.Number(source.ValueText) < transfer.Amount)
             return false;
         var result = await client.Transaction().AcrossRanges()
@@ -119,7 +117,7 @@ internal sealed class CrossBankWorkload : IWorkload
             .Then(KvOperation.Put(transfer.FromKey, Bank.Text(Bank.Number(source.ValueText) - transfer.Amount)),
                 KvOperation.Put(transfer.ToKey, Bank.Text(Bank.Number(target.ValueText) + transfer.Amount)),
                 KvOperation.Put(Bank.ReceiptKey(transfer.Id), ""))
-            .CommitAsync().ConfigureAwait(false);
+            .CommitAsync();
         return result.Succeeded;
     }
 

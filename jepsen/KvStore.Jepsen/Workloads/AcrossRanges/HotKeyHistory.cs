@@ -18,19 +18,20 @@ internal static class HotKeyHistory
     public const string Add = "add";
 
     /// <exception cref="UsageException">A line is malformed.</exception>
-    public static Judgement Judge(string file, CancellationToken cancellationToken)
+    public static HistoryCheckResult Judge(string file, CancellationToken cancellationToken)
     {
         var entries = HistoryFile.Read(file);
         foreach (var pair in entries.GroupBy(entry => entry.Key, StringComparer.Ordinal))
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (FindViolation(file, [.. pair]) is var (entry, violation))
-                return Judgement.OfInvariant(Verdict.NotLinearizable,
+                return HistoryCheckResult.OfInvariant(Verdict.NotLinearizable,
                     $"the {entry.Op} in line {entry.Line} {violation}", [entry]);
         }
         var committed = entries.Where(entry => entry is { Op: Increment or Add, Outcome: Outcome.Completed }).ToList();
-        return committed.Count == 0 ? Judgement.OfInvariant(Verdict.Unknown, "no transaction committed", [])
-            : Judgement.OfInvariant(Verdict.Linearizable, $"{committed.Count} transactions counted once", committed);
+        return committed.Count == 0 ? HistoryCheckResult.OfInvariant(Verdict.Unknown, "no transaction committed", [])
+            : HistoryCheckResult.OfInvariant(Verdict.Linearizable, $"{committed.Count} transactions counted once",
+            committed);
     }
 
     private static (Entry Entry, string Violation)? FindViolation(string file, List<Entry> entries)

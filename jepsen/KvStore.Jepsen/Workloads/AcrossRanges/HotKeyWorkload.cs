@@ -15,21 +15,20 @@ internal sealed class HotKeyWorkload : IWorkload
 {
     private const int CallsAtOnce = 4;
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(20);
-    private readonly KeyRing _pairs = new("hot", 2, TimeSpan.FromSeconds(15));
+    private readonly RotatingKeys _pairs = new("hot", 2, TimeSpan.FromSeconds(15));
 
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
         var key = _pairs.Pick(actor.Random);
-        if (actor.Role == ActorRole.Reader) await ReadAsync(actor, key).ConfigureAwait(false);
+        if (actor.Role == ActorRole.Reader) await ReadAsync(actor, key);
         else
-            await Task.WhenAll(actor.Concurrent(CallsAtOnce).Select(caller => IncrementAsync(caller, key)))
-                .ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+            await Task.WhenAll(actor.Concurrent(CallsAtOnce).Select(caller => IncrementAsync(caller, key)));
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public Task<bool> FinishAsync(Actor actor) => FinalReads.AllAsync(_pairs.Used, key => ReadAsync(actor, key));
 
-    private static string TwinOf(string key) => $"{KeyRing.Prefixes[^1]}/{key}";
+    private static string TwinOf(string key) => $"{RotatingKeys.Prefixes[^1]}/{key}";
 
     private static Task<bool> IncrementAsync(Actor actor, string key)
     {
@@ -40,10 +39,10 @@ internal sealed class HotKeyWorkload : IWorkload
             client => client.RunAsync<JsonNode?>(async tx =>
             {
                 if (kind >= 3)
-                    return new JsonArray(await IncrementAsync(tx, key, kind).ConfigureAwait(false),
-                        await IncrementAsync(tx, TwinOf(key), kind).ConfigureAwait(false));
-                await tx.AddAsync(key).ConfigureAwait(false);
-                await tx.AddAsync(TwinOf(key)).ConfigureAwait(false);
+                    return new JsonArray(await IncrementAsync(tx, key, kind),
+                        await IncrementAsync(tx, TwinOf(key), kind));
+                await tx.AddAsync(key);
+                await tx.AddAsync(TwinOf(key));
                 return null;
             }, options));
     }
@@ -53,8 +52,8 @@ internal sealed class HotKeyWorkload : IWorkload
     /// </summary>
     private static async Task<long> IncrementAsync(IKvTransactionContext tx, string key, int kind)
     {
-        if (kind > 3) return await tx.IncrementAsync(key).ConfigureAwait(false);
-        var sum = NumberIn(await tx.GetAsync(key).ConfigureAwait(false)) + 1;
+        if (kind > 3) return await tx.IncrementAsync(key);
+        var sum = NumberIn(await tx.GetAsync(key)) + 1;
         tx.Put(key, sum.ToString(CultureInfo.InvariantCulture));
         return sum;
     }
@@ -63,7 +62,7 @@ internal sealed class HotKeyWorkload : IWorkload
         actor.ReadAsync(key, HotKeyHistory.Get, async client =>
         {
             var result = await client.Transaction().AcrossRanges()
-                .Then(KvOperation.Get(key), KvOperation.Get(TwinOf(key))).CommitAsync().ConfigureAwait(false);
+                .Then(KvOperation.Get(key), KvOperation.Get(TwinOf(key))).CommitAsync();
             return new JsonArray(NumberIn(result.Get(0).Entry), NumberIn(result.Get(1).Entry));
         });
 

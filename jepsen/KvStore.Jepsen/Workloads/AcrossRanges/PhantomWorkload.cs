@@ -11,9 +11,9 @@ internal sealed class PhantomWorkload : RosterWorkload
     protected override async Task<List<string>> ReadMembersAsync(IKvReader reader, int roster)
     {
         List<string> members = [];
-        foreach (var prefix in KeyRing.Prefixes)
+        foreach (var prefix in RotatingKeys.Prefixes)
         {
-            await foreach (var entry in reader.ScanAsync(KvRange.Prefix(Folder(prefix, roster))).ConfigureAwait(false))
+            await foreach (var entry in reader.ScanAsync(KvRange.Prefix(Folder(prefix, roster))))
                 members.Add(entry.KeyText);
         }
 
@@ -21,7 +21,7 @@ internal sealed class PhantomWorkload : RosterWorkload
     }
 
     protected override void Add(IKvTransactionContext tx, int roster, List<string> members, Random random) =>
-        tx.Put($"{Folder(KeyRing.Prefix(random.Next()), roster)}{Interlocked.Increment(ref _members)}", "");
+        tx.Put($"{Folder(RotatingKeys.Prefix(random.Next()), roster)}{Interlocked.Increment(ref _members)}", "");
 
     protected override void Remove(IKvTransactionContext tx, string member) => tx.Delete(member);
 

@@ -15,19 +15,18 @@ internal abstract class RosterWorkload : IWorkload
     private const int Rosters = 4;
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15);
 
-    public async Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken) =>
+    public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken) =>
         await site.Client.Current.RunAsync(tx =>
         {
             for (var roster = 0; roster < Rosters; roster++) Add(tx, roster, [], new Random(roster));
             return Task.CompletedTask;
-        }, cancellationToken).ConfigureAwait(false);
+        }, cancellationToken);
 
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
         var roster = actor.Random.Next(Rosters);
-        await (actor.Role == ActorRole.Writer ? ChangeAsync(actor, roster) : ReadAsync(actor, roster))
-            .ConfigureAwait(false);
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        await (actor.Role == ActorRole.Writer ? ChangeAsync(actor, roster) : ReadAsync(actor, roster));
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     /// <summary>
@@ -37,8 +36,8 @@ internal abstract class RosterWorkload : IWorkload
     {
         for (var roster = 0; roster < Rosters; roster++)
         {
-            if (!await FinalReads.RepeatAsync(() => ChangeAsync(actor, roster)).ConfigureAwait(false)
-                || !await FinalReads.RepeatAsync(() => ReadAsync(actor, roster)).ConfigureAwait(false))
+            if (!await FinalReads.RepeatAsync(() => ChangeAsync(actor, roster))
+                || !await FinalReads.RepeatAsync(() => ReadAsync(actor, roster)))
                 return false;
         }
 
@@ -54,12 +53,12 @@ internal abstract class RosterWorkload : IWorkload
 
     private Task<bool> ReadAsync(Actor actor, int roster) =>
         actor.ReadAsync("", RosterHistory.Snapshot, roster, async client => Describe(
-            await ReadMembersAsync(await client.SnapshotAsync().ConfigureAwait(false), roster).ConfigureAwait(false)));
+            await ReadMembersAsync(await client.SnapshotAsync(), roster)));
 
     private Task<bool> ChangeAsync(Actor actor, int roster) =>
         actor.WriteAsync("", RosterHistory.Change, roster, client => client.RunAsync(async tx =>
         {
-            var members = await ReadMembersAsync(tx, roster).ConfigureAwait(false);
+            var members = await ReadMembersAsync(tx, roster);
             if (members.Count == 1) Add(tx, roster, members, actor.Random);
             else if (members.Count == 2) Remove(tx, members[actor.Random.Next(2)]);
             return (JsonNode?)Describe(members);

@@ -10,8 +10,7 @@ internal sealed class WriteSkewWorkload : RosterWorkload
 
     protected override async Task<List<string>> ReadMembersAsync(IKvReader reader, int roster)
     {
-        var flags = await Task.WhenAll(Flags(roster).Select(key => reader.GetAsync(key).AsTask()))
-            .ConfigureAwait(false);
+        var flags = await Task.WhenAll(Flags(roster).Select(key => reader.GetAsync(key).AsTask()));
         return [.. Flags(roster).Where((_, i) => flags[i]?.ValueText == On)];
     }
 
@@ -24,5 +23,5 @@ internal sealed class WriteSkewWorkload : RosterWorkload
     protected override void Remove(IKvTransactionContext tx, string member) => tx.Put(member, Off);
 
     private static IEnumerable<string> Flags(int roster) =>
-        KeyRing.Prefixes.Select(prefix => $"{prefix}/flag/{roster}");
+        RotatingKeys.Prefixes.Select(prefix => $"{prefix}/flag/{roster}");
 }

@@ -14,7 +14,7 @@ internal sealed class EtcdFeed(long start)
     public const string Prefix = "feed/";
     private const string PrefixEnd = "feed0";
     private const int Keys = 6;
-    private static readonly TimeSpan FinalPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan FinalTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<Actor, Cursor> _cursors = new();
     private int _values;
@@ -47,10 +47,10 @@ internal sealed class EtcdFeed(long start)
     public async Task<bool> ReadWholeAsync(Actor actor, EtcdConnection etcd)
     {
         long last = 0;
-        if (!await PutAsync(actor, etcd, Prefix + "end", revision => last = revision).ConfigureAwait(false))
+        if (!await PutAsync(actor, etcd, Prefix + "end", revision => last = revision))
             return false;
         return await actor.ReadAsync(Prefix, WatchHistory.Whole,
-            _ => FollowAsync(etcd, new Cursor(0) { Revision = start }, FinalPatience, last)).ConfigureAwait(false);
+            _ => FollowAsync(etcd, new Cursor(0) { Revision = start }, FinalTimeout, last));
     }
 
     private Task<bool> PutAsync(Actor actor, EtcdConnection etcd, string key, Action<long> acknowledged)
@@ -82,18 +82,17 @@ internal sealed class EtcdFeed(long start)
                     Key = ByteString.CopyFromUtf8(Prefix), RangeEnd = ByteString.CopyFromUtf8(PrefixEnd),
                     StartRevision = from + 1 ?? 0,
                 },
-            }).ConfigureAwait(false);
+            });
             while (goal is null || cursor.Revision < goal)
             {
-                var response = await NextAsync(call.ResponseStream).ConfigureAwait(false);
+                var response = await NextAsync(call.ResponseStream);
                 if (response.Created) (from, isCreated) = (cursor.Revision ??= response.Header.Revision, true);
                 else cursor.Revision = response.Events.LastOrDefault()?.Kv.ModRevision ?? response.Header.Revision;
                 foreach (var change in response.Events)
                     events.Add(new JsonArray(change.Kv.ModRevision, change.Kv.Key.ToStringUtf8(),
                         change.Type == Event.Types.EventType.Delete ? null : change.Kv.Value.ToStringUtf8()));
                 if (goal is null && response.Events.Count > 0 && events.Count % 3 == 0)
-                    await call.RequestStream.WriteAsync(new WatchRequest { ProgressRequest = new() })
-                        .ConfigureAwait(false);
+                    await call.RequestStream.WriteAsync(new WatchRequest { ProgressRequest = new() });
             }
         }
         catch (RpcException) when (isCreated && goal is null)
@@ -110,7 +109,7 @@ internal sealed class EtcdFeed(long start)
     /// <summary>Clients treat a cancellation or the end of the stream as final, so no fault may cause either.</summary>
     private static async Task<WatchResponse> NextAsync(IAsyncStreamReader<WatchResponse> responses)
     {
-        if (!await responses.MoveNext(CancellationToken.None).ConfigureAwait(false))
+        if (!await responses.MoveNext(CancellationToken.None))
             throw new InvalidOperationException("a node closed a watch stream without an error");
         return responses.Current.Canceled
             ? throw new InvalidOperationException($"a node canceled a watch: {responses.Current}") : responses.Current;

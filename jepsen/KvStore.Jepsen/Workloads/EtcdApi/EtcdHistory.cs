@@ -9,7 +9,7 @@ internal static class EtcdHistory
 {
     /// <exception cref="UsageException">A line is malformed.</exception>
     /// <exception cref="HistoryFormatException">An operation on a register is malformed.</exception>
-    public static Judgement Judge(string file, CancellationToken cancellationToken)
+    public static HistoryCheckResult Judge(string file, CancellationToken cancellationToken)
     {
         var feed = HistoryFile.Read(file).Where(entry => entry.Key == EtcdFeed.Prefix).ToList();
         var watches = WatchHistory.Judge(file, feed, cancellationToken);
@@ -17,7 +17,7 @@ internal static class EtcdHistory
         var lines = File.ReadAllLines(file);
         foreach (var entry in feed) lines[entry.Line - 1] = "";
         using var rest = new MemoryStream(Encoding.UTF8.GetBytes(string.Join('\n', lines)));
-        var registers = Judgement.Of(History.Read(rest, file), cancellationToken);
+        var registers = HistoryCheckResult.Of(History.Read(rest, file), cancellationToken);
         var (worse, other) = registers.Verdict == Verdict.NotLinearizable || watches.Verdict == Verdict.Linearizable
             ? (registers, watches) : (watches, registers);
         return worse with { Text = $"{worse.Text.TrimEnd()}\n{other.Text}" };

@@ -9,7 +9,7 @@ namespace KvStore.Jepsen.Workloads.EtcdApi;
 /// <summary>Gets, puts and compare-and-swap transactions on a few keys. Every value is written once.</summary>
 internal sealed class EtcdRegisters
 {
-    private readonly KeyRing _keys = new("etcd", 4, TimeSpan.FromSeconds(10));
+    private readonly RotatingKeys _keys = new("etcd", 4, TimeSpan.FromSeconds(10));
     /// <summary>The last value that any client has seen of each key, so that many swaps succeed.</summary>
     private readonly ConcurrentDictionary<string, string?> _guesses = new();
     private int _values;

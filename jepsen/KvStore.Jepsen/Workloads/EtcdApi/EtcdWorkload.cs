@@ -12,7 +12,7 @@ namespace KvStore.Jepsen.Workloads.EtcdApi;
 /// </summary>
 internal sealed class EtcdWorkload : IWorkload
 {
-    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15), StartPatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15), StartTimeout = TimeSpan.FromSeconds(60);
 
     private readonly ConcurrentDictionary<Actor, EtcdConnection> _connections = new();
     private readonly EtcdRegisters _registers = new();
@@ -24,12 +24,12 @@ internal sealed class EtcdWorkload : IWorkload
     public bool NeedsHistory => true;
 
     /// <summary>Waits until the cluster serves the etcd API, and reads the revision at which the feed starts.</summary>
-    public async Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken)
+    public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
     {
         _endpoints = site.Endpoints;
         using var etcd = new EtcdConnection(_endpoints, new Random(0));
         var request = new RangeRequest { Key = ByteString.CopyFromUtf8(EtcdFeed.Prefix) };
-        var limit = DateTime.UtcNow + StartPatience;
+        var limit = DateTime.UtcNow + StartTimeout;
         while (_feed is null)
         {
             try
@@ -38,7 +38,7 @@ internal sealed class EtcdWorkload : IWorkload
             }
             catch (RpcException) when (DateTime.UtcNow < limit)
             {
-                await Task.Delay(Rest, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(Rest, cancellationToken);
             }
         }
     }
@@ -56,23 +56,22 @@ internal sealed class EtcdWorkload : IWorkload
             (_, < 75) => _registers.PutAsync(actor, etcd),
             _ => _feed!.WriteAsync(actor, etcd),
         };
-        etcd.Record(await operation.ConfigureAwait(false));
-        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+        etcd.Record(await operation);
+        await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     public async Task<bool> FinishAsync(Actor actor)
     {
         var etcd = ConnectionOf(actor);
         return await FinalReads.AllAsync(_registers.UsedKeys,
-                key => AttemptAsync(_registers.GetAsync(actor, etcd, key))).ConfigureAwait(false)
-            && await FinalReads.RepeatAsync(() => AttemptAsync(_feed!.ReadWholeAsync(actor, etcd)))
-                .ConfigureAwait(false);
+                key => AttemptAsync(_registers.GetAsync(actor, etcd, key)))
+            && await FinalReads.RepeatAsync(() => AttemptAsync(_feed!.ReadWholeAsync(actor, etcd)));
 
         // Unlike the SDK, these calls fail at once while a node or its connection is still recovering.
         async Task<bool> AttemptAsync(Task<bool> read)
         {
-            if (etcd.Record(await read.ConfigureAwait(false))) return true;
-            await Task.Delay(TimeSpan.FromSeconds(1)).ConfigureAwait(false);
+            if (etcd.Record(await read)) return true;
+            await Task.Delay(TimeSpan.FromSeconds(1));
             return false;
         }
     }

@@ -22,11 +22,11 @@ internal sealed class LeaseCalls(KvClient client)
     /// </summary>
     private const int NumberBits = 43;
 
-    private readonly RepeatedCalls _calls = new(client);
+    private readonly RetryingCalls _calls = new(client);
 
     public static ulong GroupOf(KvLeaseId lease) => lease.Value >> NumberBits;
 
-    /// <inheritdoc cref="RepeatedCalls.CallAsync"/>
+    /// <inheritdoc cref="RetryingCalls.CallAsync"/>
     public Task<T> CallAsync<T>(string operation, string what, ulong group, TimeSpan? timeout,
         Func<Lease.LeaseClient, CallOptions, Task<T>> send, CancellationToken cancellationToken,
         Action? unknown = null) =>

@@ -104,13 +104,13 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
 
     private async Task<bool> TryRenewAsync(List<RenewedLease> due, int failures)
     {
-        using var patience = new CancellationTokenSource(client.Options.AttemptTimeout, _time);
+        using var timeLimit = new CancellationTokenSource(client.Options.AttemptTimeout, _time);
         try
         {
             _stream ??= new LeaseStream(calls.ClientTo(calls.AddressFor(group, failures)).KeepAlive(new CallOptions()));
             var sent = _time.GetTimestamp();
             var answer =
-                await _stream.RenewAsync(due.Select(lease => lease.Id.Value), patience.Token).ConfigureAwait(false);
+                await _stream.RenewAsync(due.Select(lease => lease.Id.Value), timeLimit.Token).ConfigureAwait(false);
             Take(answer, due, sent);
             if (answer.Error is { } error) Log.KeepAliveFailed(client.Dispatcher.Log, group, error.Message);
             return answer.Error is null;

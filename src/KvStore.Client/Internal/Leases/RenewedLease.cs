@@ -3,11 +3,11 @@ using KvStore.Client.Leases;
 namespace KvStore.Client.Internal.Leases;
 
 /// <summary>A lease that a <see cref="LeaseKeeper"/> renews until the lease is disposed. Thread-safe.</summary>
-internal sealed class RenewedLease : ILeaseTerm
+internal sealed class RenewedLease : ILeaseHandle
 {
     /// <summary>The maximum relative difference between the clock rates of the client and the cluster.</summary>
     private const double ClockDriftMax = 0.05;
-    private static readonly TimeSpan LookMax = TimeSpan.FromDays(1);
+    private static readonly TimeSpan ExpiryCheckDelayMax = TimeSpan.FromDays(1);
     private const int RenewalsPerTimeToLive = 3;
     private static readonly TimeSpan LatenessMax = TimeSpan.FromMilliseconds(1);
 
@@ -125,16 +125,17 @@ internal sealed class RenewedLease : ILeaseTerm
         TimeSpan set;
         do
         {
-            set = LookIn;
+            set = NextExpiryCheckIn;
             _timer.Change(set, Timeout.InfiniteTimeSpan);
         }
-        while (set - LookIn > LatenessMax);
+        while (set - NextExpiryCheckIn > LatenessMax);
     }
 
     /// <summary>
     /// The delay until the next expiry check. It is capped, because a timer cannot wait longer than 49 days.
     /// </summary>
-    private TimeSpan LookIn => SafeFor is var left && left < LookMax ? left : LookMax;
+    private TimeSpan NextExpiryCheckIn => SafeFor is var left && left < ExpiryCheckDelayMax
+        ? left : ExpiryCheckDelayMax;
 
     private void Look()
     {

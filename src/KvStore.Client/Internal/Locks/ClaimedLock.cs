@@ -3,7 +3,7 @@ using KvStore.Client.Leases;
 namespace KvStore.Client.Internal.Locks;
 
 /// <summary>A lock that the cluster has granted to this client.</summary>
-internal sealed class ClaimedLock(KvClient client, LockCalls calls, KvLease lease) : ILockHold
+internal sealed class ClaimedLock(KvClient client, LockCalls calls, KvLease lease) : ILockHandle
 {
     public KvLease Lease => lease;
 

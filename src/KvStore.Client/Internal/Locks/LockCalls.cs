@@ -23,7 +23,7 @@ internal sealed class LockCalls(KvClient client)
     private const string Keyspace = "system";
     private const int NameBytesMax = 1024, ValueBytesMax = 4096;
 
-    private readonly RepeatedCalls _calls = new(client);
+    private readonly RetryingCalls _calls = new(client);
     private readonly TimeProvider _time = client.Options.TimeProvider;
 
     /// <summary>Returns the options for granting a lease in the group that owns the lock.</summary>

@@ -32,7 +32,7 @@ internal sealed class Operation
     /// The <see cref="Version"/> of the current use until the caller consumes the result, and <see cref="Taken"/>
     /// afterwards.
     /// </summary>
-    private int _untaken = Taken;
+    private int _unconsumedVersion = Taken;
     private int _isAwaited;
 
     public Operation(OperationPool pool) => _pool = pool;
@@ -117,7 +117,7 @@ internal sealed class Operation
         _holders = 2;
         _claimed = 0;
         _isAwaited = 0;
-        Volatile.Write(ref _untaken, Version);
+        Volatile.Write(ref _unconsumedVersion, Version);
     }
 
     /// <summary>Returns an operation that was never started to the pool.</summary>
@@ -167,7 +167,7 @@ internal sealed class Operation
 
     public ValueTaskSourceStatus GetStatus(short token)
     {
-        if (Volatile.Read(ref _untaken) != token) throw AwaitedTwice();
+        if (Volatile.Read(ref _unconsumedVersion) != token) throw AwaitedTwice();
         return _source.GetStatus(token);
     }
 
@@ -176,7 +176,7 @@ internal sealed class Operation
     {
         // Throwing here on a second await would crash the process. The continuation is scheduled instead, so that
         // GetResult throws the exception.
-        if (Volatile.Read(ref _untaken) != token || Interlocked.Exchange(ref _isAwaited, 1) != 0)
+        if (Volatile.Read(ref _unconsumedVersion) != token || Interlocked.Exchange(ref _isAwaited, 1) != 0)
             ThreadPool.UnsafeQueueUserWorkItem(continuation, state, preferLocal: false);
         else _source.OnCompleted(continuation, state, token, flags);
     }
@@ -243,12 +243,12 @@ internal sealed class Operation
 
     private void Take(short token)
     {
-        if (Volatile.Read(ref _untaken) == token && _source.GetStatus(token) == ValueTaskSourceStatus.Pending)
+        if (Volatile.Read(ref _unconsumedVersion) == token && _source.GetStatus(token) == ValueTaskSourceStatus.Pending)
             throw Volatile.Read(ref _isAwaited) != 0
                 ? AwaitedTwice()
                 : new InvalidOperationException(
                     "The call has not completed yet. Await it, or wait for the task that AsTask() returns.");
-        if (Interlocked.CompareExchange(ref _untaken, Taken, token) != token) throw AwaitedTwice();
+        if (Interlocked.CompareExchange(ref _unconsumedVersion, Taken, token) != token) throw AwaitedTwice();
         try
         {
             _source.GetResult(token);

@@ -33,7 +33,7 @@ internal sealed class RetryQueue
     }
 
     /// <summary>Makes all waiting retries due immediately.</summary>
-    public void HurryAll()
+    public void MakeAllDue()
     {
         lock (_gate)
         {

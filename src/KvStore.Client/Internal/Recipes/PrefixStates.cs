@@ -19,10 +19,11 @@ internal static class PrefixStates
         while (true)
         {
             await using var watch =
-                keyspace.WatchAsync(KvRange.Prefix(prefix), WatchSteps.FromNow(KvWatchKinds.All), cancellationToken)
+                keyspace.WatchAsync(KvRange.Prefix(prefix), RestartableWatch.FromNow(KvWatchKinds.All),
+                    cancellationToken)
                     .GetAsyncEnumerator(cancellationToken);
             Dictionary<string, KvEntry>? state = null;
-            while (await watch.MovesAsync().ConfigureAwait(false))
+            while (await watch.MoveNextUnlessCompactedAsync().ConfigureAwait(false))
             {
                 if (state is not null && watch.Current.Events.All(happened => IsIn(state, happened))) continue;
                 state = await ReadAsync(keyspace, prefix, cancellationToken).ConfigureAwait(false);

@@ -7,11 +7,11 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>All nodes as a client reaches them: directly, or through one of its endpoints. Thread-safe.</summary>
-internal sealed class ClientNodes(ConnectionTable connections, TopologySource topology) : AllNodes
+internal sealed class ClientNodes(ConnectionTable connections, TopologySource topology) : NodeFanOut
 {
     private readonly NodeCalls _calls = new(connections, topology);
 
-    public override async Task<T> CallAsync<T>(AskedNode node, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
+    public override async Task<T> CallAsync<T>(QueriedNode node, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
         CallOptions options)
     {
         if (!Endpoint.IsAddress(node.Address)) throw Unreachable("the node advertises no routable client address");
@@ -28,7 +28,7 @@ internal sealed class ClientNodes(ConnectionTable connections, TopologySource to
         }
     }
 
-    public override Status StatusOf(RpcException error, AskedNode node)
+    public override Status StatusOf(RpcException error, QueriedNode node)
     {
         var failure = FailureReader.Read(error, node.Address);
         var code = failure.Denied ? StatusCode.PermissionDenied

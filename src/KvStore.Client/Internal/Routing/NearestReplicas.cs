@@ -15,10 +15,10 @@ internal sealed class NearestReplicas(ConnectionTable connections, TopologySourc
     private static readonly TimeSpan RankingAgeMax = TimeSpan.FromMilliseconds(500);
 
     private readonly int _offset = Random.Shared.Next(1024);
-    private readonly ConcurrentDictionary<ulong, Cached> _rankings = new();
+    private readonly ConcurrentDictionary<ulong, CachedRanking> _rankings = new();
     private int _version;
 
-    private sealed record Cached(ReplicaRanking Ranking, int Version, long RankedAt);
+    private sealed record CachedRanking(ReplicaRanking Ranking, int Version, long RankedAt);
 
     /// <summary>Invalidates the cached rankings. Call it after a probe result or the cluster map has changed.</summary>
     public void Invalidate() => Interlocked.Increment(ref _version);
@@ -32,7 +32,7 @@ internal sealed class NearestReplicas(ConnectionTable connections, TopologySourc
         if (!_rankings.TryGetValue(group.GroupId, out var cached) || cached.Version != version
             || time.GetElapsedTime(cached.RankedAt) >= RankingAgeMax)
         {
-            _rankings[group.GroupId] = cached = new Cached(Rank(group), version, time.GetTimestamp());
+            _rankings[group.GroupId] = cached = new CachedRanking(Rank(group), version, time.GetTimestamp());
             _ = ProbeAsync(group, ProbeAgeMax);
         }
         return cached.Ranking.NodeFor(attempt);

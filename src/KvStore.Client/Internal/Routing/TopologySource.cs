@@ -10,11 +10,11 @@ namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
 /// Caches the newest cluster map that any node has returned. The first map comes from one endpoint
-/// (<see cref="FirstContact"/>). A refresh asks several nodes concurrently, so that an unresponsive or partitioned node
-/// cannot keep the client from seeing a newer map.
+/// (<see cref="InitialMapFetcher"/>). A refresh asks several nodes concurrently, so that an unresponsive or partitioned
+/// node cannot keep the client from seeing a newer map.
 /// </summary>
-internal sealed class TopologySource(ConnectionTable connections, string[] seeds, PortAdvice advice,
-    FirstContact firstContact, TimeProvider time, ILogger log)
+internal sealed class TopologySource(ConnectionTable connections, string[] seeds, PortDiagnostics advice,
+    InitialMapFetcher firstContact, TimeProvider time, ILogger log)
 {
     private const int AskedAtOnce = 3;
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
@@ -89,7 +89,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// <returns>Null, or the failure if the map describes another cluster.</returns>
     public Failure? Learn(ClusterMap map, string address)
     {
-        if (TakeIn(map)) LeaderChanged?.Invoke();
+        if (MergeMap(map)) LeaderChanged?.Invoke();
         var reachability = connections.To(address).Reachability;
         if (map.ClusterId == Current.ClusterId)
         {
@@ -136,7 +136,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     }
 
     /// <returns>Whether the known leader of any group has changed.</returns>
-    private bool TakeIn(ClusterMap map)
+    private bool MergeMap(ClusterMap map)
     {
         lock (_gate)
         {

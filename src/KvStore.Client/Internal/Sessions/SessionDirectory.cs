@@ -8,7 +8,7 @@ namespace KvStore.Client.Internal.Sessions;
 internal sealed class SessionDirectory
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<ulong, Place> _places = [];
+    private readonly Dictionary<ulong, GroupSessionState> _places = [];
 
     /// <summary>
     /// Assigns the group's session to a write. If there is no session yet, queues the write and takes ownership of it.
@@ -26,12 +26,12 @@ internal sealed class SessionDirectory
             place.Waiting.Add(operation);
             if (place.Opening) return SessionLookup.Waits;
             place.Opening = true;
-            return SessionLookup.WaitsForCaller;
+            return SessionLookup.CallerMustOpen;
         }
     }
 
     /// <summary>
-    /// Records the result of opening a session after <see cref="SessionLookup.WaitsForCaller"/>. Returns the waiting
+    /// Records the result of opening a session after <see cref="SessionLookup.CallerMustOpen"/>. Returns the waiting
     /// writes, which the caller now owns.
     /// </summary>
     public List<Operation> Opened(ulong group, ClientSession? session)
@@ -78,13 +78,13 @@ internal sealed class SessionDirectory
         return waits;
     }
 
-    private Place PlaceOf(ulong group)
+    private GroupSessionState PlaceOf(ulong group)
     {
-        if (!_places.TryGetValue(group, out var place)) _places.Add(group, place = new Place());
+        if (!_places.TryGetValue(group, out var place)) _places.Add(group, place = new GroupSessionState());
         return place;
     }
 
-    private sealed class Place
+    private sealed class GroupSessionState
     {
         public ClientSession? Session;
         public bool Opening;
@@ -102,5 +102,5 @@ internal enum SessionLookup
     /// The write was queued. The caller must open a session and report the result to
     /// <see cref="SessionDirectory.Opened"/>.
     /// </summary>
-    WaitsForCaller,
+    CallerMustOpen,
 }

@@ -31,7 +31,7 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
             .ConfigureAwait(false);
         var request = new SnapshotRequest { Keyspace = keyspace.Name };
         request.Intervals.AddRange(intervals.Select(KeyIntervals.ToMessage));
-        var response = await new RepeatedCalls(client).CallForKeyAsync("snapshot", keyspace.Name, intervals[0].Start,
+        var response = await new RetryingCalls(client).CallForKeyAsync("snapshot", keyspace.Name, intervals[0].Start,
             timeout, (invoker, call) => new Kv.KvClient(invoker).SnapshotAsync(request, call).ResponseAsync,
             cancellationToken).ConfigureAwait(false);
         var parts = from each in response.Ranges

@@ -39,7 +39,7 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
         request.Intervals.AddRange(intervals.Select(KeyIntervals.ToMessage));
         try
         {
-            var response = await new RepeatedCalls(client).CallForKeyAsync("reserve_keys", keyspace.Name,
+            var response = await new RetryingCalls(client).CallForKeyAsync("reserve_keys", keyspace.Name,
                 intervals[0].Start, timeout,
                 (invoker, call) => new Kv.KvClient(invoker).ReserveKeysAsync(request, call).ResponseAsync,
                 cancellationToken, attemptMax: timeout).ConfigureAwait(false);

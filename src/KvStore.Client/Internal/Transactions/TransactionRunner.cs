@@ -34,7 +34,7 @@ internal sealed class TransactionRunner(RunSettings run)
             // An attempt with a reservation must not join a queue, because the queue's commit would wait for that
             // reservation.
             var hotKeys = _reservation.IsEmpty ? client.HotKeys : null;
-            var attempt = new TransactionAttempt(run, number, hotKeys, _nextTurn, updated);
+            var attempt = new ClientTransactionAttempt(run, number, hotKeys, _nextTurn, updated);
             _nextTurn = null;
             var (result, error) = await RunBodyAsync(body, attempt).ConfigureAwait(false);
             if (await CommitAsync(attempt, error).ConfigureAwait(false)) return result!;
@@ -56,7 +56,7 @@ internal sealed class TransactionRunner(RunSettings run)
     /// may result from inconsistent reads.
     /// </summary>
     private async Task<(T? Result, ExceptionDispatchInfo? Error)> RunBodyAsync<T>(
-        Func<IKvTransactionContext, Task<T>> body, TransactionAttempt attempt)
+        Func<IKvTransactionContext, Task<T>> body, ClientTransactionAttempt attempt)
     {
         try
         {
@@ -74,7 +74,7 @@ internal sealed class TransactionRunner(RunSettings run)
 
     /// <summary>Commits an attempt, or throws the exception of its body if its reads are valid.</summary>
     /// <returns>False if there was a conflict.</returns>
-    private async Task<bool> CommitAsync(TransactionAttempt attempt, ExceptionDispatchInfo? error)
+    private async Task<bool> CommitAsync(ClientTransactionAttempt attempt, ExceptionDispatchInfo? error)
     {
         bool isValid;
         try
@@ -90,7 +90,7 @@ internal sealed class TransactionRunner(RunSettings run)
         return isValid;
     }
 
-    private async Task<bool> SendAsync(TransactionAttempt attempt, WriteBuffer? writes)
+    private async Task<bool> SendAsync(ClientTransactionAttempt attempt, WriteBuffer? writes)
     {
         if ((attempt.Turn ?? (writes is null ? null : attempt.TryQueueAdditions())) is { } turn)
         {

@@ -12,7 +12,7 @@ internal sealed class NodeConnection
     private readonly Backoff _backoff;
     private readonly Lock _gate = new();
     private int _failures;
-    private long _restsUntil;
+    private long _backoffUntil;
     private Failure? _lastFailure;
 
     public NodeConnection(string address, ChannelBase channel, Reachability reachability, Backoff backoff,
@@ -28,7 +28,7 @@ internal sealed class NodeConnection
         ForwardingSender = new UnarySender(this, dispatcher);
         Sender = transport == KvTransport.Unary
             ? ForwardingSender : new SessionSender(this, dispatcher, isBulk: transport == KvTransport.Bulk);
-        Watches = new WatchLines(this, dispatcher);
+        Watches = new NodeWatchStreams(this, dispatcher);
         Probe = new NodeProbe(this, dispatcher);
     }
 
@@ -50,17 +50,17 @@ internal sealed class NodeConnection
 
     public Reachability Reachability { get; }
 
-    public WatchLines Watches { get; }
+    public NodeWatchStreams Watches { get; }
 
     public NodeProbe Probe { get; }
 
     /// <summary>The last failure while the connection is backing off, or null if requests may be sent.</summary>
-    public Failure? Resting
+    public Failure? BackoffFailure
     {
         get
         {
             // The clock is not read for a healthy node.
-            var until = Volatile.Read(ref _restsUntil);
+            var until = Volatile.Read(ref _backoffUntil);
             if (until == 0 || until <= _backoff.Now) return null;
             lock (_gate) return _lastFailure;
         }
@@ -72,7 +72,7 @@ internal sealed class NodeConnection
         lock (_gate)
         {
             _lastFailure = failure;
-            Volatile.Write(ref _restsUntil, now + _backoff.Ticks(_failures++));
+            Volatile.Write(ref _backoffUntil, now + _backoff.Ticks(_failures++));
         }
         Probe.ConnectionLost();
     }
@@ -84,7 +84,7 @@ internal sealed class NodeConnection
         lock (_gate)
         {
             _failures = 0;
-            Volatile.Write(ref _restsUntil, 0L);
+            Volatile.Write(ref _backoffUntil, 0L);
         }
     }
 

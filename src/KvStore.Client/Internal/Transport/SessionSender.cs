@@ -85,10 +85,10 @@ internal sealed class SessionSender : IOperationSender
             pending = _queue.Count > 0 || _pumping;
             stream = _stream;
         }
-        foreach (var operation in _expired) _dispatcher.Expire(operation, ExpiredWhile.Waiting);
+        foreach (var operation in _expired) _dispatcher.Expire(operation, TimeoutPhase.Waiting);
         _expired.Clear();
         if (stream is not null) pending |= stream.Sweep(now, _expired, _misplaced);
-        foreach (var operation in _expired) _dispatcher.Expire(operation, ExpiredWhile.Sent);
+        foreach (var operation in _expired) _dispatcher.Expire(operation, TimeoutPhase.Sent);
         foreach (var operation in _misplaced)
             _dispatcher.OnFailure(operation,
                 new Failure(Protocol.V1.ErrorCode.Unavailable, $"{_connection.Address} is not responding")
@@ -137,7 +137,7 @@ internal sealed class SessionSender : IOperationSender
                     ? index : await stream.SendAsync(_taken, index, bytesMax).ConfigureAwait(false);
                 if (next == index)
                     _dispatcher.OnFailure(_taken[index++],
-                        _connection.Resting is { } last ? last with { OutcomeUnknown = false } : NotSent);
+                        _connection.BackoffFailure is { } last ? last with { OutcomeUnknown = false } : NotSent);
                 else index = next;
             }
             _taken.Clear();
@@ -152,7 +152,7 @@ internal sealed class SessionSender : IOperationSender
     private SessionStream? OpenStream()
     {
         if (_stream is { IsClosed: false } open) return open;
-        if (_connection.Resting is not null) return null;
+        if (_connection.BackoffFailure is not null) return null;
         var stream = new SessionStream(_connection, _dispatcher, _isBulk);
         lock (_gate)
         {

@@ -106,7 +106,7 @@ internal sealed class SessionStream
             _slots.Take(o => o.Deadline <= now || o.IsClaimed, expired);
             var silentSince = now - _dispatcher.AttemptTicks;
             if (Volatile.Read(ref _heardAt) <= silentSince)
-                _slots.Take(o => o.SentAt <= silentSince && _dispatcher.BelongsElsewhere(o, _connection), misplaced);
+                _slots.Take(o => o.SentAt <= silentSince && _dispatcher.IsRoutedElsewhere(o, _connection), misplaced);
             return _slots.Count > 0;
         }
     }

@@ -12,7 +12,7 @@ namespace KvStore.Client.Internal.Transport;
 internal sealed class SignInHandler(Account account, Func<CallInvoker> invoker) : DelegatingHandler
 {
     private const string SignInPath = "/kvstore.v1.Users/SignIn";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
     private Task<string>? _signingIn;
@@ -48,14 +48,14 @@ internal sealed class SignInHandler(Account account, Func<CallInvoker> invoker) 
         var request = await RequestAsync().ConfigureAwait(false);
         return account.Keep(
             await new Protocol.V1.Users.UsersClient(invoker())
-                .SignInAsync(request, deadline: DateTime.UtcNow + Patience).ResponseAsync.ConfigureAwait(false));
+                .SignInAsync(request, deadline: DateTime.UtcNow + TimeLimit).ResponseAsync.ConfigureAwait(false));
     }
 
     /// <summary>A password source may fail temporarily, so its failure is retried like an unavailable node.</summary>
     private async Task<SignInRequest> RequestAsync()
     {
-        using var patience = new CancellationTokenSource(Patience);
-        var token = patience.Token;
+        using var timeLimit = new CancellationTokenSource(TimeLimit);
+        var token = timeLimit.Token;
         try
         {
             // The source may block, and may ignore the token.
@@ -63,7 +63,7 @@ internal sealed class SignInHandler(Account account, Func<CallInvoker> invoker) 
         }
         catch (Exception e)
         {
-            var reason = token.IsCancellationRequested ? $"it took more than {Patience.TotalSeconds} s" : e.Message;
+            var reason = token.IsCancellationRequested ? $"it took more than {TimeLimit.TotalSeconds} s" : e.Message;
             throw new RpcException(new Status(StatusCode.Unavailable, $"obtaining the password failed: {reason}"));
         }
     }

@@ -11,7 +11,7 @@ namespace KvStore.Client.Internal.Transport;
 /// <summary>Sends each operation to a node in a separate unary gRPC call.</summary>
 internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatcher) : IOperationSender
 {
-    private readonly AttemptLimit _limit =
+    private readonly AttemptTimer _limit =
         new(TimeSpan.FromMilliseconds(dispatcher.UnaryAttemptMilliseconds), TimeProvider.System);
 
     public void Enqueue(Operation operation) => _ = SendAsync(operation);
@@ -65,7 +65,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
                 connection.Rest(failure, dispatcher.Now);
             if (operation.Deadline <= dispatcher.Now && failure.Code == ErrorCode.DeadlineExceeded
                 && failure.OutcomeUnknown)
-                dispatcher.Expire(operation, ExpiredWhile.Sent);
+                dispatcher.Expire(operation, TimeoutPhase.Sent);
             else dispatcher.OnFailure(operation, failure);
         }
         dispatcher.Completions.Drain();

@@ -10,7 +10,7 @@ namespace KvStore.Client.Internal.Watching;
 /// </summary>
 /// <param name="predecessor">The attempt that serves the part until this attempt is established. At most one of the two
 /// accesses the part at a time.</param>
-internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchPlace place,
+internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchRoute place,
     WatchAttempt? predecessor = null) : IWatchListener
 {
     private const int EventOverheadBytes = 200;
@@ -22,11 +22,11 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchP
     private long _heardAt = dispatcher.Now;
     private uint _bookmarkMilliseconds;
     private bool _isOver;
-    private (WatchLine Line, ulong Id)? _registration;
+    private (NodeWatchStream Line, ulong Id)? _registration;
     /// <summary>The predecessor has delivered everything up to this revision.</summary>
     private ulong _delivered;
 
-    public WatchPlace Place => place;
+    public WatchRoute Place => place;
 
     public Task<WatchOutcome> Outcome => _outcome.Task;
 
@@ -42,7 +42,7 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchP
     /// <summary>Sends the request. A failure becomes the outcome.</summary>
     public void Open(WatchCreate request)
     {
-        if (place.Connection.Resting is { } resting)
+        if (place.Connection.BackoffFailure is { } resting)
         {
             Lost(resting);
             return;

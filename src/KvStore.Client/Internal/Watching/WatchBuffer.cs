@@ -59,7 +59,7 @@ internal sealed class WatchBuffer(int bytesMax)
                 if (_items.TryDequeue(out var item))
                 {
                     _bytes -= item.Bytes;
-                    if (_bytes <= bytesMax / 2) LetIn();
+                    if (_bytes <= bytesMax / 2) ResumeProducers();
                     return item;
                 }
                 if (_failure is not null) throw _failure;
@@ -82,7 +82,7 @@ internal sealed class WatchBuffer(int bytesMax)
         }
     }
 
-    private void LetIn()
+    private void ResumeProducers()
     {
         foreach (var room in _waitingForRoom) room.TrySetResult();
         _waitingForRoom.Clear();

@@ -132,7 +132,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
     /// Chooses the replica for an attempt. If the interval extends beyond the end of the range, a new part is started
     /// for the remaining keys.
     /// </summary>
-    private WatchPlace? Aim(int attempts)
+    private WatchRoute? Aim(int attempts)
     {
         if (dispatcher.Topology.Current.Find(session.Keyspace, _interval.Start.Memory.Span) is not { } route)
             return null;
@@ -145,11 +145,11 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         return PlaceOf(route, attempts);
     }
 
-    private WatchPlace? PlaceOf(RangeRoute route, int attempts)
+    private WatchRoute? PlaceOf(RangeRoute route, int attempts)
     {
         var node = dispatcher.Nearest.NodeForWatch(route.Group, attempts);
         return dispatcher.Paths.To(route.Group, node, attempts) is { } path
-            ? new WatchPlace(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
+            ? new WatchRoute(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
     }
 
     /// <summary>Runs an attempt, and then each successor that takes over from it.</summary>

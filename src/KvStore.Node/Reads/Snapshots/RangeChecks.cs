@@ -43,7 +43,7 @@ internal sealed class RangeChecks(KvNode node, ReadPath reads)
         return node.Reads.ReadRangeAsync(new RangeRoute(new RangeId(check.Route.RangeId), check.Route.Epoch),
             ReadConsistency.Linearizable, TimeSpan.Zero, check,
             static (owned, check) => ValueTask.FromResult(Evaluate(owned, check)),
-            new AwaitedKeys(keys, node.LeaderPatience), CancellationToken.None);
+            new AwaitedKeys(keys, node.LeaderTimeout), CancellationToken.None);
     }
 
     private ValueTask<CommandResult> ListAsync(GroupId group) =>

@@ -32,15 +32,15 @@ internal sealed class SlowCallHistory
             var stage = _stages[longest];
             if (!stage.Admits(now - call.Begin, now)) return;
             if (stage.Calls.Count == CallsPerStage) stage.Calls.Dequeue();
-            stage.Calls.Enqueue(new KeptCall(call, now, KeptKey.Of(call.Keyspace, key), stages.ToArray(),
+            stage.Calls.Enqueue(new SlowCallEntry(call, now, TruncatedKey.Of(call.Keyspace, key), stages.ToArray(),
                 conflict is null
-                    ? null : (conflict with { Key = default }, KeptKey.Of(conflict.Keyspace, conflict.Key.Span)),
+                    ? null : (conflict with { Key = default }, TruncatedKey.Of(conflict.Keyspace, conflict.Key.Span)),
                 error));
         }
     }
 
     /// <summary>Returns the retained calls and the total number of slow calls.</summary>
-    public (List<KeptCall> Calls, long Count) Read()
+    public (List<SlowCallEntry> Calls, long Count) Read()
     {
         lock (_lock) return ([.. _stages.SelectMany(stage => stage.Calls)], _count);
     }
@@ -51,7 +51,7 @@ internal sealed class SlowCallHistory
         private int _admitted;
         private TimeSpan _longest;
 
-        public Queue<KeptCall> Calls { get; } = new();
+        public Queue<SlowCallEntry> Calls { get; } = new();
 
         /// <summary>
         /// Admits the first few calls of each second, and any later call that took twice as long as the slowest of

@@ -39,7 +39,7 @@ internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, 
         return response;
     }
 
-    private SlowCallRecord RecordOf(KeptCall kept, KeyDisclosure names)
+    private SlowCallRecord RecordOf(SlowCallEntry kept, KeyDisclosure names)
     {
         var (call, group) = (kept.Call, kept.Call.Range?.Group ?? default(GroupId));
         var replicas = call.MaySpanGroups ? null : node.Map?.Find(group)?.Replicas;
@@ -70,7 +70,7 @@ internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, 
          select new ReportedLock
          {
              Kind = NameOf(part.Kind), Id = IdOf(part.Id), HeldUs = now - part.PreparedAt,
-             Key = names.OfKey(KeptKey.Of(part.Locks.Keyspace, part.Locks.FirstKey.Span)),
+             Key = names.OfKey(TruncatedKey.Of(part.Locks.Keyspace, part.Locks.FirstKey.Span)),
          }).Take(HeldLocksMax);
 
     private static LockOwner OwnerOf(string id, CallOrigin origin) =>

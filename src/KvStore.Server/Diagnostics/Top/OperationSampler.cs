@@ -29,7 +29,7 @@ internal sealed class OperationSampler(MonotonicTime started)
     public void AddWrites(in ServedCall call, in ValidatedCommands commands, ReadOnlySpan<CommandResult> results,
         MonotonicTime now)
     {
-        if (commands.OnlyStore) results = default;
+        if (commands.HasOnlyBlindWrites) results = default;
         long bytes = commands.Bytes.Length;
         foreach (ref readonly var result in results) bytes += result.ContentBytes;
         var selection = Samples.Select(now);
@@ -51,7 +51,7 @@ internal sealed class OperationSampler(MonotonicTime started)
         var selection = Samples.Select(now);
         if (!selection.MayTake(count, gets.Length + results.Length)) return;
         var operations = RangeCommandsView.CommandBytesOf(gets);
-        foreach (var result in new PartEnumerator(results, ResultTag))
+        foreach (var result in new RepeatedFieldEnumerator(results, ResultTag))
         {
             if (!operations.MoveNext()) return;
             var bytes = operations.Current.Length + result.Length;
@@ -69,7 +69,7 @@ internal sealed class OperationSampler(MonotonicTime started)
             Samples.Add(selection, call.Origin, call.Keyspace, view.Key, count: 1, command.Length + returned);
             return;
         }
-        var keys = new TransactionKeys(view.Transaction, stackalloc TransactionKeys.Use[KeysPerTransactionMax]);
+        var keys = new TransactionKeys(view.Transaction, stackalloc TransactionKeys.KeyUsage[KeysPerTransactionMax]);
         foreach (var use in keys.Kept)
         {
             var count = (float)keys.Count / keys.Kept.Length;

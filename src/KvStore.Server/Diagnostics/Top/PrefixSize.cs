@@ -1,9 +1,9 @@
 namespace KvStore.Server.Diagnostics.Top;
 
 /// <summary>The estimated number and size of the keys with a prefix.</summary>
-internal sealed class PrefixSize(KeptKey prefix)
+internal sealed class PrefixSize(TruncatedKey prefix)
 {
-    public KeptKey Prefix => prefix;
+    public TruncatedKey Prefix => prefix;
 
     public double Keys { get; set; }
 

@@ -28,7 +28,7 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
     private Estimate? _last;
 
     /// <summary>Returns the largest prefixes first, or null if they could not be sampled in time.</summary>
-    public async Task<List<PrefixSize>?> ReadAsync(KeyFilter filter, CancellationToken cancellationToken)
+    public async Task<List<PrefixSize>?> ReadAsync(TopKeyFilter filter, CancellationToken cancellationToken)
     {
         var deadline = Task.Delay(WaitMax, cancellationToken);
         while (true)
@@ -40,7 +40,7 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
     }
 
     /// <summary>Only one estimate runs at a time, so the result may be for another filter.</summary>
-    private Estimate FindOrBegin(KeyFilter filter)
+    private Estimate FindOrBegin(TopKeyFilter filter)
     {
         var keys = KeyBounds.Prefix(filter.Prefix.Span);
         var ranges = node.LedReplicas.SelectMany(replica => replica.Machine?.Owned.All ?? [])
@@ -56,9 +56,10 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
         }
     }
 
-    private static List<PrefixSize> Sample(List<OwnedRange> ranges, long totalBytes, KeyBounds keys, KeyFilter filter)
+    private static List<PrefixSize> Sample(List<OwnedRange> ranges, long totalBytes, KeyBounds keys,
+        TopKeyFilter filter)
     {
-        var sizes = new Dictionary<KeptKey, PrefixSize>();
+        var sizes = new Dictionary<TruncatedKey, PrefixSize>();
         foreach (var range in ranges)
         {
             var leaves = Math.Max(LeavesPerRangeMin, (int)((double)Leaves * range.Store.Bytes / (totalBytes + 1)));
@@ -70,7 +71,7 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
                     var prefix = filter.PrefixOf(key);
                     if (size is null || !prefix.SequenceEqual(size.Prefix.Head.Span))
                     {
-                        var kept = new KeptKey(range.Descriptor.Keyspace, ByteString.CopyFrom(prefix));
+                        var kept = new TruncatedKey(range.Descriptor.Keyspace, ByteString.CopyFrom(prefix));
                         if (!sizes.TryGetValue(kept, out size)) sizes.Add(kept, size = new PrefixSize(kept));
                     }
                     size.Keys += weight;
@@ -78,7 +79,7 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
                 });
             }
             catch (Exception e) when (e is SnapshotEndedException or ObjectDisposedException
-                or RecordDamagedException)
+                or RecordCorruptException)
             {
                 // The range has just been split or moved, so a later estimate counts its successors. A corrupt index
                 // page is reported by the scrubber.
@@ -87,5 +88,5 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
         return [.. sizes.Values.OrderByDescending(size => size.Bytes).Take(PrefixesMax)];
     }
 
-    private sealed record Estimate(KeyFilter Filter, long Bytes, MonotonicTime Time, Task<List<PrefixSize>> Sizes);
+    private sealed record Estimate(TopKeyFilter Filter, long Bytes, MonotonicTime Time, Task<List<PrefixSize>> Sizes);
 }

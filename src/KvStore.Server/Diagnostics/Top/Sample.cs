@@ -17,22 +17,22 @@ internal struct Sample
     public long Weight;
     public float Probability;
 
-    /// <inheritdoc cref="KeptKey.Hash"/>
+    /// <inheritdoc cref="TruncatedKey.Hash"/>
     public ulong Hash;
     private int _length;
     private Head _head;
 
-    /// <inheritdoc cref="KeptKey.Head"/>
+    /// <inheritdoc cref="TruncatedKey.Head"/>
     [UnscopedRef]
     public readonly ReadOnlySpan<byte> Key => _head[.._length];
 
     public void SetKey(ReadOnlySpan<byte> key)
     {
-        (_length, Hash) = (Math.Min(key.Length, KeptKey.HeadBytesMax), KeptKey.HashOf(key));
+        (_length, Hash) = (Math.Min(key.Length, TruncatedKey.HeadBytesMax), TruncatedKey.HashOf(key));
         key[.._length].CopyTo(_head);
     }
 
-    [InlineArray(KeptKey.HeadBytesMax)]
+    [InlineArray(TruncatedKey.HeadBytesMax)]
     private struct Head
     {
         private byte _first;

@@ -32,18 +32,18 @@ internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes si
         return response;
     }
 
-    private KeyFilter FilterOf(TopRequest request, KeyDisclosure names)
+    private TopKeyFilter FilterOf(TopRequest request, KeyDisclosure names)
     {
         if (!Enum.IsDefined(request.Order)) throw Invalid($"order: {(int)request.Order} is not known to this node");
         if (request.Limit > TopLists.LimitMax) throw Invalid($"limit: must be at most {TopLists.LimitMax}");
         if (request.Depth > DepthMax) throw Invalid($"depth: must be at most {DepthMax}");
         if (request.WindowMs > Sampler.WindowMax.TotalMilliseconds)
             throw Invalid($"window: must be at most {Sampler.WindowMax.TotalSeconds} s");
-        if (request.Prefix.Length > KeptKey.HeadBytesMax)
-            throw Invalid($"prefix: {request.Prefix.Length} bytes; the limit is {KeptKey.HeadBytesMax}");
+        if (request.Prefix.Length > TruncatedKey.HeadBytesMax)
+            throw Invalid($"prefix: {request.Prefix.Length} bytes; the limit is {TruncatedKey.HeadBytesMax}");
         var depth = (int)Math.Max(1, request.Depth);
         if (request is { Keyspace.Length: 0, Prefix.IsEmpty: true })
-            return new KeyFilter(null, ByteString.Empty, depth);
+            return new TopKeyFilter(null, ByteString.Empty, depth);
 
         var name = RangeResolver.OrDefault(request.Keyspace);
         var keyspace = node.Map?.FindKeyspace(name)
@@ -51,16 +51,16 @@ internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes si
         // Otherwise a caller could find a hidden key byte by byte, by trying which prefixes include its row.
         if (!request.Prefix.IsEmpty && names.CheckPrefix(name, request.Prefix) is { } refusal)
             throw Errors.ToRpc(refusal);
-        return new KeyFilter(keyspace.Id, request.Prefix, depth);
+        return new TopKeyFilter(keyspace.Id, request.Prefix, depth);
     }
 
-    private TopResponse RatesOf(TopRequest request, KeyFilter filter, int limit, KeyDisclosure names)
+    private TopResponse RatesOf(TopRequest request, TopKeyFilter filter, int limit, KeyDisclosure names)
     {
         var window = request.WindowMs == 0 ? WindowDefault : TimeSpan.FromMilliseconds(request.WindowMs);
         var (now, total, order) = (calls.Now, new CallRates(), request.Order);
         var seconds = calls.Operations.Samples.Covered(window, now).TotalSeconds;
-        Tally<KeptKey> keys = new(SamplesPerKeyMin), prefixes = new(SamplesPerKeyMin);
-        Tally<string> users = new(samplesMin: 1), clients = new(samplesMin: 1);
+        RateAggregator<TruncatedKey> keys = new(SamplesPerKeyMin), prefixes = new(SamplesPerKeyMin);
+        RateAggregator<string> users = new(samplesMin: 1), clients = new(samplesMin: 1);
         calls.Operations.Samples.Visit(window, now, (in sample) => Add(sample, new CallRates
         {
             Operations = sample.Count / (sample.Probability * seconds),
@@ -86,15 +86,16 @@ internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes si
             if (!filter.Includes(sample.Keyspace, sample.Key)) return;
             TopLists.Add(total, rates);
             keys.Add(new(sample.Keyspace, ByteString.CopyFrom(sample.Key), sample.Hash), rates, sample.Probability);
-            prefixes.Add(KeptKey.Of(sample.Keyspace, filter.PrefixOf(sample.Key)), rates, sample.Probability);
+            prefixes.Add(TruncatedKey.Of(sample.Keyspace, filter.PrefixOf(sample.Key)), rates, sample.Probability);
             users.Add(sample.Origin.User, rates, sample.Probability);
             clients.Add(CallOrigins.AddressOf(sample.Origin.Client), rates, sample.Probability);
         }
 
-        IEnumerable<KeyRates> Rows(Tally<KeptKey> tally, TopOrder by, Func<KeptKey, ReportedKey> report) =>
+        IEnumerable<KeyRates> Rows(RateAggregator<TruncatedKey> tally, TopOrder by, Func<TruncatedKey,
+            ReportedKey> report) =>
             tally.Greatest(by, limit).Select(each => new KeyRates { Key = report(each.Row), Rates = each.Rates });
 
-        IEnumerable<CallerRates> Callers(Tally<string> tally) =>
+        IEnumerable<CallerRates> Callers(RateAggregator<string> tally) =>
             tally.Greatest(order, limit).Select(each => new CallerRates { Name = each.Row, Rates = each.Rates });
     }
 

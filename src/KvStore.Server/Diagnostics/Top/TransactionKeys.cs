@@ -13,12 +13,12 @@ internal ref struct TransactionKeys
     private const uint NestedTag = 4 << 3 | Bytes, KeyTag = 1 << 3 | Bytes;
 
     private readonly ReadOnlySpan<byte> _transaction;
-    private readonly Span<Use> _uses;
+    private readonly Span<KeyUsage> _uses;
 
     /// <summary>A key, and the size of the conditions and operations that name it.</summary>
-    public record struct Use(int Start, int Length, int Bytes);
+    public record struct KeyUsage(int Start, int Length, int Bytes);
 
-    public TransactionKeys(ReadOnlySpan<byte> transaction, Span<Use> places)
+    public TransactionKeys(ReadOnlySpan<byte> transaction, Span<KeyUsage> places)
     {
         _transaction = transaction;
         _uses = places;
@@ -28,7 +28,7 @@ internal ref struct TransactionKeys
     /// <summary>The number of distinct keys. A key that is repeated after it was dropped counts again.</summary>
     public int Count { get; private set; }
 
-    public readonly ReadOnlySpan<Use> Kept => _uses[..Math.Min(Count, _uses.Length)];
+    public readonly ReadOnlySpan<KeyUsage> Kept => _uses[..Math.Min(Count, _uses.Length)];
 
     /// <summary>Returns the key of the first condition or operation in the bytes.</summary>
     public static ReadOnlySpan<byte> FirstOf(ReadOnlySpan<byte> transaction)
@@ -48,7 +48,7 @@ internal ref struct TransactionKeys
         return default;
     }
 
-    public readonly ReadOnlySpan<byte> KeyOf(Use use) => _transaction.Slice(use.Start, use.Length);
+    public readonly ReadOnlySpan<byte> KeyOf(KeyUsage use) => _transaction.Slice(use.Start, use.Length);
 
     private static ReadOnlySpan<byte> BodyOf(ReadOnlySpan<byte> operation, out bool isNested)
     {
@@ -60,7 +60,7 @@ internal ref struct TransactionKeys
 
     private static ReadOnlySpan<byte> KeyIn(ReadOnlySpan<byte> message)
     {
-        var keys = new PartEnumerator(message, KeyTag);
+        var keys = new RepeatedFieldEnumerator(message, KeyTag);
         return keys.MoveNext() ? keys.Current : default;
     }
 
@@ -92,6 +92,7 @@ internal ref struct TransactionKeys
         var place = Count < _uses.Length ? Count : Random.Shared.Next(Count + 1);
         Count++;
         if (place < _uses.Length)
-            _uses[place] = new Use(_transaction.Overlaps(key, out var start) ? start : 0, key.Length, message.Length);
+            _uses[place] = new KeyUsage(_transaction.Overlaps(key, out var start)
+                ? start : 0, key.Length, message.Length);
     }
 }

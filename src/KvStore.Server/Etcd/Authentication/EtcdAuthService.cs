@@ -188,12 +188,12 @@ internal sealed class EtcdAuthService(EtcdKeyspaces keyspaces, EtcdHeaders heade
         // A caller who arrived while the gate was off has no keyspace yet.
         var caller = keyspace.Caller with { Keyspace = keyspace.Name };
         context.GetHttpContext().Features.Set(caller);
-        var demand = new AccessRequest(context.Method, scope)
+        var access = new AccessRequest(context.Method, scope)
         {
             AllowsEtcdRoot = scope == Scope.Users,
             Subject = scope == Scope.Users ? $"{keyspace.Name}/{subject}" : "",
         };
-        return await gate.DecideAsync(caller, demand, context.CancellationToken).ConfigureAwait(false) is { } refusal
+        return await gate.DecideAsync(caller, access, context.CancellationToken).ConfigureAwait(false) is { } refusal
             ? throw new NodeException(refusal) : keyspace;
     }
 }

@@ -42,7 +42,7 @@ internal sealed class EtcdPasswords(AccessGate gate, Passwords passwords, EtcdTo
             RequireConnection(context);
             var user = users.EtcdAuthOf(keyspace.Name)!.FindUser(name);
             // An unknown name may be a password in the wrong field, so it stays out of the audit log.
-            var demand = new AccessRequest(context.Method, Scope.User)
+            var access = new AccessRequest(context.Method, Scope.User)
             {
                 Subject = user is null ? "" : $"{keyspace.Name}/{name}", Operations = 0,
             };
@@ -50,12 +50,12 @@ internal sealed class EtcdPasswords(AccessGate gate, Passwords passwords, EtcdTo
                 .MatchesBcryptAsync(password, user.PasswordHash, context.CancellationToken).ConfigureAwait(false))
             {
                 var caller = tokens.As(keyspace.Caller, keyspace.Name, name, user.Stamp);
-                return gate.Conclude(caller, demand, null) is { } error
+                return gate.Conclude(caller, access, null) is { } error
                     ? throw new NodeException(error) : (tokens.Make(caller), caller);
             }
             if (users.IsEmpty || (user is not null && users.FindUser(name) is null))
             {
-                gate.Conclude(keyspace.Caller, demand, Wrong);
+                gate.Conclude(keyspace.Caller, access, Wrong);
                 throw EtcdError.AuthenticationFailed.ToException();
             }
         }

@@ -15,7 +15,7 @@ internal sealed class NativeRenewals(LocalServices native)
     /// <exception cref="NodeException">A lease could not be renewed, or the caller may not renew it.</exception>
     public async Task<HashSet<long>> RenewAsync(EtcdKeyspace keyspace, IEnumerable<long> ids, ServerCallContext context)
     {
-        var exchange = new Exchange(new LeaseKeepAliveRequest
+        var exchange = new SingleRequestStream(new LeaseKeepAliveRequest
         {
             Keyspace = keyspace.Name, Leases = { ids.Distinct().Select(id => (ulong)id) },
         });
@@ -26,7 +26,7 @@ internal sealed class NativeRenewals(LocalServices native)
             : throw new NodeException(Requests.Errors.FromProto(error));
     }
 
-    private sealed class Exchange(LeaseKeepAliveRequest request)
+    private sealed class SingleRequestStream(LeaseKeepAliveRequest request)
         : IAsyncStreamReader<LeaseKeepAliveRequest>, IServerStreamWriter<LeaseKeepAliveResponse>
     {
         private int _reads;

@@ -16,7 +16,7 @@ internal sealed class KeyWatches(LocalServices etcd)
         ServerCallContext context)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        var stream = new OneWatch(watch, isLast);
+        var stream = new SingleWatchStream(watch, isLast);
         var running = etcd.Duplex<WatchRequest, WatchResponse>("etcdserverpb.Watch", "Watch")(
             stream, stream, new InnerCall(context, context.Deadline, stop.Token));
         if (await Task.WhenAny(stream.Finished, running).ConfigureAwait(false) == running)
@@ -36,7 +36,7 @@ internal sealed class KeyWatches(LocalServices etcd)
                 : new RpcException(new Status(StatusCode.Unavailable, refusal));
     }
 
-    private sealed class OneWatch(WatchCreateRequest watch, Func<ResponseHeader, Event, Task<bool>> isLast)
+    private sealed class SingleWatchStream(WatchCreateRequest watch, Func<ResponseHeader, Event, Task<bool>> isLast)
         : IAsyncStreamReader<WatchRequest>, IServerStreamWriter<WatchResponse>
     {
         private readonly TaskCompletionSource<string?> _finished =

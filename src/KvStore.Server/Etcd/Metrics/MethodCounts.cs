@@ -13,7 +13,7 @@ internal sealed class MethodCounts(IMethod method)
     private long _started, _receivedBytes, _sentBytes;
 
     public IMethod Method => method;
-    public DurationCounts Durations { get; } = new();
+    public DurationHistogram Durations { get; } = new();
     public long Started => Interlocked.Read(ref _started);
     public long ReceivedBytes => Interlocked.Read(ref _receivedBytes);
     public long SentBytes => Interlocked.Read(ref _sentBytes);

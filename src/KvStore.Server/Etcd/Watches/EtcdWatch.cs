@@ -38,5 +38,5 @@ internal sealed class EtcdWatch(WatchCreateRequest request, Action<EtcdWatch> ha
 
     public void Cancel() => _source?.Cancel();
 
-    void IWatchSink.HasNews(Watch watch) => hasNews(this);
+    void IWatchSink.OnBatchAvailable(Watch watch) => hasNews(this);
 }

@@ -67,7 +67,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
             while (await _steps.Writer.WaitToWriteAsync(cancellationToken).ConfigureAwait(false)
                 && await stream.MoveNext(cancellationToken).ConfigureAwait(false))
             {
-                var step = await requests.PrepareAsync(stream.Current, HasNews, cancellationToken)
+                var step = await requests.PrepareAsync(stream.Current, OnBatchAvailable, cancellationToken)
                     .ConfigureAwait(false);
                 if (step is not null && _steps.Writer.TryWrite(step)) Wake();
             }
@@ -79,7 +79,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
         }
     }
 
-    private void HasNews(EtcdWatch watch)
+    private void OnBatchAvailable(EtcdWatch watch)
     {
         _ready.Enqueue(watch);
         Wake();
@@ -98,7 +98,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
         if (_sequencer.TakeProgress() is { } progress)
         {
             await SendAsync(new WatchResponse { WatchId = NoWatch }, (long)progress.Value).ConfigureAwait(false);
-            foreach (var watch in _watches.Values) HasNews(watch);
+            foreach (var watch in _watches.Values) OnBatchAvailable(watch);
         }
         if (!_sequencer.IsPending && _steps.Reader.Count > 0) Wake();
     }
@@ -140,7 +140,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
             .ConfigureAwait(false);
         // The users may have changed since the watch was admitted.
         await (compacted is null ? EndIfWithdrawnAsync(watch) : EndAsync(watch, compacted)).ConfigureAwait(false);
-        HasNews(watch);
+        OnBatchAvailable(watch);
     }
 
     private string? RefusalOf(WatchCreateRequest request) =>
@@ -171,7 +171,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
             : requests.StartsAtCompaction(watch) ? watch.Request.StartRevision + 1 : 0;
         foreach (var (response, revision) in WatchEvents.Pack(batch, watch, previousFrom))
             await SendAsync(response, revision).ConfigureAwait(false);
-        HasNews(watch);
+        OnBatchAvailable(watch);
     }
 
     private ValueTask EndIfWithdrawnAsync(EtcdWatch watch) =>

@@ -38,7 +38,7 @@ internal sealed class WatchSignIn(LocalServices etcd, AccessGate gate, EtcdKeysp
     {
         try
         {
-            await gate.RequireUserAsync(Caller.Of(context), context.Method, WhenCutOff.Unavailable,
+            await gate.RequireUserAsync(Caller.Of(context), context.Method, MetaGroupLossPolicy.Unavailable,
                 context.CancellationToken).ConfigureAwait(false);
             return null;
         }

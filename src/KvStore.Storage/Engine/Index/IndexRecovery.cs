@@ -10,7 +10,7 @@ namespace KvStore.Storage.Engine.Index;
 /// <param name="saved">The pages of the checkpoint. The records that they reflect are ignored.</param>
 /// <param name="spill">Writes the kept versions to index pages when they exceed their memory budget. If it is null,
 /// they all stay in memory.</param>
-internal sealed class IndexRecovery(IndexSpace space, RangeDescription range, PagedKeys? saved, PageRebuild? spill)
+internal sealed class IndexRecovery(IndexResources space, RangeDescription range, PagedKeys? saved, PageRebuild? spill)
 {
     /// <summary>
     /// The prefetch distance in keys. Keys are processed in sorted order, which differs from their order in memory.

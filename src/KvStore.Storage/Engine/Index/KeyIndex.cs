@@ -150,7 +150,7 @@ internal sealed class KeyIndex
     public ref readonly VersionSlot NewestOf(int entry) => ref _tables.NewestOf(entry);
 
     /// <summary>Gets a key's newest version, even if it is a tombstone or is not published yet.</summary>
-    public bool TryGetNewest(in KeyPlace place, out VersionSlot version)
+    public bool TryGetNewest(in KeyLocation place, out VersionSlot version)
     {
         int slot = place.Entry == 0 ? 0 : _tables.Entries[place.Entry].Newest;
         version = slot == 0 ? default : _tables.Versions[slot];
@@ -160,7 +160,7 @@ internal sealed class KeyIndex
 
     /// <summary>Adds a key's newest version.</summary>
     /// <param name="place">The result of looking up the key.</param>
-    public void Add(ReadOnlySpan<byte> key, in KeyPlace place, in VersionSlot version)
+    public void Add(ReadOnlySpan<byte> key, in KeyLocation place, in VersionSlot version)
     {
         int entry = place.Entry == 0 ? _tables.NewEntry(key) : place.Entry;
         int slot = _tables.Versions.Allocate();
@@ -229,7 +229,7 @@ internal sealed class KeyIndex
             _tables.Journal.Pop();
             _lastPopped = new Revision(_tables.Versions[slot].Modified);
             if (_tables.Versions[slot].Owner == 0) _freedVersions.Add(slot);
-            else DropBehind(slot);
+            else DropSuperseded(slot);
         }
         foreach (int tombstone in _tombstones) DropIfOldest(tombstone);
         _tombstones.Clear();
@@ -262,7 +262,7 @@ internal sealed class KeyIndex
     /// <summary>
     /// Drops the version that this one supersedes. Versions are dropped in order, so at most one older version remains.
     /// </summary>
-    private void DropBehind(int slot)
+    private void DropSuperseded(int slot)
     {
         ref var version = ref _tables.Versions[slot];
         int superseded = version.Older;
@@ -432,7 +432,7 @@ internal sealed class KeyIndex
     /// </summary>
     /// <param name="place">Is advanced to the position at which to continue, even if no later write exists yet.</param>
     /// <returns>True if the page is full, so more writes may follow.</returns>
-    public bool ReadJournal(ref JournalPlace place, Revision after, Revision through, IndexPage page)
+    public bool ReadJournal(ref JournalPosition place, Revision after, Revision through, IndexPage page)
     {
         // The journal of a replaced index was dropped completely, so any position in it precedes the start of this
         // journal.
@@ -448,7 +448,7 @@ internal sealed class KeyIndex
         }
     }
 
-    public JournalPlace JournalStart => new(_tables.Journal, _tables.Journal.First, 0);
+    public JournalPosition JournalStart => new(_tables.Journal, _tables.Journal.First, 0);
 
     private void AddVisible(int entry, Revision at, IndexPage page)
     {

@@ -34,7 +34,7 @@ internal sealed class Leaf(byte[] low)
     /// <summary>
     /// For each entry, the four key bytes after the shared prefix, so that most comparisons read only the leaf.
     /// </summary>
-    public LeafMarks Marks;
+    public LeafKeyPrefixes Marks;
     public LeafEntries Entries;
 
     /// <summary>The revision from which all keys of the leaf are deleted. Only the writer reads it.</summary>
@@ -95,7 +95,7 @@ internal sealed class Leaf(byte[] low)
 }
 
 [InlineArray(Leaf.Capacity)]
-internal struct LeafMarks
+internal struct LeafKeyPrefixes
 {
     private uint _first;
 }

@@ -7,13 +7,13 @@ namespace KvStore.Storage.Engine.Index;
 /// <see cref="KeyIndex"/>. Once many keys have no history, an <see cref="IndexSweep"/> moves them to
 /// <see cref="PagedKeys"/>, and a write loads a key back. A key that is in memory has all of its versions there. There
 /// is one writer, and readers take no locks. Every method that looks up keys can block on the disk and throw
-/// <see cref="RecordDamagedException"/>.
+/// <see cref="RecordCorruptException"/>.
 /// </summary>
 /// <remarks>
 /// A key is stored in the pages before it leaves memory, so a reader looks in memory first. If the pages then have a
 /// version that is newer than its revision, that revision has been compacted meanwhile, which the caller checks.
 /// </remarks>
-internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex resident, PagedKeys? loaded)
+internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyIndex resident, PagedKeys? loaded)
 {
     /// <summary>The writer reads at this revision, which includes its unpublished writes.</summary>
     public static readonly Revision Newest = new(EmptySubtrees.Never - 1);
@@ -105,17 +105,17 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
         _paged?.Clip(kept, Tables);
     }
 
-    public KeyPlace Find(ReadOnlySpan<byte> key)
+    public KeyLocation Find(ReadOnlySpan<byte> key)
     {
         ulong hash = KeyHash.Of(key);
         int entry = Tables.Find(key, hash);
-        if (entry != 0 || _paged is not { } paged) return new KeyPlace(hash, entry);
+        if (entry != 0 || _paged is not { } paged) return new KeyLocation(hash, entry);
         paged.Find(key, hash, DiskAccess.Wait, out var version, out var partition);
-        return new KeyPlace(hash, 0, partition, version);
+        return new KeyLocation(hash, 0, partition, version);
     }
 
     /// <inheritdoc cref="KeyIndex.TryGetNewest"/>
-    public bool TryGetNewest(in KeyPlace place, out VersionSlot version)
+    public bool TryGetNewest(in KeyLocation place, out VersionSlot version)
     {
         if (place.Partition is null) return _resident.TryGetNewest(place, out version);
         version = place.Paged;
@@ -123,10 +123,10 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     }
 
     /// <inheritdoc cref="KeyIndex.Add"/>
-    public void Add(ReadOnlySpan<byte> key, in KeyPlace place, in VersionSlot version)
+    public void Add(ReadOnlySpan<byte> key, in KeyLocation place, in VersionSlot version)
     {
         if (place.Partition is not { } partition) _resident.Add(key, place, version);
-        else _resident.Add(key, new KeyPlace(place.Hash, Load(key, place.Hash, place.Paged, partition)), version);
+        else _resident.Add(key, new KeyLocation(place.Hash, Load(key, place.Hash, place.Paged, partition)), version);
         if (++_writes % WritesPerRebalance == 0) Budget.Rebalance();
     }
 

@@ -15,7 +15,7 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     /// The record that is being appended. A reclaim pass can encounter its first pieces before its whole key is in the
     /// log.
     /// </summary>
-    private volatile Appending? _appending;
+    private volatile PendingAppend? _appending;
 
     public byte[]? RecoveredState => log.RecoveredState;
     public long OldestFileEnd => log.OldestFileEnd;
@@ -66,7 +66,7 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
             log.Append(id, record);
             return;
         }
-        _appending = new Appending(id, record[..StoredRecord.HeadBytesOf(record)].ToArray());
+        _appending = new PendingAppend(id, record[..StoredRecord.HeadBytesOf(record)].ToArray());
         RecordPieces.Append(log, id, record);
         _appending = null;
     }
@@ -188,5 +188,5 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
         }
     }
 
-    private sealed record Appending(RecordId Id, byte[] Head);
+    private sealed record PendingAppend(RecordId Id, byte[] Head);
 }

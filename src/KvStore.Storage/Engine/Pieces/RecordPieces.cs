@@ -31,18 +31,20 @@ internal static class RecordPieces
     public static int CountFor(int bytes) => (bytes + PieceBytes - 1) / PieceBytes;
 
     /// <summary>The number of a piece, from 1, or 0 for a record that is stored whole.</summary>
-    public static int NumberOf(in RecordId id) => (int)(id.Stay.Value >> NumberShift);
+    public static int NumberOf(in RecordId id) => (int)(id.Incarnation.Value >> NumberShift);
 
     /// <summary>
     /// Returns the id of a piece. Its number is also added to the sub-revision, which spreads the pieces over the hash
     /// table.
     /// </summary>
     public static RecordId IdOf(in RecordId record, int number) =>
-        new(new Stay(record.Stay.Value | (ulong)number << NumberShift), record.Revision, record.Sub + (uint)number);
+        new(new RangeIncarnation(record.Incarnation.Value | (ulong)number << NumberShift), record.Revision, record.Sub
+            + (uint)number);
 
     /// <summary>The id of the record that a piece belongs to.</summary>
     public static RecordId OwnerOf(in RecordId piece) =>
-        new(new Stay(piece.Stay.Value & ((1UL << NumberShift) - 1)), piece.Revision, piece.Sub - (uint)NumberOf(piece));
+        new(new RangeIncarnation(piece.Incarnation.Value & ((1UL << NumberShift) - 1)), piece.Revision,
+            piece.Sub - (uint)NumberOf(piece));
 
     public static void Append(IRecordStore store, in RecordId id, ReadOnlySpan<byte> record)
     {
@@ -61,7 +63,7 @@ internal static class RecordPieces
     }
 
     /// <summary>The ids of the pieces that follow the first one.</summary>
-    /// <exception cref="RecordDamagedException">The first piece is corrupted.</exception>
+    /// <exception cref="RecordCorruptException">The first piece is corrupted.</exception>
     public static RecordId[] IdsAfter(byte[] first, RecordId record) =>
     [
         .. Enumerable.Range(2, CountFor((int)StoredRecord.Parse(first, IdOf(record, 1)).Version) - 1)

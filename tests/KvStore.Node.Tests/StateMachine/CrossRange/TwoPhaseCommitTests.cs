@@ -167,7 +167,7 @@ public sealed class TwoPhaseCommitTests : IDisposable
     {
         var transaction = Txn.If(new Compare { Key = Bytes("a"), UnchangedSince = 1 }.Over("z"), [], []);
         var first = _set.RangeOf("a") with { Epoch = 1 };
-        var refused = Assert.Throws<TransactionRefusedException>(() => new ShareCutter(first).Cut(transaction));
+        var refused = Assert.Throws<TransactionRefusedException>(() => new TransactionSplitter(first).Cut(transaction));
         Assert.Contains("must lie within one range", refused.Message, StringComparison.Ordinal);
     }
 

@@ -25,7 +25,8 @@ internal sealed class HandOffHarness : IDisposable
 
     public HandOffHarness(uint version = ClusterVersions.MovingRanges)
     {
-        var first = FirstMap.Build(new Founding("token", [new Founder(new NodeId(1), "a:1", "a:2")], 3, 1));
+        var first = InitialClusterMap.Build(new BootstrapSettings("token",
+            [new InitialNode(new NodeId(1), "a:1", "a:2")], 3, 1));
         var whole = new RangeRecord { RangeId = 1, Epoch = 1, GroupId = 1, KeyspaceId = KeyspaceId.Default.Value };
         var others = first.Ranges.Where(range => range.KeyspaceId != whole.KeyspaceId).ToList();
         first.Ranges.Clear();

@@ -50,7 +50,8 @@ public sealed class ConfigurationTests(SingleNode node)
             await ChangedAsync(configuration, async () =>
             {
                 await late.InitializeAsync();
-                await client.PutAsync("config/late/Name", "here", new KvWriteOptions { Timeout = RecipeNode.Patience });
+                await client.PutAsync("config/late/Name", "here",
+                    new KvWriteOptions { Timeout = RecipeNode.TimeLimit });
             }, () => configuration["Name"] == "here");
         }
         finally
@@ -83,6 +84,6 @@ public sealed class ConfigurationTests(SingleNode node)
             if (isShown()) shown.TrySetResult();
         });
         await change();
-        await shown.Task.WaitAsync(RecipeNode.Patience);
+        await shown.Task.WaitAsync(RecipeNode.TimeLimit);
     }
 }

@@ -80,7 +80,7 @@ public sealed class EventStreamTests(SingleNode node)
     {
         await using var client = await node.ConnectAsync();
         var stream = new KvEventStream(client, "followed");
-        using var stop = new CancellationTokenSource(RecipeNode.Patience);
+        using var stop = new CancellationTokenSource(RecipeNode.TimeLimit);
         var consumer = stream.ConsumeAsync("group", async (tx, item) =>
             tx.Put("a-followed/all", await tx.GetStringAsync("a-followed/all") + item.Data),
             cancellationToken: stop.Token);

@@ -15,7 +15,7 @@ public sealed class LockFaultTests(SingleNode node)
         var held = await first.Locks.AcquireAsync("gone", RecipeNode.Short);
         var waiting = second.Locks.AcquireAsync("gone");
         await first.DisposeAsync();
-        await using var next = await waiting.WaitAsync(RecipeNode.Patience);
+        await using var next = await waiting.WaitAsync(RecipeNode.TimeLimit);
         await Patiently.FiredAsync(held.Lost);
         await Assert.ThrowsAsync<KvFencedException>(
             async () => await second.PutAsync("gone/a", "old", new KvWriteOptions { Fence = held.Fence }));
@@ -34,7 +34,7 @@ public sealed class LockFaultTests(SingleNode node)
         Assert.False(held.Lost.IsCancellationRequested);
         Assert.False(waiting.IsCompleted);
         await held.ReleaseAsync();
-        await using var next = await waiting.WaitAsync(RecipeNode.Patience);
+        await using var next = await waiting.WaitAsync(RecipeNode.TimeLimit);
         Assert.True(next.FencingToken > held.FencingToken);
     }
 
@@ -46,9 +46,9 @@ public sealed class LockFaultTests(SingleNode node)
         var leadership = await first.Elections.CampaignAsync("gone", "one", RecipeNode.Short);
         var campaign = second.Elections.CampaignAsync("gone", "two");
         await first.DisposeAsync();
-        using var patience = new CancellationTokenSource(RecipeNode.Patience);
+        using var timeLimit = new CancellationTokenSource(RecipeNode.TimeLimit);
         KvLeader? leader = null;
-        await foreach (var seen in second.Elections.ObserveAsync("gone", patience.Token))
+        await foreach (var seen in second.Elections.ObserveAsync("gone", timeLimit.Token))
             if ((leader = seen)?.Value.ToString() == "two") break;
         await using var next = await campaign;
         Assert.Equal(next.FencingToken, leader!.FencingToken);

@@ -126,7 +126,7 @@ public sealed class QueueRetryTests(SingleNode node) : IAsyncLifetime
         var queue = new KvWorkQueue(_client, _name);
         var waiting = queue.TakeAsync(RecipeNode.Long);
         var id = await queue.EnqueueDelayedAsync("soon", TimeSpan.FromMilliseconds(50));
-        await using var job = await waiting.WaitAsync(RecipeNode.Patience);
+        await using var job = await waiting.WaitAsync(RecipeNode.TimeLimit);
         Assert.Equal(id, job.Id);
     }
 
@@ -165,7 +165,7 @@ public sealed class QueueRetryTests(SingleNode node) : IAsyncLifetime
         await (await scheduler.TakeAsync(RecipeNode.Long)).CompleteAsync();
         await scheduler.ScheduleAsync("a", once);
         await (await scheduler.TakeAsync(RecipeNode.Long)).CompleteAsync();
-        await (await scheduler.TakeAsync(RecipeNode.Long).WaitAsync(RecipeNode.Patience)).CompleteAsync();
+        await (await scheduler.TakeAsync(RecipeNode.Long).WaitAsync(RecipeNode.TimeLimit)).CompleteAsync();
         Assert.Equal(0, await _client.CountAsync($"scheduler/{_name}/"));
     }
 
@@ -182,9 +182,9 @@ public sealed class QueueRetryTests(SingleNode node) : IAsyncLifetime
         var worker = services.GetRequiredService<IHostedService>();
         await worker.StartAsync(default);
         foreach (var payload in (string[])["hang", "throw", "return", "complete"]) await _queue.EnqueueAsync(payload);
-        var id = await hanging.Reader.ReadAsync().AsTask().WaitAsync(RecipeNode.Patience);
+        var id = await hanging.Reader.ReadAsync().AsTask().WaitAsync(RecipeNode.TimeLimit);
         await Patiently.UntilAsync(async () => await _queue.CountAsync() == 1, "three jobs have ended");
-        await worker.StopAsync(default).WaitAsync(RecipeNode.Patience);
+        await worker.StopAsync(default).WaitAsync(RecipeNode.TimeLimit);
 
         var letter = Assert.Single(await _queue.ListDeadLettersAsync().ToListAsync());
         Assert.Equal((2, "System.FormatException: attempt 2"), (letter.Attempts, letter.Reason));

@@ -64,7 +64,7 @@ public sealed class RateLimiterTests(SingleNode node)
         await using var client = await node.ConnectAsync();
         var limiter = new KvRateLimiter(client, "wait", 3, TimeSpan.FromSeconds(1));
         Assert.Equal(0, (await limiter.TryAcquireAsync(3)).Left);
-        await limiter.AcquireAsync(2).WaitAsync(RecipeNode.Patience);
+        await limiter.AcquireAsync(2).WaitAsync(RecipeNode.TimeLimit);
         using var cancelled = new CancellationTokenSource();
         var never = new KvRateLimiter(client, "never", 1, LongWindow);
         await never.AcquireAsync();

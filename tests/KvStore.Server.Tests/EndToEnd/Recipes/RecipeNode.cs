@@ -9,7 +9,7 @@ public sealed class RecipeNode : ICollectionFixture<SingleNode>
 {
     public const string Name = "recipes";
 
-    public static readonly TimeSpan Patience = Patiently.Limit;
+    public static readonly TimeSpan TimeLimit = Patiently.Limit;
 
     /// <summary>Ends soon after its client has gone.</summary>
     public static readonly KvLockOptions Short = new() { TimeToLive = TimeSpan.FromSeconds(1) };

@@ -95,7 +95,7 @@ public sealed class SchedulerTests(SingleNode node) : IAsyncLifetime
         await using var first = (await TryTakeAsync())!;
         await RecipeNode.RevokeAsync(_client, first.Fence.Lock);
         _clock.Now += TimeSpan.FromMinutes(1);
-        var second = await _scheduler.TakeAsync(RecipeNode.Short with { Wait = RecipeNode.Patience });
+        var second = await _scheduler.TakeAsync(RecipeNode.Short with { Wait = RecipeNode.TimeLimit });
         Assert.Equal(2, second.Attempt);
         await Assert.ThrowsAsync<KvFencedException>(() =>
             first.CompleteAsync(async tx => await tx.IncrementAsync("a-late/effect")));
@@ -143,7 +143,7 @@ public sealed class SchedulerTests(SingleNode node) : IAsyncLifetime
     {
         var waiting = _scheduler.TakeAsync(RecipeNode.Long);
         await _scheduler.ScheduleAsync("now", KvSchedule.Once(Midnight));
-        await using var run = await waiting.WaitAsync(RecipeNode.Patience);
+        await using var run = await waiting.WaitAsync(RecipeNode.TimeLimit);
         Assert.Equal("now", run.Job);
     }
 

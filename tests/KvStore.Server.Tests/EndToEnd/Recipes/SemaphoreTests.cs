@@ -26,7 +26,7 @@ public sealed class SemaphoreTests(SingleNode node)
                 sections = Interlocked.Increment(ref sections);
                 Interlocked.Decrement(ref inside);
             }
-        })).WaitAsync(RecipeNode.Patience);
+        })).WaitAsync(RecipeNode.TimeLimit);
         Assert.InRange(most, 1, 2);
         Assert.Equal("18", (await one.GetAsync("busy/count"))!.Value.ValueText);
         Assert.Equal(0, await new KvSemaphore(one, "busy", 2).CountHeldAsync());
@@ -40,7 +40,7 @@ public sealed class SemaphoreTests(SingleNode node)
         // A waiter of any release holds the gate.
         var gate = await client.Locks.AcquireAsync("semaphore/gate/gate", RecipeNode.Long);
         var permits = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => semaphore.AcquireAsync(RecipeNode.Long)))
-            .WaitAsync(RecipeNode.Patience);
+            .WaitAsync(RecipeNode.TimeLimit);
         Assert.Equal(8, permits.DistinctBy(permit => permit.Name).Count());
         var last = semaphore.AcquireAsync(RecipeNode.Long);
         await Patiently.UntilAsync(async () => (await client.Locks.DescribeAsync(gate.Name)).WaitingCount == 1,
@@ -63,7 +63,7 @@ public sealed class SemaphoreTests(SingleNode node)
         Assert.Null(await new KvSemaphore(two, "lost", 2).TryAcquireAsync());
         var waiting = new KvSemaphore(two, "lost", 2).AcquireAsync();
         await RecipeNode.RevokeAsync(one, first.Name);
-        await using var next = await waiting.WaitAsync(RecipeNode.Patience);
+        await using var next = await waiting.WaitAsync(RecipeNode.TimeLimit);
         Assert.Equal(first.Name, next.Name);
         clock.Advance(RecipeNode.LongRenewedAfter);
         await Patiently.FiredAsync(first.Lost);
@@ -82,7 +82,7 @@ public sealed class SemaphoreTests(SingleNode node)
         await new KvSemaphore(one, "gone", 2).AcquireAsync(RecipeNode.Short);
         await using var kept = await semaphore.AcquireAsync(RecipeNode.Long);
         await one.DisposeAsync();
-        await using var next = await semaphore.AcquireAsync(RecipeNode.Long).WaitAsync(RecipeNode.Patience);
+        await using var next = await semaphore.AcquireAsync(RecipeNode.Long).WaitAsync(RecipeNode.TimeLimit);
         await RecipeNode.RestartAsync(node);
         Assert.Equal(2, await semaphore.CountHeldAsync());
         Assert.Null(await semaphore.TryAcquireAsync());

@@ -104,13 +104,13 @@ public sealed class ServiceRegistryTests(SingleNode node)
     /// <summary>A watch of a service that is read on until a set is as wanted.</summary>
     private sealed class Watched(KvServiceRegistry registry, string service) : IAsyncDisposable
     {
-        private readonly CancellationTokenSource _patience = new(RecipeNode.Patience);
+        private readonly CancellationTokenSource _timeLimit = new(RecipeNode.TimeLimit);
         private IAsyncEnumerator<IReadOnlyList<KvServiceInstance>>? _sets;
 
         public async Task<IReadOnlyList<KvServiceInstance>> UntilAsync(
             Predicate<IReadOnlyList<KvServiceInstance>> isWanted)
         {
-            _sets ??= registry.WatchAsync(service, _patience.Token).GetAsyncEnumerator();
+            _sets ??= registry.WatchAsync(service, _timeLimit.Token).GetAsyncEnumerator();
             do Assert.True(await _sets.MoveNextAsync());
             while (!isWanted(_sets.Current));
             return _sets.Current;
@@ -119,7 +119,7 @@ public sealed class ServiceRegistryTests(SingleNode node)
         public async ValueTask DisposeAsync()
         {
             if (_sets is not null) await _sets.DisposeAsync();
-            _patience.Dispose();
+            _timeLimit.Dispose();
         }
     }
 }

@@ -62,14 +62,14 @@ public sealed class UniqueIdTests(SingleNode node)
         Assert.True(second > first);
         await RecipeNode.RevokeAsync(client, $"ids/restart/{KvUniqueIds.WorkerOf(second)}");
         clock.Advance(RecipeNode.LongRenewedAfter);
-        using var patience = new CancellationTokenSource(RecipeNode.Patience);
+        using var timeLimit = new CancellationTokenSource(RecipeNode.TimeLimit);
         var next = second;
         while (KvUniqueIds.WorkerOf(next) == KvUniqueIds.WorkerOf(second))
         {
             var before = next;
-            next = await ids.NextAsync(patience.Token);
+            next = await ids.NextAsync(timeLimit.Token);
             Assert.True(next > before);
-            patience.Token.ThrowIfCancellationRequested();
+            timeLimit.Token.ThrowIfCancellationRequested();
         }
     }
 

@@ -31,7 +31,7 @@ public sealed class WorkQueueTests(SingleNode node)
                 await job.CompleteAsync();
                 done.Enqueue((job.Id, job.Payload.ToString()));
             }
-        })).WaitAsync(RecipeNode.Patience);
+        })).WaitAsync(RecipeNode.TimeLimit);
         Assert.Equal(ids.Select((id, i) => (id, $"job {i}")), done.Order());
         Assert.Equal(0, await queue.CountAsync());
     }
@@ -121,7 +121,7 @@ public sealed class WorkQueueTests(SingleNode node)
                 $"{part} jobs are completed");
             await RecipeNode.RestartAsync(node);
         }
-        await workers.WaitAsync(RecipeNode.Patience);
+        await workers.WaitAsync(RecipeNode.TimeLimit);
         var effects = await observer.ScanAsync(KvRange.Prefix("queue/faults/done/")).ToListAsync();
         // A second one of the same job would have written the key again.
         Assert.Equal(Enumerable.Repeat(1ul, jobs), effects.Select(effect => effect.Version));
@@ -164,7 +164,7 @@ public sealed class WorkQueueTests(SingleNode node)
         Assert.NotNull(await new KvWorkQueue(one, "gone").TryTakeAsync(RecipeNode.Short));
         var waiting = new KvWorkQueue(two, "gone").TakeAsync(RecipeNode.Short);
         await one.DisposeAsync();
-        await using var job = await waiting.WaitAsync(RecipeNode.Patience);
+        await using var job = await waiting.WaitAsync(RecipeNode.TimeLimit);
         Assert.Equal(2, job.Attempt);
         await job.CompleteAsync();
     }
@@ -181,7 +181,7 @@ public sealed class WorkQueueTests(SingleNode node)
             await RecipeNode.RestartAsync(node);
             Assert.False(waiting.IsCompleted);
             var id = await queue.EnqueueAsync("second");
-            await using var job = await waiting.WaitAsync(RecipeNode.Patience);
+            await using var job = await waiting.WaitAsync(RecipeNode.TimeLimit);
             Assert.Equal((id, "second"), (job.Id, job.Payload.ToString()));
             await job.CompleteAsync();
         }

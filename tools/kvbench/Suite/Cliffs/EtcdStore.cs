@@ -14,7 +14,7 @@ internal sealed class EtcdStore : IStore, IDisposable
     public const long QuotaBytes = 8L << 30;
 
     private const int PutsPerTransaction = 128, FillingCallers = 16, KeysPerDeletion = 1000;
-    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
     private static readonly ByteString Event = ByteString.CopyFrom(new byte[100]);
 
     private readonly ReferenceCluster _nodes;
@@ -47,7 +47,7 @@ internal sealed class EtcdStore : IStore, IDisposable
         using var store = new EtcdStore(workspace);
         try
         {
-            var ready = new CallOptions(null, DateTime.UtcNow + StartPatience, workspace.Interrupted);
+            var ready = new CallOptions(null, DateTime.UtcNow + StartTimeout, workspace.Interrupted);
             foreach (var client in store._clients)
                 await client.RangeAsync(new RangeRequest { Key = Bytes("ready") }, ready.WithWaitForReady());
             return await measure(store);

@@ -9,7 +9,7 @@ namespace KvStore.Bench.Suite.Cliffs;
 internal sealed class HotKeyBench(Workspace workspace)
 {
     private const double WarmUpSeconds = 0.2;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(1);
 
     private readonly SuiteOptions _options = workspace.Options;
     private int _measurements;
@@ -86,10 +86,10 @@ internal sealed class HotKeyBench(Workspace workspace)
 
     private async Task<Sample> MeasureAsync(HotKeyScenario scenario, Variant variant, int callers, double seconds)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(workspace.Interrupted);
-        patience.CancelAfter(Patience + TimeSpan.FromSeconds(2 * seconds));
+        using var timeLimit = CancellationTokenSource.CreateLinkedTokenSource(workspace.Interrupted);
+        timeLimit.CancelAfter(TimeLimit + TimeSpan.FromSeconds(2 * seconds));
         var load = await scenario.PrepareAsync(
-            new HotKeySetup(variant.Clients, callers, variant.RunOptions, NextName(), seconds, patience.Token));
+            new HotKeySetup(variant.Clients, callers, variant.RunOptions, NextName(), seconds, timeLimit.Token));
         using var counter = scenario.CallsMax is null ? null : new CallCounter();
         var result = await RunLoadAsync(variant.Name, load, callers, seconds);
         return new(result, (double)(counter?.Calls ?? 0) / result.Operations);

@@ -9,7 +9,7 @@ internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
     private const int Updaters = 64, Probes = 8, ObjectsPerUpdate = 10;
     private const double TargetMilliseconds = 100, Gigabyte = 1e9;
     private static readonly TimeSpan Baseline = TimeSpan.FromSeconds(5), PollInterval = TimeSpan.FromMilliseconds(100),
-        ShrinkPatience = TimeSpan.FromMinutes(5);
+        ShrinkTimeout = TimeSpan.FromMinutes(5);
 
     private readonly TimeSpan _aftermath = TimeSpan.FromSeconds(workspace.Options.Seconds);
 
@@ -60,7 +60,7 @@ internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
         var clock = Stopwatch.StartNew();
         await objects.CompactAsync(revision);
         (long Size, TimeSpan Duration)? shrunk = null;
-        while (clock.Elapsed < (shrunk?.Duration + _aftermath ?? ShrinkPatience))
+        while (clock.Elapsed < (shrunk?.Duration + _aftermath ?? ShrinkTimeout))
         {
             await Task.Delay(PollInterval, workspace.Interrupted);
             var current = await objects.SizeAsync();
@@ -68,7 +68,7 @@ internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
             size = current;
         }
         return shrunk ?? throw new BenchException(
-            $"The keyspace did not shrink within {ShrinkPatience.TotalMinutes} minutes of the compaction.");
+            $"The keyspace did not shrink within {ShrinkTimeout.TotalMinutes} minutes of the compaction.");
     }
 
     private static string Cells(ObjectLoad load) => string.Create(CultureInfo.InvariantCulture,

@@ -16,7 +16,7 @@ internal sealed class ObjectStore : IDisposable
     public const int ValueBytes = 2048;
     private const int ObjectsPerNamespace = 1000, PageSize = 500, PutsPerTransaction = 100, Fillers = 8;
     private const string Root = "/registry/pods";
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(60), Backoff = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60), Backoff = TimeSpan.FromMilliseconds(100);
 
     private readonly GrpcChannel[] _channels;
     private readonly KV.KVClient[] _clients;
@@ -47,7 +47,7 @@ internal sealed class ObjectStore : IDisposable
     /// <summary>Waits until every endpoint serves, and creates all objects.</summary>
     public async Task FillAsync()
     {
-        var limit = DateTime.UtcNow + StartPatience;
+        var limit = DateTime.UtcNow + StartTimeout;
         foreach (var client in _clients)
             await RetryAsync(() => client.RangeAsync(new RangeRequest { Key = KeyOf(0) }, deadline: limit),
                 _ => DateTime.UtcNow < limit);

@@ -8,7 +8,7 @@ internal sealed class ObjectWatchers : IAsyncDisposable
 {
     public const int Count = 10_000;
     private const int WatchesPerStream = 100;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60), PollInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60), PollInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly List<(IDisposable Call, Task Reading)> _streams = [];
     private readonly ObjectStore _objects;
@@ -43,13 +43,13 @@ internal sealed class ObjectWatchers : IAsyncDisposable
     /// <exception cref="BenchException">The watches did not receive exactly the expected events in time.</exception>
     public async Task AwaitDeliveryAsync()
     {
-        var limit = DateTime.UtcNow + Patience;
+        var limit = DateTime.UtcNow + TimeLimit;
         while (Interlocked.Read(ref _outstanding) is not 0 and var outstanding)
         {
             foreach (var (_, reading) in _streams.Where(stream => stream.Reading.IsCompleted)) await reading;
             if (outstanding < 0) throw new BenchException($"The watches received {-outstanding} events too many.");
             if (DateTime.UtcNow > limit)
-                throw new BenchException($"The watches lack {outstanding} events after {Patience.TotalSeconds} s.");
+                throw new BenchException($"The watches lack {outstanding} events after {TimeLimit.TotalSeconds} s.");
             await Task.Delay(PollInterval);
         }
     }

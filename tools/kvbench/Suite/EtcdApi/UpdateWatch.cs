@@ -6,7 +6,7 @@ namespace KvStore.Bench.Suite.EtcdApi;
 /// <summary>Consumes a watch in the background. Every revision must arrive once, in order, with one event.</summary>
 internal sealed class UpdateWatch : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60), PollInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60), PollInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly AsyncDuplexStreamingCall<WatchRequest, WatchResponse> _call;
     private readonly Task _reading;
@@ -28,12 +28,12 @@ internal sealed class UpdateWatch : IAsyncDisposable
     /// <exception cref="BenchException">The watch missed an update, or did not reach the revision in time.</exception>
     public async Task AwaitRevisionAsync(long revision)
     {
-        var limit = DateTime.UtcNow + Patience;
+        var limit = DateTime.UtcNow + TimeLimit;
         while (Volatile.Read(ref _next) <= revision)
         {
             if (_reading.IsCompleted) await _reading;
             if (DateTime.UtcNow > limit)
-                throw new BenchException($"The watch did not reach revision {revision} in {Patience.TotalSeconds} s.");
+                throw new BenchException($"The watch did not reach revision {revision} in {TimeLimit.TotalSeconds} s.");
             await Task.Delay(PollInterval);
         }
     }

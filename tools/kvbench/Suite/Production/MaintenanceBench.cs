@@ -21,7 +21,7 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
 
     /// <summary>A shorter measurement would have too few puts for a p99.</summary>
     private static readonly TimeSpan WindowMin = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100), CopyPatience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100), CopyTimeout = TimeSpan.FromMinutes(10);
 
     private readonly SuiteOptions _options = workspace.Options;
     private readonly CancellationToken _interrupted = workspace.Interrupted;
@@ -177,8 +177,8 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         var clock = Stopwatch.StartNew();
         while (!group.Replicas.Any(replica => replica.Id == copy && replica.Kind == KvReplicaKind.Voter))
         {
-            if (clock.Elapsed > CopyPatience)
-                throw new BenchException($"Node {node} did not copy group {group.Id} within {CopyPatience}.");
+            if (clock.Elapsed > CopyTimeout)
+                throw new BenchException($"Node {node} did not copy group {group.Id} within {CopyTimeout}.");
             await Task.Delay(Poll, _interrupted);
             (_, group) = await FindBulkAsync();
         }

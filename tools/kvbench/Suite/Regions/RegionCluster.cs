@@ -9,7 +9,7 @@ namespace KvStore.Bench.Suite.Regions;
 internal sealed class RegionCluster : IAsyncDisposable
 {
     private const int Keys = 10_000;
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(25), Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(25), TimeLimit = TimeSpan.FromMinutes(5);
     private static readonly byte[] Value = new byte[100];
 
     /// <summary>One prefix for each of the four ranges of the default keyspace.</summary>
@@ -79,8 +79,8 @@ internal sealed class RegionCluster : IAsyncDisposable
     public async Task WaitForAsync(string goal, Func<Task<bool>> isReached)
     {
         for (var clock = Stopwatch.StartNew(); !await isReached(); await Task.Delay(Poll, _interrupted))
-            if (clock.Elapsed > Patience)
-                throw new BenchException($"The benchmark waited for {goal}, and gave up after {Patience}.");
+            if (clock.Elapsed > TimeLimit)
+                throw new BenchException($"The benchmark waited for {goal}, and gave up after {TimeLimit}.");
     }
 
     public async ValueTask DisposeAsync()

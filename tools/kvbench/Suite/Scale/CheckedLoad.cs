@@ -39,7 +39,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
     public static async Task<CheckedLoad> StartAsync(KvKeyspace keyspace, NumberedKeys keys, int putsPerSecond)
     {
         var load = new CheckedLoad(keyspace, keys);
-        await Task.WhenAny(load._isWatching.Task, load._watch).ConfigureAwait(false);
+        await Task.WhenAny(load._isWatching.Task, load._watch);
         var interval = TimeSpan.FromSeconds((double)Callers / putsPerSecond);
         load._writers = Task.WhenAll(
             Enumerable.Range(0, Math.Min(Callers, keys.Count)).Select(caller => load.WriteAsync(caller, interval)));
@@ -53,11 +53,11 @@ internal sealed class CheckedLoad : IAsyncDisposable
     public async Task FinishAsync()
     {
         _stopsWriting = true;
-        await _writers.ConfigureAwait(false);
+        await _writers;
         var waiting = Stopwatch.StartNew();
         while (Volatile.Read(ref _events) < _puts && !_watch.IsCompleted && waiting.Elapsed < LastEventWait)
-            await Task.Delay(Poll).ConfigureAwait(false);
-        await DisposeAsync().ConfigureAwait(false);
+            await Task.Delay(Poll);
+        await DisposeAsync();
         for (var number = 0; number < _keys.Count; number++)
             if (_seen[number] < _written[number])
                 Record(ref _wrongEvents, $"the watch never delivered write {_written[number]} of {_keys[number]}");
@@ -66,8 +66,8 @@ internal sealed class CheckedLoad : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _stopsWriting = true;
-        if (!_watch.IsCompleted) await _stopWatching.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_writers, _watch).ConfigureAwait(false);
+        if (!_watch.IsCompleted) await _stopWatching.CancelAsync();
+        await Task.WhenAll(_writers, _watch);
         _stopWatching.Dispose();
     }
 
@@ -75,12 +75,12 @@ internal sealed class CheckedLoad : IAsyncDisposable
     {
         var random = new Random(caller);
         var ownKeys = (_keys.Count - caller + Callers - 1) / Callers;
-        await Task.Delay(interval * caller / Callers).ConfigureAwait(false);
+        await Task.Delay(interval * caller / Callers);
         var running = Stopwatch.StartNew();
         for (var due = interval; !_stopsWriting; due += interval)
         {
-            if (!await TryPutAsync(caller + Callers * random.Next(ownKeys)).ConfigureAwait(false)) return;
-            if (due - running.Elapsed is { Ticks: > 0 } early) await Task.Delay(early).ConfigureAwait(false);
+            if (!await TryPutAsync(caller + Callers * random.Next(ownKeys))) return;
+            if (due - running.Elapsed is { Ticks: > 0 } early) await Task.Delay(early);
         }
     }
 
@@ -92,7 +92,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
         var began = Stopwatch.GetTimestamp();
         try
         {
-            await _keyspace.PutAsync(_keys[number], value).ConfigureAwait(false);
+            await _keyspace.PutAsync(_keys[number], value);
         }
         catch (KvException e)
         {
@@ -112,7 +112,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
         try
         {
             await foreach (var batch in _keyspace.WatchAsync(KvRange.Prefix(_keys.Prefix),
-                new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver }, _stopWatching.Token).ConfigureAwait(false))
+                new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver }, _stopWatching.Token))
             {
                 _isWatching.TrySetResult();
                 foreach (var change in batch.Events) Check(change.Entry);

@@ -18,28 +18,28 @@ internal static class GrowthBench
     public static async Task<ScaleResult> RunAsync(Workspace workspace, ScaleOptions options)
     {
         var (keys, interrupted) = (new NumberedKeys("user/", workspace.Options.Keys), workspace.Interrupted);
-        await using var cluster = await ScaleCluster.StartAsync(workspace, []).ConfigureAwait(false);
-        await keys.FillAsync(cluster.Keyspace, NumberedKeys.ValueBytes, interrupted).ConfigureAwait(false);
+        await using var cluster = await ScaleCluster.StartAsync(workspace, []);
+        await keys.FillAsync(cluster.Keyspace, NumberedKeys.ValueBytes, interrupted);
         await using var load =
-            await CheckedLoad.StartAsync(cluster.Keyspace, keys, PutsPerSecond).ConfigureAwait(false);
+            await CheckedLoad.StartAsync(cluster.Keyspace, keys, PutsPerSecond);
 
         var clock = Stopwatch.StartNew();
         for (var i = 0; i < AddedNodes; i++) cluster.Processes.Local("add");
-        var sample = await SampleAsync(cluster, interrupted).ConfigureAwait(false);
+        var sample = await SampleAsync(cluster, interrupted);
         TimeSpan lastUneven = clock.Elapsed, lastMove = clock.Elapsed;
         while (lastMove <= TimeMax && lastUneven <= TimeMax
             && (sample.Ratio > RatioMax || clock.Elapsed - lastMove < options.QuietTime))
         {
-            await Task.Delay(Poll, interrupted).ConfigureAwait(false);
+            await Task.Delay(Poll, interrupted);
             var before = sample;
-            sample = await SampleAsync(cluster, interrupted).ConfigureAwait(false);
+            sample = await SampleAsync(cluster, interrupted);
             if (before.Ratio > RatioMax || sample.Ratio > RatioMax) lastUneven = clock.Elapsed;
             if (sample.Placement == before.Placement) continue;
             lastMove = clock.Elapsed;
             Console.Error.WriteLine($"  {lastMove.TotalSeconds:0} s: {sample.Groups} groups, {sample.Ratio:0.00}x");
         }
         var quiet = clock.Elapsed - lastMove;
-        await load.FinishAsync().ConfigureAwait(false);
+        await load.FinishAsync();
 
         FormattableString even = $"above {RatioMax} for {lastUneven.TotalSeconds:0} s";
         FormattableString moves = $"last move after {lastMove.TotalSeconds:0} s, none for {quiet.TotalSeconds:0} s";
@@ -53,13 +53,13 @@ internal static class GrowthBench
 
     private static async Task<Sample> SampleAsync(ScaleCluster cluster, CancellationToken interrupted)
     {
-        var ranges = await cluster.ListRangesAsync(interrupted).ConfigureAwait(false);
-        var map = await cluster.Admin.MapAsync(interrupted).ConfigureAwait(false);
+        var ranges = await cluster.ListRangesAsync(interrupted);
+        var map = await cluster.Admin.MapAsync(interrupted);
         // A range has no statistics for a moment after it has moved.
         if (ranges.Any(range => range.Bytes is null))
         {
-            await Task.Delay(Poll, interrupted).ConfigureAwait(false);
-            return await SampleAsync(cluster, interrupted).ConfigureAwait(false);
+            await Task.Delay(Poll, interrupted);
+            return await SampleAsync(cluster, interrupted);
         }
         var groups = map.Groups.Where(group => group.Id != 0).ToList();
         var bytes = map.Nodes.Select(node => groups.Where(group => Holds(node, group))

@@ -15,24 +15,24 @@ internal static class HotRangeBench
     public static async Task<ScaleResult> RunAsync(Workspace workspace)
     {
         var (keys, interrupted) = (new NumberedKeys("user/", Keys), workspace.Interrupted);
-        await using var cluster = await ScaleCluster.StartAsync(workspace, []).ConfigureAwait(false);
-        await keys.FillAsync(cluster.Keyspace, NumberedKeys.ValueBytes, interrupted).ConfigureAwait(false);
+        await using var cluster = await ScaleCluster.StartAsync(workspace, []);
+        await keys.FillAsync(cluster.Keyspace, NumberedKeys.ValueBytes, interrupted);
         await using var load =
-            await CheckedLoad.StartAsync(cluster.Keyspace, keys, PutsPerSecond).ConfigureAwait(false);
+            await CheckedLoad.StartAsync(cluster.Keyspace, keys, PutsPerSecond);
 
         var clock = Stopwatch.StartNew();
         var (samples, share, groups) = (0, 1.0, 1);
         while (samples < SamplesMin && clock.Elapsed < TimeMax)
         {
-            await Task.Delay(Poll, interrupted).ConfigureAwait(false);
-            var rates = (await cluster.ListRangesAsync(interrupted).ConfigureAwait(false))
+            await Task.Delay(Poll, interrupted);
+            var rates = (await cluster.ListRangesAsync(interrupted))
                 .GroupBy(range => range.Range.Group, (_, ranges) => ranges.Sum(range => range.OperationsPerSecond ?? 0))
                 .ToList();
             (share, groups) = (rates.Sum() > 0 ? rates.Max() / rates.Sum() : 1, rates.Count);
             samples = share <= ShareMax ? samples + 1 : 0;
         }
         var seconds = clock.Elapsed.TotalSeconds;
-        await load.FinishAsync().ConfigureAwait(false);
+        await load.FinishAsync();
 
         return new ScaleResult($"{PutsPerSecond:N0} puts per second concentrated on one range",
             $"after {seconds:0} s, the busiest of {groups} groups serves {share * 100:0} %; {load.Summary}",

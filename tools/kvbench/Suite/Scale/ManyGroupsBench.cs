@@ -19,8 +19,8 @@ internal static class ManyGroupsBench
 
     public static async Task<ScaleResult> RunAsync(Workspace workspace, ScaleOptions options)
     {
-        var few = await MeasureAsync(workspace, FewGroups, ranges: null).ConfigureAwait(false);
-        var many = await MeasureAsync(workspace, options.Groups, options.Ranges).ConfigureAwait(false);
+        var few = await MeasureAsync(workspace, FewGroups, ranges: null);
+        var many = await MeasureAsync(workspace, options.Groups, options.Ranges);
         var (ratio, replicas) = (many.PutsPerSecond / few.PutsPerSecond, Nodes * (options.Groups - FewGroups));
         var percent = 100 * (many.IdleCores - few.IdleCores) / replicas;
         var mebibytes = (many.IdleMebibytes - few.IdleMebibytes) / replicas;
@@ -38,24 +38,23 @@ internal static class ManyGroupsBench
     {
         var (options, interrupted) = (workspace.Options, workspace.Interrupted);
         await using var cluster = await ScaleCluster
-            .StartAsync(workspace, new() { ["BalanceNewCluster"] = false, ["DataGroups"] = groups })
-            .ConfigureAwait(false);
-        var others = (await cluster.Admin.MapAsync(interrupted).ConfigureAwait(false)).Ranges
+            .StartAsync(workspace, new() { ["BalanceNewCluster"] = false, ["DataGroups"] = groups });
+        var others = (await cluster.Admin.MapAsync(interrupted)).Ranges
             .Count(range => range.Keyspace != ScaleCluster.KeyspaceName);
-        await SplitAsync(cluster, groups, ranges - others ?? groups, interrupted).ConfigureAwait(false);
+        await SplitAsync(cluster, groups, ranges - others ?? groups, interrupted);
         cluster.Processes.PlaceLeaders(options.Leaders);
 
         new Measurements(workspace).AwaitQuietDisk();
         var (cpuTime, idle) = (cluster.Processes.CpuTime, Stopwatch.StartNew());
-        await Task.Delay(IdleTime, interrupted).ConfigureAwait(false);
+        await Task.Delay(IdleTime, interrupted);
         var cores = (cluster.Processes.CpuTime - cpuTime) / idle.Elapsed;
         var mebibytes = cluster.Processes.Nodes().Sum(node => node.WorkingSet64) / (double)(1 << 20);
 
-        await PutAsync(cluster, options.WarmUpSeconds, interrupted).ConfigureAwait(false);
+        await PutAsync(cluster, options.WarmUpSeconds, interrupted);
         var rates = new List<double>();
         while (rates.Count < options.Rounds)
         {
-            rates.Add(await PutAsync(cluster, options.Seconds, interrupted).ConfigureAwait(false));
+            rates.Add(await PutAsync(cluster, options.Seconds, interrupted));
             Console.Error.WriteLine($"  {groups} groups: {rates[^1]:N0} puts per second");
         }
         return new Figures(BenchTable.Median(rates), cores, mebibytes);
@@ -64,12 +63,12 @@ internal static class ManyGroupsBench
     /// <summary>Cuts the keys into equal parts from the lowest key on, and gives them to the groups in turn.</summary>
     private static async Task SplitAsync(ScaleCluster cluster, int groups, int parts, CancellationToken interrupted)
     {
-        var group = (await cluster.ListRangesAsync(interrupted).ConfigureAwait(false)).Single().Range.Group;
+        var group = (await cluster.ListRangesAsync(interrupted)).Single().Range.Group;
         for (var part = 1; part < parts; part++)
         {
             group = group % (ulong)groups + 1;
             await cluster.Admin.SplitRangeAsync(Keys[(int)((long)Keys.Count * part / parts)],
-                new() { Keyspace = ScaleCluster.KeyspaceName, TargetGroup = group }, interrupted).ConfigureAwait(false);
+                new() { Keyspace = ScaleCluster.KeyspaceName, TargetGroup = group }, interrupted);
             if (part % 100 == 0) Console.Error.WriteLine($"  {part}/{parts} ranges");
         }
     }
@@ -79,7 +78,7 @@ internal static class ManyGroupsBench
     {
         var keys = Enumerable.Range(0, Keys.Count).Select(number => Keys[number]).ToArray();
         var (value, clock) = (new byte[NumberedKeys.ValueBytes], Stopwatch.StartNew());
-        var puts = await Task.WhenAll(Enumerable.Range(0, Callers).Select(CallAsync)).ConfigureAwait(false);
+        var puts = await Task.WhenAll(Enumerable.Range(0, Callers).Select(CallAsync));
         interrupted.ThrowIfCancellationRequested();
         return puts.Sum() / clock.Elapsed.TotalSeconds;
 
@@ -87,8 +86,7 @@ internal static class ManyGroupsBench
         {
             var (random, count) = (new Random(caller), 0L);
             for (; clock.Elapsed.TotalSeconds < seconds && !interrupted.IsCancellationRequested; count++)
-                await cluster.Keyspace.PutAsync(keys[random.Next(keys.Length)], value, null, CancellationToken.None)
-                    .ConfigureAwait(false);
+                await cluster.Keyspace.PutAsync(keys[random.Next(keys.Length)], value, null, CancellationToken.None);
             return count;
         }
     }

@@ -16,26 +16,25 @@ internal static class MoveBench
     {
         var interrupted = workspace.Interrupted;
         await using var cluster =
-            await ScaleCluster.StartAsync(workspace, new() { ["BalanceNewCluster"] = false }).ConfigureAwait(false);
+            await ScaleCluster.StartAsync(workspace, new() { ["BalanceNewCluster"] = false });
         // A move between leaders on different nodes is the slower case.
         cluster.Processes.PlaceLeaders(LeaderPlacement.Spread);
         await new NumberedKeys("data/", options.RangeMebibytes * FillValuesPerMebibyte)
-            .FillAsync(cluster.Keyspace, FillValueBytes, interrupted).ConfigureAwait(false);
-        var range = (await cluster.ListRangesAsync(interrupted).ConfigureAwait(false)).Single().Range;
+            .FillAsync(cluster.Keyspace, FillValueBytes, interrupted);
+        var range = (await cluster.ListRangesAsync(interrupted)).Single().Range;
         await using var load = await CheckedLoad
-            .StartAsync(cluster.Keyspace, new NumberedKeys("live/", 10_000), PutsPerSecond).ConfigureAwait(false);
-        await Task.Delay(WarmUp, interrupted).ConfigureAwait(false);
+            .StartAsync(cluster.Keyspace, new NumberedKeys("live/", 10_000), PutsPerSecond);
+        await Task.Delay(WarmUp, interrupted);
 
         var pauses = new List<double>();
         for (load.TakeSlowest(); pauses.Count < options.Moves;)
         {
-            range = await cluster.Admin.MoveRangeAsync(range.Id, range.Group % DataGroups + 1, interrupted)
-                .ConfigureAwait(false);
-            await Task.Delay(Rest, interrupted).ConfigureAwait(false);
+            range = await cluster.Admin.MoveRangeAsync(range.Id, range.Group % DataGroups + 1, interrupted);
+            await Task.Delay(Rest, interrupted);
             pauses.Add(load.TakeSlowest().TotalMilliseconds);
             Console.Error.WriteLine($"  move {pauses.Count}/{options.Moves}: {pauses[^1]:0} ms");
         }
-        await load.FinishAsync().ConfigureAwait(false);
+        await load.FinishAsync();
 
         var p99 = pauses.Order().ElementAt((int)Math.Ceiling(pauses.Count * 0.99) - 1);
         return new ScaleResult(

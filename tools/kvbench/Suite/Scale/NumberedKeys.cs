@@ -21,6 +21,6 @@ internal sealed record NumberedKeys(string Prefix, int Count)
         var value = new byte[valueBytes];
         return Parallel.ForAsync(0, Count,
             new ParallelOptions { MaxDegreeOfParallelism = FillingCallers, CancellationToken = cancellationToken },
-            async (number, token) => await keyspace.PutAsync(this[number], value, null, token).ConfigureAwait(false));
+            async (number, token) => await keyspace.PutAsync(this[number], value, null, token));
     }
 }

@@ -22,7 +22,7 @@ internal sealed class ScaleCluster(LocalCluster processes, KvClient client) : IA
         try
         {
             processes.Kvctl("keyspace", "create", KeyspaceName).Run();
-            return new ScaleCluster(processes, await processes.ConnectAsync().ConfigureAwait(false));
+            return new ScaleCluster(processes, await processes.ConnectAsync());
         }
         catch
         {
@@ -36,7 +36,7 @@ internal sealed class ScaleCluster(LocalCluster processes, KvClient client) : IA
 
     public async ValueTask DisposeAsync()
     {
-        await client.DisposeAsync().ConfigureAwait(false);
+        await client.DisposeAsync();
         processes.Dispose();
     }
 }

@@ -9,7 +9,7 @@ namespace KvStore.Bench.Suite.Ycsb;
 /// <summary>etcd through unary calls over mutual TLS. The calls go to the endpoints in turn.</summary>
 internal sealed class EtcdRecordStore : IRecordStore, IDisposable
 {
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(60), Backoff = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60), Backoff = TimeSpan.FromMilliseconds(100);
 
     /// <summary>As the end of an interval, this key selects all keys from the start on.</summary>
     private static readonly ByteString NoEnd = ByteString.CopyFrom(0);
@@ -32,7 +32,7 @@ internal sealed class EtcdRecordStore : IRecordStore, IDisposable
     /// <summary>Waits until every endpoint serves linearizable reads.</summary>
     public async Task AwaitLeaderAsync(CancellationToken interrupted)
     {
-        var limit = DateTime.UtcNow + StartPatience;
+        var limit = DateTime.UtcNow + StartTimeout;
         for (var serving = 0; serving < _clients.Length;)
         {
             try

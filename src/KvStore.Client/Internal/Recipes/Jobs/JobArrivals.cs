@@ -62,11 +62,12 @@ internal sealed class JobArrivals<TJob> : IDisposable where TJob : class
             while (true)
             {
                 var watch = _source.Client
-                    .WatchAsync(_source.Interval, WatchSteps.FromNow(KvWatchKinds.All), cancellationToken)
+                    .WatchAsync(_source.Interval, RestartableWatch.FromNow(KvWatchKinds.All), cancellationToken)
                     .GetAsyncEnumerator(cancellationToken);
                 await using var close = watch.ConfigureAwait(false);
                 // The first bookmark shows that the watch is established and misses no later change.
-                for (var isEstablished = false; await watch.MovesAsync().ConfigureAwait(false); _changed())
+                for (var isEstablished = false; await watch.MoveNextUnlessCompactedAsync()
+                    .ConfigureAwait(false); _changed())
                 {
                     lock (_gate)
                     {

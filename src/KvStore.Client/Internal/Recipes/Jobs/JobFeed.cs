@@ -90,9 +90,9 @@ internal sealed class JobFeed<TJob> where TJob : class
         lock (_gate) _wake?.TrySetResult();
     }
 
-    private bool OnReleased(JobLockEnd end)
+    private bool OnReleased(JobReleaseReason end)
     {
-        if (end == JobLockEnd.Returned)
+        if (end == JobReleaseReason.Returned)
         {
             _search.Sweep();
             Wake();
@@ -182,7 +182,7 @@ internal sealed class JobFeed<TJob> where TJob : class
         }
         finally
         {
-            await Task.WhenAll(unused.Select(held => held.ReleaseAsync(JobLockEnd.Kept))).ConfigureAwait(false);
+            await Task.WhenAll(unused.Select(held => held.ReleaseAsync(JobReleaseReason.Kept))).ConfigureAwait(false);
         }
     }
 

@@ -13,14 +13,14 @@ internal sealed class JobLock
 {
     private readonly KvFence _fence;
     private readonly Func<TimeSpan> _safeFor;
-    private readonly Func<JobLockEnd, Task> _release;
+    private readonly Func<JobReleaseReason, Task> _release;
     private volatile bool _isFenceShared;
     private int _isReleased;
 
     public JobLock(KvLock held) => (_fence, Lost, _safeFor, _release) =
         (held.Fence, held.Lost, () => held.SafeFor, _ => held.DisposeAsync().AsTask());
 
-    public JobLock(KvFence fence, KvLease lease, Func<JobLockEnd, Task> release) =>
+    public JobLock(KvFence fence, KvLease lease, Func<JobReleaseReason, Task> release) =>
         (_fence, Lost, _safeFor, _release) = (fence, lease.Lost, () => lease.SafeFor, release);
 
     public ulong Token => _fence.Token;
@@ -59,6 +59,6 @@ internal sealed class JobLock
     /// <summary>
     /// Releases the lock on the first call. If the cluster is unreachable, the lock is released when its lease expires.
     /// </summary>
-    public Task ReleaseAsync(JobLockEnd end) => Interlocked.Exchange(ref _isReleased, 1) != 0 ? Task.CompletedTask
-        : _release(end == JobLockEnd.Deleted && _isFenceShared ? JobLockEnd.Kept : end);
+    public Task ReleaseAsync(JobReleaseReason end) => Interlocked.Exchange(ref _isReleased, 1) != 0 ? Task.CompletedTask
+        : _release(end == JobReleaseReason.Deleted && _isFenceShared ? JobReleaseReason.Kept : end);
 }

@@ -13,7 +13,7 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// <param name="client">The client. If it is not a <see cref="KvClient"/>, each lock gets its own lease.</param>
 /// <param name="options">The options of all locks.</param>
 /// <param name="released">Is called for each release, and returns whether the lock may linger.</param>
-internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<JobLockEnd, bool> released)
+internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<JobReleaseReason, bool> released)
 {
     private const int LocksPerLeaseMax = 1024;
 
@@ -113,7 +113,7 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         catch
         {
             await Task.WhenAll(acquisitions.Where(each => each.IsCompletedSuccessfully).Select(each => each.Result)
-                .OfType<JobLock>().Select(held => held.ReleaseAsync(JobLockEnd.Kept))).ConfigureAwait(false);
+                .OfType<JobLock>().Select(held => held.ReleaseAsync(JobReleaseReason.Kept))).ConfigureAwait(false);
             throw;
         }
     }
@@ -163,15 +163,15 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         }
     }
 
-    private async Task ReleaseAsync(SharedLease shared, string name, ulong token, JobLockEnd end)
+    private async Task ReleaseAsync(SharedLease shared, string name, ulong token, JobReleaseReason end)
     {
         lock (_gate) shared.Lingering[name] = token;
-        var lingers = end == JobLockEnd.Deleted && released(end);
+        var lingers = end == JobReleaseReason.Deleted && released(end);
         // After a failed release, the lease accepts no more locks, because the request may still be in flight and could
         // release the same lock after this lease has acquired it again.
         if (!lingers && !await TryReleaseLingeringAsync(shared, name).ConfigureAwait(false)) Close(shared);
         Forget(shared, name);
-        if (end != JobLockEnd.Deleted) released(end);
+        if (end != JobReleaseReason.Deleted) released(end);
     }
 
     private async Task ReleaseOverdueAsync(SharedLease shared, IEnumerable<string> names)

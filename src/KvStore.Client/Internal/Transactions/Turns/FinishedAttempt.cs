@@ -4,4 +4,4 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// <param name="Turn">The attempt's turn.</param>
 /// <param name="Attempt">The closed attempt.</param>
 /// <param name="Writes">Its writes, or null if the body threw, so that only its reads are validated.</param>
-internal sealed record FinishedAttempt(Turn Turn, TransactionAttempt Attempt, WriteBuffer? Writes);
+internal sealed record FinishedAttempt(Turn Turn, ClientTransactionAttempt Attempt, WriteBuffer? Writes);

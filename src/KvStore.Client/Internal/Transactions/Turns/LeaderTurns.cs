@@ -33,7 +33,7 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
     /// Remembers the keys that a closed attempt has read, to request their pending values. No keys are remembered if it
     /// read revisions or scanned, because pending values cannot answer such reads.
     /// </summary>
-    public void Observe(TransactionAttempt attempt) =>
+    public void Observe(ClientTransactionAttempt attempt) =>
         _usualKeys = attempt.HasReadMetadata ? [] : [.. attempt.ReadKeys.Take(PendingKeysMax)];
 
     public void Conflicted() => _turnsLeft = UncontendedTurnsMax;
@@ -49,7 +49,7 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
         var request = new TakeTurnRequest { Keyspace = keyspace.Name, Key = ByteString.CopyFrom(first.Key.Span) };
         if (source == ValueSource.StoredOrPending && _usualKeys.Count is > 0 and < PendingKeysMax)
             request.PendingKeys.Add(_usualKeys.Union([first.Key]).Select(key => ByteString.CopyFrom(key.Span)));
-        var calls = new RepeatedCalls(client);
+        var calls = new RetryingCalls(client);
         var group = client.Dispatcher.Topology.Current.Find(keyspace.Name, first.Key.Span)?.Group.GroupId ?? 0;
         AsyncServerStreamingCall<TakeTurnResponse>? call = null;
         try

@@ -54,13 +54,14 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
         if (first.Conflicts >= CommitCalls.ConflictsBeforeReservation && !turn.IsRetry) return false;
         if (!turn.ReadsOnlyValue && leaderTurn?.FindPending(turn.Key) is not null) return false;
         if (_members.Count == 0) return true;
-        if (_members.Count == MembersMax || _bytes >= BytesEnough || _members[0].Turn.Need == TurnNeed.OwnCommit)
+        if (_members.Count == MembersMax || _bytes >= BytesEnough
+            || _members[0].Turn.Need == CommitRequirement.OwnCommit)
             return false;
         return turn.Need switch
         {
-            TurnNeed.Nothing => true,
-            TurnNeed.Value => !Writes.TryFind(turn.Key, out var put) || put is not { IsAddition: true },
-            TurnNeed.Entry => !Writes.TryFind(turn.Key, out _),
+            CommitRequirement.Nothing => true,
+            CommitRequirement.Value => !Writes.TryFind(turn.Key, out var put) || put is not { IsAddition: true },
+            CommitRequirement.Entry => !Writes.TryFind(turn.Key, out _),
             _ => false,
         };
     }

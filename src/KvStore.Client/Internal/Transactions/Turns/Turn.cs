@@ -10,7 +10,8 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// <param name="key">The key for which the attempt queues.</param>
 /// <param name="need">The attempt's requirement for the commit that it joins.</param>
 /// <param name="footprint">Other keys that the attempt is known to use. They do not change.</param>
-internal sealed class Turn(RunSettings run, int attempt, KvBytes key, TurnNeed need, IEnumerable<KvRange> footprint)
+internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequirement need,
+    IEnumerable<KvRange> footprint)
 {
     // The application's code must never run on the queue's stack, because it may block.
     private readonly TaskCompletionSource<SharedCommit?> _started =
@@ -31,10 +32,10 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, TurnNeed n
     /// The attempt's requirement for its commit. The last permitted attempt commits alone, so that no other transaction
     /// can make it fail.
     /// </summary>
-    public TurnNeed Need => run.Options.ShareCommit && !IsLastAttempt ? need : TurnNeed.OwnCommit;
+    public CommitRequirement Need => run.Options.ShareCommit && !IsLastAttempt ? need : CommitRequirement.OwnCommit;
 
     /// <summary>Whether the attempt can work with a value of the key that has no revision yet.</summary>
-    public bool ReadsOnlyValue => need is TurnNeed.Nothing or TurnNeed.Value;
+    public bool ReadsOnlyValue => need is CommitRequirement.Nothing or CommitRequirement.Value;
 
     public IEnumerable<KvRange> Footprint => footprint.Append(KvRange.Single(key));
 
@@ -73,7 +74,7 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, TurnNeed n
     public bool TryStart(SharedCommit commit) => _started.TrySetResult(commit);
 
     /// <summary>Hands a closed attempt to the queue, which may continue on this thread.</summary>
-    public void Finish(TransactionAttempt closed, WriteBuffer? writes) =>
+    public void Finish(ClientTransactionAttempt closed, WriteBuffer? writes) =>
         _finished.SetResult(new FinishedAttempt(this, closed, writes));
 
     public void Decide(TurnOutcome outcome, Turn? next = null)
@@ -89,6 +90,6 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, TurnNeed n
         if (_decided.TrySetException(error)) _ = _decided.Task.Exception;
     }
 
-    public Turn ForNextAttempt(TurnNeed nextNeed, IEnumerable<KvRange> used) =>
+    public Turn ForNextAttempt(CommitRequirement nextNeed, IEnumerable<KvRange> used) =>
         new(run, attempt + 1, key, nextNeed, used) { IsRetry = true, Trace = Trace };
 }

@@ -103,8 +103,8 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         List<Turn> next;
         lock (table.Gate)
         {
-            next = [.. _waiting.Take(first.Need == TurnNeed.OwnCommit ? 0 : SharedCommit.MembersMax - 1)
-                .TakeWhile(turn => turn.Need != TurnNeed.OwnCommit)];
+            next = [.. _waiting.Take(first.Need == CommitRequirement.OwnCommit ? 0 : SharedCommit.MembersMax - 1)
+                .TakeWhile(turn => turn.Need != CommitRequirement.OwnCommit)];
         }
         var footprint = first.Footprint.ToHashSet();
         foreach (var more in next.Select(turn => turn.Footprint).Prepend(_usualFootprint))
@@ -149,7 +149,8 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
             Repeat(finished, turn.Need);
         }
         else if (commit.TryAdd(finished)) _usualFootprint = attempt.Footprint;
-        else Repeat(finished, turn.IsRetry || attempt.HasReadMetadata ? TurnNeed.FirstPlace : TurnNeed.Value);
+        else Repeat(finished, turn.IsRetry || attempt.HasReadMetadata
+            ? CommitRequirement.FirstPlace : CommitRequirement.Value);
     }
 
     /// <returns>Whether a commit has reached the nodes, and so has released the reservation.</returns>
@@ -168,7 +169,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         {
             // The members are retried in separate commits, to find out which member caused the error.
             if (members is [var only]) only.Turn.Fail(e);
-            else foreach (var member in members.Reverse()) Repeat(member, TurnNeed.OwnCommit);
+            else foreach (var member in members.Reverse()) Repeat(member, CommitRequirement.OwnCommit);
             return false;
         }
 
@@ -194,7 +195,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     }
 
     /// <summary>Reports a conflict, and puts the next attempt at the head of the queue.</summary>
-    private void Repeat(FinishedAttempt finished, TurnNeed need)
+    private void Repeat(FinishedAttempt finished, CommitRequirement need)
     {
         Turn? next = null;
         lock (table.Gate)

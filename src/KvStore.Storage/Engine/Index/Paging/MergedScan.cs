@@ -37,7 +37,7 @@ internal sealed class MergedScan
                     next = _merge.Key.ToArray();
                     break;
                 }
-                _candidates.Add(PagedState.Read(_merge.State), _merge.Key);
+                _candidates.Add(PagedVersionCodec.Read(_merge.State), _merge.Key);
             }
             if (next is not null && !KeyBounds.IsBefore(next, end)) next = null;
             next = resident.ReadAscending(from, next is null ? end : next, at, _resident) ?? next;
@@ -73,7 +73,7 @@ internal sealed class MergedScan
                     _candidates.Clear();
                     next = _merge.Key.ToArray();
                 }
-                _candidates.Add(PagedState.Read(_merge.State), _merge.Key);
+                _candidates.Add(PagedVersionCodec.Read(_merge.State), _merge.Key);
             }
             next = resident.ReadDescending(next is null ? start : next, before, at, _resident) ?? next;
             next = Combine(resident, next, ScanOrder.Descending, at, page);

@@ -9,7 +9,7 @@ internal static class PageCatalog
     private const byte Format = 1;
 
     /// <summary>Lists the current runs, and marks them as saved. The result is empty if no range has pages.</summary>
-    public static byte[] Capture(int pageBytes, IReadOnlyList<(Stay Stay, PagedKeys Paged)> ranges)
+    public static byte[] Capture(int pageBytes, IReadOnlyList<(RangeIncarnation Incarnation, PagedKeys Paged)> ranges)
     {
         if (ranges.Count == 0) return [];
         var stream = new MemoryStream();
@@ -17,9 +17,9 @@ internal static class PageCatalog
         writer.Write(Format);
         writer.Write(pageBytes);
         writer.Write(ranges.Count);
-        foreach (var (stay, paged) in ranges)
+        foreach (var (incarnation, paged) in ranges)
         {
-            writer.Write(stay.Value);
+            writer.Write(incarnation.Value);
             writer.Write(paged.File.Number);
             writer.Write(paged.Settled.Value);
             writer.Write(paged.Partitions.Length);
@@ -39,7 +39,7 @@ internal static class PageCatalog
             if (reader.ReadByte() != Format || reader.ReadInt32() != pageBytes) return null;
             for (int left = ReadCount(reader); left > 0; left--)
             {
-                ranges.Add(new SavedPages(new Stay(reader.ReadUInt64()), reader.ReadInt64(),
+                ranges.Add(new SavedPages(new RangeIncarnation(reader.ReadUInt64()), reader.ReadInt64(),
                     new Revision(reader.ReadUInt64()), []));
                 for (int partitions = ReadCount(reader); partitions > 0; partitions--)
                     ranges[^1].Partitions.Add(ReadPartition(reader));
@@ -49,7 +49,7 @@ internal static class PageCatalog
         {
             return null;
         }
-        return ranges.All(IsWellFormed) && ranges.DistinctBy(range => range.Stay).Count() == ranges.Count
+        return ranges.All(IsWellFormed) && ranges.DistinctBy(range => range.Incarnation).Count() == ranges.Count
             ? ranges : null;
     }
 

@@ -106,7 +106,7 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
 
     /// <summary>Reads and verifies consecutive pages of a run.</summary>
     /// <returns>False if the run was released, or if the access does not allow the read.</returns>
-    /// <exception cref="RecordDamagedException">A page is corrupt or unreadable.</exception>
+    /// <exception cref="RecordCorruptException">A page is corrupt or unreadable.</exception>
     public bool TryRead(Run run, int firstPage, Span<byte> pages, DiskAccess access)
     {
         string? problem;
@@ -130,7 +130,7 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
         if (run.IsReleased) return false;
         if (problem is null) return true;
         Discard();
-        throw new RecordDamagedException($"{Path}: {problem}; no data is lost, and restarting the node rebuilds the "
+        throw new RecordCorruptException($"{Path}: {problem}; no data is lost, and restarting the node rebuilds the "
             + "index from the records", cause) { IsConfined = true, IsRepairedByReopening = true };
     }
 

@@ -81,7 +81,7 @@ internal static class PageLayout
             matched += common;
             if (common == suffix.Length && matched == key.Length)
             {
-                version = PagedState.Read(page[(at - stateBytes)..at]);
+                version = PagedVersionCodec.Read(page[(at - stateBytes)..at]);
                 return true;
             }
             if (common < suffix.Length && (matched == key.Length || suffix[common] > key[matched])) break;

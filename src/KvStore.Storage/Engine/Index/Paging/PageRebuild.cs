@@ -7,7 +7,7 @@ namespace KvStore.Storage.Engine.Index.Paging;
 /// external sort: whenever the versions that <see cref="IndexRecovery"/> keeps exceed their budget, they are merged
 /// into the partitions.
 /// </summary>
-internal sealed class PageRebuild(IndexSpace space, RangeDescription range)
+internal sealed class PageRebuild(IndexResources space, RangeDescription range)
 {
     /// <summary>
     /// The batches are this many times as large as those of a sweep, so that each key is rewritten less often.

@@ -25,7 +25,7 @@ internal static class PageSampler
                 merge.Seek(runs, keys.ClipStart(runs[^1].LowOf(first + at)));
                 while (merge.MoveNext() && KeyBounds.IsBefore(merge.Key, end))
                     if (!merge.IsTombstone && IsOnlyPaged(index, merge.Key))
-                        visit(merge.Key, merge.Key.Length + PagedState.Read(merge.State).ValueLength, weight);
+                        visit(merge.Key, merge.Key.Length + PagedVersionCodec.Read(merge.State).ValueLength, weight);
             }
             passed += count;
         }

@@ -35,7 +35,7 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
     /// <summary>The partition with the last keys before this end, which is unbounded if it is empty.</summary>
     public PartitionView ViewBelow(ReadOnlySpan<byte> end) => View(end, end.IsEmpty ? int.MaxValue : -1);
 
-    /// <exception cref="RecordDamagedException">A page is corrupt or unreadable.</exception>
+    /// <exception cref="RecordCorruptException">A page is corrupt or unreadable.</exception>
     public PagedLookup Find(ReadOnlySpan<byte> key, ulong hash, DiskAccess access, out VersionSlot version,
         out Partition? partition)
     {

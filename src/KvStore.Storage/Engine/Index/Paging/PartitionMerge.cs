@@ -55,7 +55,7 @@ internal sealed class PartitionMerge
             var key = _merge.Key;
             if (_merge.IsTombstone || !bounds.Contains(key) || resident.Find(key, KeyHash.Of(key)) != 0) continue;
             keys++;
-            bytes += key.Length + PagedState.Read(_merge.State).ValueLength;
+            bytes += key.Length + PagedVersionCodec.Read(_merge.State).ValueLength;
         }
         (partition.Keys, partition.Bytes) = (keys, bytes);
     }

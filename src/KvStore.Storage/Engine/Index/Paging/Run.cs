@@ -48,7 +48,7 @@ internal sealed class Run(PageFile file, RunLocation location, byte[] summary)
     public int PageBelow(ReadOnlySpan<byte> end) => end.IsEmpty ? Pages - 1 : LastPage(end, orderMax: -1);
 
     /// <summary>Returns a pinned page, or null if the run was released or the access does not allow the read.</summary>
-    /// <exception cref="RecordDamagedException">The page is corrupt or unreadable.</exception>
+    /// <exception cref="RecordCorruptException">The page is corrupt or unreadable.</exception>
     public PageFrame? Pin(int page, DiskAccess access)
     {
         if (PageCache.TryPin(this, page) is { } cached) return cached;
@@ -67,7 +67,7 @@ internal sealed class Run(PageFile file, RunLocation location, byte[] summary)
     }
 
     /// <summary>Copies all pages without adding any to the cache. Returns false if the run was released.</summary>
-    /// <exception cref="RecordDamagedException">A page is corrupt or unreadable.</exception>
+    /// <exception cref="RecordCorruptException">A page is corrupt or unreadable.</exception>
     public bool TryReadAll(Span<byte> target)
     {
         for (int page = 0; page < Pages; page++, target = target[PageBytes..])

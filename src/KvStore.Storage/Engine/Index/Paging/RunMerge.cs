@@ -10,7 +10,7 @@ internal sealed class RunMerge
 
     public ReadOnlySpan<byte> Key => _cursors[0].Key;
     public ReadOnlySpan<byte> State => _cursors[0].State;
-    public bool IsTombstone => PagedState.IsTombstone(State);
+    public bool IsTombstone => PagedVersionCodec.IsTombstone(State);
 
     /// <summary>Starts before the first key of whole runs, which bypass the cache.</summary>
     public void Open(ReadOnlySpan<Run> runs, RunWriter? batch = null)
@@ -35,7 +35,7 @@ internal sealed class RunMerge
         _hasMoved = true;
         while (_count > 1 && _cursors[0].Key.SequenceEqual(_cursors[1].Key))
         {
-            if (PagedState.Read(_cursors[1].State).IsAfter(PagedState.Read(_cursors[0].State))) Swap(0);
+            if (PagedVersionCodec.Read(_cursors[1].State).IsAfter(PagedVersionCodec.Read(_cursors[0].State))) Swap(0);
             Advance(1);
         }
         return _count > 0;

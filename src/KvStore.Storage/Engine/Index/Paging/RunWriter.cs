@@ -33,8 +33,8 @@ internal sealed class RunWriter
 
     public void Add(ReadOnlySpan<byte> key, in VersionSlot version)
     {
-        Span<byte> state = stackalloc byte[PagedState.BytesMax];
-        Add(key, state[..PagedState.Write(version, state)]);
+        Span<byte> state = stackalloc byte[PagedVersionCodec.BytesMax];
+        Add(key, state[..PagedVersionCodec.Write(version, state)]);
     }
 
     public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> state)

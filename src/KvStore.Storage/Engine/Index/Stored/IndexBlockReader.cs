@@ -12,14 +12,14 @@ internal ref struct IndexBlockReader(ReadOnlySpan<byte> block)
     public void VisitAll(long page, Visitor visit)
     {
         var (key, offset) = (new byte[64], 0);
-        ulong stay = 0, revision = 0, lease = 0;
+        ulong incarnation = 0, revision = 0, lease = 0;
         while (_position < _block.Length)
         {
             var flags = (IndexEntryFlags)_block[_position++];
             offset += (int)Read();
-            if ((flags & IndexEntryFlags.NewStay) != 0) stay = Read();
+            if ((flags & IndexEntryFlags.NewIncarnation) != 0) incarnation = Read();
             revision += ReadDifference();
-            var id = new RecordId(new Stay(stay), new Revision(revision), (uint)Read());
+            var id = new RecordId(new RangeIncarnation(incarnation), new Revision(revision), (uint)Read());
             var create = (flags & IndexEntryFlags.Created) != 0 ? revision - Read() : 0;
             var version = Read();
             lease += ReadDifference();

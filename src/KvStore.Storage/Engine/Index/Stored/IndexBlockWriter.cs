@@ -17,12 +17,12 @@ internal sealed class IndexBlockWriter : IDisposable
     private byte[] _bytes = ArrayPool<byte>.Shared.Rent(4096);
     private byte[] _key = [];
     private int _length, _keyLength, _offset;
-    private ulong _stay, _revision, _lease;
+    private ulong _incarnation, _revision, _lease;
 
     public ReadOnlySpan<byte> Block => _bytes.AsSpan(0, _length);
 
     /// <param name="offset">The record's position in its page. It grows from call to call.</param>
-    /// <param name="isAbandoned">See <see cref="RecordMark.Abandoned"/>.</param>
+    /// <param name="isAbandoned">See <see cref="RecordHeaderState.Abandoned"/>.</param>
     public void Add(int offset, in RecordId id, in RecordHead head, bool isAbandoned)
     {
         var key = head.Key;
@@ -31,10 +31,10 @@ internal sealed class IndexBlockWriter : IDisposable
         var (bytes, at) = (_bytes, _length);
         bytes[at++] = (byte)((head.IsTombstone ? IndexEntryFlags.Tombstone : 0)
             | (head.HasDeadline ? IndexEntryFlags.Deadline : 0) | (isAbandoned ? IndexEntryFlags.Abandoned : 0)
-            | (id.Stay.Value != _stay ? IndexEntryFlags.NewStay : 0)
+            | (id.Incarnation.Value != _incarnation ? IndexEntryFlags.NewIncarnation : 0)
             | (head.Create != 0 ? IndexEntryFlags.Created : 0));
         at = Write(bytes, at, (ulong)(offset - _offset));
-        if (id.Stay.Value != _stay) at = Write(bytes, at, id.Stay.Value);
+        if (id.Incarnation.Value != _incarnation) at = Write(bytes, at, id.Incarnation.Value);
         at = Write(bytes, at, ZigZag(id.Revision.Value, _revision));
         at = Write(bytes, at, id.Sub);
         if (head.Create != 0) at = Write(bytes, at, id.Revision.Value - head.Create);
@@ -49,7 +49,7 @@ internal sealed class IndexBlockWriter : IDisposable
         if (_key.Length < key.Length) _key = new byte[2 * key.Length];
         key.CopyTo(_key);
         (_keyLength, _offset) = (key.Length, offset);
-        (_stay, _revision, _lease) = (id.Stay.Value, id.Revision.Value, head.LeaseOrDeadline);
+        (_incarnation, _revision, _lease) = (id.Incarnation.Value, id.Revision.Value, head.LeaseOrDeadline);
     }
 
     public void Dispose()

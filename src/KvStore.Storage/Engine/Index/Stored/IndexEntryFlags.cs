@@ -8,6 +8,6 @@ internal enum IndexEntryFlags : byte
     Tombstone = 1,
     Deadline = 2,
     Abandoned = 4,
-    NewStay = 8,
+    NewIncarnation = 8,
     Created = 16,
 }

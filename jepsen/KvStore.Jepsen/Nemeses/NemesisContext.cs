@@ -1,0 +1,76 @@
+using KvStore.Client;
+using KvStore.Jepsen.Network;
+using KvStore.Jepsen.Processes;
+
+namespace KvStore.Jepsen.Nemeses;
+
+/// <summary>
+/// The cluster and services that a nemesis uses. Nodes are numbered from 0 in code and from 1 in messages.
+/// </summary>
+internal sealed class NemesisContext(ProcessCluster cluster, LeaderFinder leaders, ClusterClient client,
+    NodeFaultLocks claims,
+    FaultLog log, Random random, CancellationToken stop)
+{
+    private const int SettleAttemptsMax = 50;
+    private static readonly TimeSpan SettlePause = TimeSpan.FromMilliseconds(150);
+
+    public ProcessCluster Cluster => cluster;
+
+    public int Nodes => cluster.Nodes.Count;
+
+    public int Majority => (Nodes / 2) + 1;
+
+    public ProxyNetwork Network => cluster.Network ?? throw new InvalidOperationException("the cluster has no proxies");
+
+    public PacketNetwork Packets =>
+        cluster.Packets ?? throw new InvalidOperationException("the nodes have no network of their own");
+
+    public RegionLayout Regions => cluster.Regions ?? throw new InvalidOperationException("the nodes have no regions");
+
+    public LeaderFinder Leaders => leaders;
+
+    /// <summary>The client for calls that inject a fault, such as a leadership transfer.</summary>
+    public KvClient Client => client.Current;
+
+    /// <summary>The workload needs the history of all ranges, so no merge may discard it.</summary>
+    public bool KeepsHistory { get; init; }
+
+    /// <inheritdoc cref="Workloads.IWorkload.PickCut"/>
+    public Func<Random, string?> PickCut { get; init; } = _ => null;
+
+    public FaultLog Log => log;
+
+    /// <summary>This nemesis's own random number generator, derived from the run's seed.</summary>
+    public Random Random => random;
+
+    /// <summary>Whether the run has stopped injecting faults.</summary>
+    public bool IsOver => stop.IsCancellationRequested;
+
+    public Task<IDisposable> ClaimAsync(params int[] nodes) => claims.TakeAsync(nodes);
+
+    /// <summary>Waits for a random time while a fault is active. Returns early when the run is over.</summary>
+    public async Task HoldAsync(double secondsMin, double secondsMax)
+    {
+        var time = TimeSpan.FromSeconds(secondsMin + (random.NextDouble() * (secondsMax - secondsMin)));
+        await Task.Delay(time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Waits, for a limited number of attempts, until every group has a leader.</summary>
+    public async Task SettleAsync()
+    {
+        for (var i = 0; i < SettleAttemptsMax && !IsOver; i++)
+        {
+            var map = await leaders.AskAsync();
+            if (map.Count == leaders.GroupsSeen) return;
+            // Use no random number here. The number of attempts varies, and must not change the seeded sequence of
+            // faults.
+            await Task.Delay(SettlePause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Returns the given number of distinct random nodes.</summary>
+    public int[] Some(int count) => [.. Enumerable.Range(0, Nodes).OrderBy(_ => random.Next()).Take(count)];
+
+    public static string Names(IReadOnlyCollection<int> nodes) =>
+        nodes.Count == 1 ? $"node {nodes.First() + 1}" : $"nodes {string.Join(", ", nodes.Order().Select(n => n + 1))}";
+}

@@ -1,0 +1,12 @@
+using KvStore.Jepsen.Processes;
+using KvStore.Jepsen.Recording;
+
+namespace KvStore.Jepsen.Workloads;
+
+/// <summary>The resources that a workload may use for setup and background work.</summary>
+/// <param name="Client">A client with default timeouts.</param>
+/// <param name="Recorder">The run's recorder. Its clock starts again when the load begins.</param>
+/// <param name="Directory">The output directory of the run.</param>
+/// <param name="Endpoints">The client address of each node, without a scheme.</param>
+internal sealed record WorkloadContext(ClusterClient Client, Recorder Recorder, string Directory,
+    IReadOnlyList<string> Endpoints);

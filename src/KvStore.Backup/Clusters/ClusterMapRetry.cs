@@ -1,0 +1,53 @@
+using KvStore.Client;
+
+namespace KvStore.Backup.Clusters;
+
+/// <summary>
+/// Runs steps that depend on the cluster map, and repeats them if the ranges or keyspaces change in the meantime.
+/// </summary>
+internal static class ClusterMapRetry
+{
+    private const int AttemptsMax = 50;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Repeats the step with a new map whenever one of its ranges has been replaced.</summary>
+    public static async Task<T> UseAsync<T>(IBackupCluster cluster, TimeProvider time,
+        Func<KvClusterMap, Task<T>> step, CancellationToken cancellationToken)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await UntilNoDropAsync(cluster, step, cancellationToken).ConfigureAwait(false);
+            }
+            catch (KvUnavailableException e) when (e.IsRangeReplaced && attempt < AttemptsMax)
+            {
+                await Task.Delay(Pause, time, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Repeats a step with a new map if it has failed because one of the keyspaces was dropped.</summary>
+    public static async Task<T> UntilNoDropAsync<T>(IBackupCluster cluster, Func<KvClusterMap, Task<T>> step,
+        CancellationToken cancellationToken)
+    {
+        var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await step(map).ConfigureAwait(false);
+            }
+            catch (KvException) when (attempt < AttemptsMax && map.Keyspaces.Any(each => each.Created is not null))
+            {
+                var before = map;
+                map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+                if (LiveIds(before).IsSubsetOf(LiveIds(map))) throw;
+            }
+        }
+    }
+
+    public static HashSet<ulong> LiveIds(KvClusterMap map) =>
+        [.. map.Keyspaces.Where(keyspace => !keyspace.IsDropping).Select(keyspace => keyspace.Id)];
+}

@@ -1,0 +1,17 @@
+namespace KvStore.Cli;
+
+/// <summary>Prints a notice when a command takes more than a second, unless it reports its own progress.</summary>
+internal static class SlowCommandNotice
+{
+    private static readonly TimeSpan NoticeAfter = TimeSpan.FromSeconds(1);
+
+    public static async Task<T> WithNoticeAsync<T>(Task<T> work, CliConsole console)
+    {
+        if (await Task.WhenAny(work, Task.Delay(NoticeAfter)) != work && !Silenced)
+            console.Error.WriteLine("kvctl: still working …");
+        return await work;
+    }
+
+    /// <summary>Set by commands that report progress themselves.</summary>
+    public static bool Silenced { get; set; }
+}

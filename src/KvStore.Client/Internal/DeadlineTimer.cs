@@ -1,0 +1,64 @@
+namespace KvStore.Client.Internal;
+
+/// <summary>
+/// A single periodic timer for all deadlines and retries of a client. It runs only while operations are pending.
+/// </summary>
+internal sealed class DeadlineTimer : IDisposable
+{
+    private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>The number of consecutive ticks without pending work after which the timer stops.</summary>
+    private const int IdleBeatsMax = 50;
+
+    private readonly Func<bool> _sweep;
+    private readonly ITimer _timer;
+    private int _idle;
+    /// <summary>1 while the timer runs. .NET 8 cannot exchange a Boolean atomically.</summary>
+    private int _beating;
+    private volatile bool _disposed;
+
+    /// <param name="time">Creates the timer.</param>
+    /// <param name="sweep">Runs on each tick, never concurrently, and returns whether any work is pending.</param>
+    public DeadlineTimer(TimeProvider time, Func<bool> sweep)
+    {
+        _sweep = sweep;
+        using (ExecutionContext.SuppressFlow())
+            _timer = time.CreateTimer(static p => ((DeadlineTimer)p!).OnBeat(), this, Timeout.InfiniteTimeSpan,
+                Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>
+    /// Starts the timer if it is stopped. Call it after the new work has become visible to the sweep.
+    /// </summary>
+    public void Beat()
+    {
+        if (Volatile.Read(ref _beating) != 0) return;
+        if (Interlocked.Exchange(ref _beating, 1) == 0) Arm();
+    }
+
+    public void Dispose()
+    {
+        _disposed = true;
+        _timer.Dispose();
+    }
+
+    private void Arm()
+    {
+        if (!_disposed) _timer.Change(Period, Timeout.InfiniteTimeSpan);
+    }
+
+    private void OnBeat()
+    {
+        if (_disposed) return;
+        if (_sweep()) _idle = 0;
+        else if (++_idle >= IdleBeatsMax)
+        {
+            // Work that was added after the sweep saw the flag still set and did not start the timer. A second sweep
+            // after clearing the flag finds that work.
+            _idle = 0;
+            Interlocked.Exchange(ref _beating, 0);
+            if (!_sweep() || Interlocked.Exchange(ref _beating, 1) != 0) return;
+        }
+        Arm();
+    }
+}

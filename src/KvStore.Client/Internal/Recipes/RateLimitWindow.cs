@@ -1,0 +1,24 @@
+using System.Globalization;
+
+namespace KvStore.Client.Internal.Recipes;
+
+/// <summary>
+/// The stored state of a rate limiter: the lease that represents the current window, and the number of permits granted
+/// in that window. It is stored as the hexadecimal lease id, a space and the decimal count.
+/// </summary>
+internal readonly record struct RateLimitWindow(KvLeaseId Window, int Given)
+{
+    public KvBytes Value => string.Create(CultureInfo.InvariantCulture, $"{Window} {Given}");
+
+    /// <exception cref="KvPreconditionFailedException">The value is not the state of a rate limiter.</exception>
+    public static RateLimitWindow Read(KvEntry entry)
+    {
+        var parts = entry.ValueText.Split(' ');
+        return parts.Length == 2
+            && ulong.TryParse(parts[0], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var window)
+            && window != 0
+            && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out var given)
+            ? new RateLimitWindow(new KvLeaseId(window), given)
+            : throw new KvPreconditionFailedException($"The key '{entry.KeyText}' contains no rate limiter state.");
+    }
+}

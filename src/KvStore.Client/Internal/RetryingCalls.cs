@@ -1,0 +1,111 @@
+using Grpc.Core;
+using KvStore.Client.Internal.Telemetry;
+
+namespace KvStore.Client.Internal;
+
+/// <summary>
+/// Sends idempotent unary calls that any node can answer. The leader of the responsible group is tried first, and a
+/// call is retried until it times out.
+/// </summary>
+internal sealed class RetryingCalls(KvClient client)
+{
+    private static readonly TimeSpan AttemptMax = TimeSpan.FromSeconds(3);
+
+    private readonly Dispatcher _dispatcher = client.Dispatcher;
+    private readonly TimeProvider _time = client.Options.TimeProvider;
+
+    /// <param name="operation">The call's name for telemetry.</param>
+    /// <param name="what">The description of the call, with which every error message starts.</param>
+    /// <param name="group">The group whose leader is tried first, or 0 for any node.</param>
+    /// <param name="limit">The total timeout for all attempts.</param>
+    /// <param name="send">Makes one attempt.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <param name="unknown">Is called when an attempt fails with an unknown outcome.</param>
+    public Task<T> CallAsync<T>(string operation, string what, ulong group, TimeSpan limit,
+        Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, Action? unknown = null) =>
+        CallTelemetry.TellAsync(operation, "",
+            telemetry => RepeatAsync(telemetry, what, group, limit, send, cancellationToken, unknown));
+
+    /// <summary>Makes a call that changes no data, and asks the leader of a key's group first.</summary>
+    public Task<T> CallForKeyAsync<T>(string operation, string keyspace, KvBytes key, TimeSpan limit,
+        Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, TimeSpan? attemptMax = null)
+    {
+        var group = _dispatcher.Topology.Current.Find(keyspace, key.Span)?.Group.GroupId ?? 0;
+        return CallTelemetry.TellAsync(operation, keyspace,
+            telemetry => RepeatAsync(telemetry, operation, group, limit, send, cancellationToken, null, attemptMax,
+                outcomeOfLostAnswer: KvOutcome.NotApplied));
+    }
+
+    /// <summary>
+    /// Sends and retries a request as part of a larger call that owns the telemetry. Each attempt times out after 3 s,
+    /// unless <paramref name="attemptMax"/> is given.
+    /// </summary>
+    public async Task<T> RepeatAsync<T>(CallTelemetry? telemetry, string what, ulong group, TimeSpan limit,
+        Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, Action? unknown = null,
+        TimeSpan? attemptMax = null, KvOutcome outcomeOfLostAnswer = KvOutcome.Unknown)
+    {
+        var started = _time.GetTimestamp();
+        var outcome = KvOutcome.NotApplied;
+        for (var attempt = 0; ; attempt++)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            ObjectDisposedException.ThrowIf(client.IsDisposed, client);
+            var address = AddressFor(group, attempt);
+            var (left, most) = (limit - _time.GetElapsedTime(started), attemptMax ?? AttemptMax);
+            Failure failure;
+            try
+            {
+                telemetry?.Attempt(address);
+                var options =
+                    new CallOptions(telemetry?.Headers, DateTime.UtcNow + (left < most ? left : most),
+                        cancellationToken);
+                return await send(InvokerTo(address), options).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is RpcException or InvalidOperationException or IOException
+                or ObjectDisposedException or OperationCanceledException)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                failure = FailureReader.Read(e, address);
+                telemetry?.Failed(failure);
+            }
+            if (failure.Range is { } moved) _dispatcher.Topology.Learn(moved);
+            if (failure.OutcomeUnknown)
+            {
+                outcome = outcomeOfLostAnswer;
+                unknown?.Invoke();
+            }
+            var pause = _dispatcher.Pause(attempt, failure);
+            if (!(failure.IsTransient || IsFromOutdatedMap(failure)) || _time.GetElapsedTime(started) + pause >= limit)
+                throw FailureTranslation.ToException(failure, $"{what}: {failure.Message}", outcome);
+            var refresh = _dispatcher.Topology.RefreshAsync();
+            if ((_dispatcher.Topology.Current.ClusterId.Length == 0 || failure.IsOtherCluster)
+                && await refresh.WaitAsync(cancellationToken)
+                    .ConfigureAwait(false) is { IsFinal: true } wrong)
+                throw FailureTranslation.ToException(wrong, $"{what}: {wrong.Message}",
+                    failure.IsOtherCluster || wrong.IsClusterReplaced ? outcome : KvOutcome.NotApplied);
+            await Task.Delay(pause, _time, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Returns the address for an attempt. Even-numbered attempts go to the group's leader if it is known and
+    /// reachable, and the others rotate through all nodes.
+    /// </summary>
+    public string AddressFor(ulong group, int attempt)
+    {
+        var topology = _dispatcher.Topology;
+        var leader = group == 0 || attempt % 2 == 1
+            ? 0 : topology.Current.Ranges.FirstOrDefault(range => range.Group.GroupId == group)?.Group.Leader ?? 0;
+        return leader != 0 && topology.AddressOf(leader) is { } address
+            && !_dispatcher.Connections.To(address).Reachability.IsUnreachable ? address : topology.Candidates()[0];
+    }
+
+    public CallInvoker InvokerTo(string address) => _dispatcher.Connections.To(address).Invoker;
+
+    /// <summary>
+    /// Whether the node refused the call only because it has not yet seen a cluster upgrade that another node has
+    /// reported.
+    /// </summary>
+    private bool IsFromOutdatedMap(Failure failure) =>
+        failure.IsVersionRefusal && _dispatcher.Topology.ClusterVersion >= ClusterVersionCheck.Required;
+}

@@ -1,0 +1,46 @@
+namespace KvStore.Client.Internal.Routing;
+
+/// <summary>
+/// Asks for a client's first cluster map with as few connections as possible, because each costs a TLS handshake on
+/// both sides. It dials one endpoint, and the others only if that one fails or is slow.
+/// </summary>
+/// <param name="timeout">The client's connect timeout. Each waiting period is a quarter of this time.</param>
+/// <param name="turns">Limits how many clients dial at once.</param>
+internal sealed class InitialMapFetcher(TimeSpan timeout, DialLimiter turns)
+{
+    private static readonly TimeSpan TimeLimitMax = TimeSpan.FromMilliseconds(500);
+
+    /// <returns>The requests that were started. The result of a request is null if it returned a map.</returns>
+    public async Task<List<Task<Failure?>>> AskAsync(string[] addresses, Func<string, Task<Failure?>> ask)
+    {
+        if (addresses is [var only]) return [ask(only)];
+        var waitMax = timeout / 4;
+        var hasTurn = await turns.TryTakeAsync(() => Task.Delay(waitMax)).ConfigureAwait(false);
+        List<Task<Failure?>> requests = [];
+        try
+        {
+            var first = ask(addresses[0]);
+            requests.Add(first);
+            var timeLimit = Task.Delay(Backoff.WithJitter(waitMax < TimeLimitMax ? waitMax : TimeLimitMax));
+            if (await Task.WhenAny(first, timeLimit).ConfigureAwait(false) != first
+                || await first.ConfigureAwait(false) is not null)
+                requests.AddRange(addresses[1..].Select(ask));
+            return requests;
+        }
+        finally
+        {
+            if (hasTurn) _ = ReleaseTurnAfterAnyAsync([.. requests]);
+        }
+    }
+
+    /// <summary>
+    /// Releases the dial slot when any request completes. If the slot were released as soon as the client dials its
+    /// other endpoints, a busy process would accumulate handshakes, which would make later clients dial all endpoints
+    /// too.
+    /// </summary>
+    private async Task ReleaseTurnAfterAnyAsync(Task<Failure?>[] requests)
+    {
+        var first = requests.Length > 0 ? await Task.WhenAny(requests).ConfigureAwait(false) : null;
+        turns.Release(hasConnected: first is { IsCompletedSuccessfully: true, Result: null });
+    }
+}

@@ -1,0 +1,319 @@
+using System.Runtime.CompilerServices;
+using KvStore.Client.Internal.Transactions.Turns;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Client.Internal.Transactions;
+
+/// <summary>One run of a transaction's body, which records its reads and buffers its writes.</summary>
+/// <param name="run">The call that the attempt belongs to.</param>
+/// <param name="number">The attempt's number, from 1.</param>
+/// <param name="hotKeys">The client's hot keys, or null if the attempt must not queue for any.</param>
+/// <param name="turn">A turn that has already started, if there is one.</param>
+/// <param name="updated">The result of <see cref="FindUpdatedKeys"/> for the attempt that conflicted last.</param>
+internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotKeys? hotKeys, Turn? turn,
+    Dictionary<KvBytes, ulong>? updated) : IKvTransactionContext, IValueReader
+{
+    /// <summary>The first cluster version that supports increments inside a transaction.</summary>
+    private const uint AdditionsVersion = 4;
+
+    private readonly Lock _gate = new();
+    private readonly KvKeyspace _keyspace = run.Keyspace;
+
+    /// <summary>
+    /// The uncommitted values that the attempt has read from earlier transactions in its shared commit.
+    /// </summary>
+    private Dictionary<KvBytes, KvEntry?>? _uncommitted;
+    private bool _isClosed;
+
+    public int Attempt => number;
+
+    public IKvSerializer Serializer => _keyspace.Serializer;
+
+    /// <summary>
+    /// The attempt's turn on a hot key, or null. An attempt takes at most one turn, so that queues cannot deadlock.
+    /// </summary>
+    public Turn? Turn { get; private set; } = turn;
+
+    public bool HasReadUncommitted => _uncommitted is not null;
+
+    /// <summary>Whether the body has asked for anything but the values of single keys.</summary>
+    public bool HasReadMetadata { get; private set; }
+
+    /// <summary>All keys and intervals that the closed attempt has used.</summary>
+    public IEnumerable<KvRange> Footprint => Reads.Footprint.Concat(Writes.Footprint)
+        .Concat(_uncommitted?.Keys.Select(KvRange.Single) ?? []);
+
+    /// <summary>The single keys that the closed attempt has read.</summary>
+    public IEnumerable<KvBytes> ReadKeys => Reads.Keys.Concat(_uncommitted?.Keys ?? Enumerable.Empty<KvBytes>());
+
+    /// <summary>
+    /// The keys and intervals that the attempt reads or increments. Other clients may have reserved them.
+    /// </summary>
+    public IEnumerable<KvRange> ContestableKeys => Reads.Footprint.Concat(Writes.AddedKeys.Select(KvRange.Single));
+
+    /// <summary>The attempt's reads. Other classes may access them only after <see cref="Close"/>.</summary>
+    public ReadSet Reads { get; } = new();
+
+    /// <summary>The attempt's buffered writes. Other classes may access them only after <see cref="Close"/>.</summary>
+    public WriteBuffer Writes { get; } = new();
+
+    /// <summary>Refuses all further use, including the completion of reads that the body did not await.</summary>
+    public void Close()
+    {
+        lock (_gate) _isClosed = true;
+    }
+
+    /// <summary>Returns the keys that the closed attempt has read and written, with the revisions it read.</summary>
+    public Dictionary<KvBytes, ulong> FindUpdatedKeys() => Reads.Revisions
+        .Where(read => Writes.TryFind(read.Key, out _)).ToDictionary(read => read.Key, read => read.Revision);
+
+    /// <summary>Queues a closed attempt that has blind increments, so that it can share a commit with others.</summary>
+    public Turn? TryQueueAdditions()
+    {
+        if (!run.Options.ShareCommit || hotKeys is null || Writes.AddedKeys.ToList() is not { Count: > 0 } keys)
+            return null;
+        Turn = new Turn(run, number, hotKeys.Choose(_keyspace.Name, keys), CommitRequirement.Nothing, Footprint);
+        hotKeys.Enqueue(Turn, keys);
+        return Turn;
+    }
+
+    public ValueTask<KvEntry?> GetAsync(KvBytes key, CancellationToken cancellationToken = default) =>
+        GetAsync(key, ReadScope.Entry, cancellationToken);
+
+    public ValueTask<KvEntry?> GetWithoutMetadataAsync(KvBytes key, CancellationToken cancellationToken) =>
+        GetAsync(key, ReadScope.Value, cancellationToken);
+
+    public void Put(KvBytes key, KvBytes value, KvWriteOptions? options = null)
+    {
+        var put = BufferedPut.Of(_keyspace, key, value, options);
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            Writes.Put(put);
+        }
+    }
+
+    public void Delete(KvBytes key)
+    {
+        _keyspace.CheckKey(key);
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            Writes.Delete(key);
+        }
+    }
+
+    public void Delete(KvRange range)
+    {
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            Writes.Delete(range);
+        }
+    }
+
+    public async ValueTask<long> IncrementAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        await FetchAsync(key, ReadScope.Value, cancellationToken).ConfigureAwait(false);
+        // One critical section reads and writes, so that concurrent increments of a key within the body add up.
+        lock (_gate)
+        {
+            var sum = Counter.Add(Find(key), delta);
+            Writes.Put(BufferedPut.Of(_keyspace, key, Counter.ToValue(sum), options));
+            return sum;
+        }
+    }
+
+    public async ValueTask AddAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        if (_keyspace.Client.Dispatcher.Topology.ClusterVersion < AdditionsVersion)
+        {
+            await IncrementAsync(key, delta, options, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+        var addition = BufferedPut.Of(_keyspace, key, default, options) with { Delta = delta };
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            Writes.Put(addition);
+        }
+    }
+
+    public IAsyncEnumerable<KvEntry> ScanAsync(KvRange range, KvScanOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        lock (_gate) ThrowIfClosed();
+        options = KvKeyspace.Checked((options ?? new()) with
+        {
+            Consistency = KvConsistency.Linearizable, Timeout = options?.Timeout ?? run.Timeout,
+        });
+        return ReadAsync(KeyIntervals.Copy(range), options, cancellationToken);
+    }
+
+    public async Task<long> CountAsync(KvRange range, CancellationToken cancellationToken = default)
+    {
+        var count = 0L;
+        if (!WritesWithin(range).IsEmpty)
+        {
+            var keysOnly = new KvScanOptions { Content = KvScanContent.KeysOnly };
+            await foreach (var _ in ScanAsync(range, keysOnly, cancellationToken).ConfigureAwait(false)) count++;
+            return count;
+        }
+        if (KeyIntervals.WithValidStart(range, _keyspace.Limits) is not { } interval) return 0;
+        var pages = _keyspace.Pager(new KvScanOptions { Timeout = run.Timeout })
+            .CountPagesAsync(KeyIntervals.Copy(interval), TokenOf(cancellationToken));
+        await foreach (var page in pages.ConfigureAwait(false))
+        {
+            Record(null, page, page.Covered, KvScanOrder.Ascending);
+            count += (long)page.Response.Count;
+        }
+        return count;
+    }
+
+    private async IAsyncEnumerable<KvEntry> ReadAsync(KvRange range, KvScanOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var own = WritesWithin(range);
+        if (KeyIntervals.WithValidStart(range, _keyspace.Limits) is not { } interval) yield break;
+        var left = options.Limit > 0 ? options.Limit : long.MaxValue;
+        // Buffered deletes may hide stored keys, so the limit can only size the pages.
+        var pageSize = options is { PageSize: 0, Limit: > 0 and < int.MaxValue } && !own.DeletesIntervals
+            ? (int)Math.Min(options.Limit + own.KeyCount, int.MaxValue) : options.PageSize;
+        var pages = _keyspace.Pager(options with { PageSize = pageSize })
+            .ReadPagesAsync(interval, TokenOf(cancellationToken));
+        ScannedInterval? scanned = null;
+        await foreach (var page in pages.ConfigureAwait(false))
+        {
+            foreach (var entry in Merge(page, own, options))
+            {
+                // The body may stop the scan at any entry, so only the keys up to this entry are recorded as read.
+                scanned = Record(scanned, page, ScanPager.Through(page.Covered, entry.Key, options.Order),
+                    options.Order);
+                yield return entry;
+                if (--left == 0) yield break;
+            }
+            scanned = Record(scanned, page, page.Covered, options.Order);
+        }
+    }
+
+    private static IEnumerable<KvEntry> Merge(ScanPage page, WriteBuffer own, KvScanOptions options)
+    {
+        var stored = page.Response.Kvs.Select(KvEntry.From);
+        if (own.IsEmpty) return stored;
+        var byKey = own.AddedKeys.Any() ? stored.ToDictionary(entry => entry.Key, entry => (KvEntry?)entry) : null;
+        var written = own.PutsIn(page.Covered).Select(put => options.Content == KvScanContent.KeysOnly
+            ? put.Entry with { Value = default } : put.AppliedTo(byKey?.GetValueOrDefault(put.Key)).Entry);
+        var all = stored.Where(entry => !own.TryFind(entry.Key, out _)).Concat(written);
+        return options.Order == KvScanOrder.Ascending
+            ? all.OrderBy(entry => entry.Key, KeyIntervals.KeyOrder)
+            : all.OrderByDescending(entry => entry.Key, KeyIntervals.KeyOrder);
+    }
+
+    private ScannedInterval Record(ScannedInterval? last, ScanPage page, KvRange interval, KvScanOrder order)
+    {
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            return Reads.Add(last, page.Response.Header, interval, order);
+        }
+    }
+
+    private WriteBuffer WritesWithin(KvRange range)
+    {
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            HasReadMetadata = true;
+            return Writes.Within(range);
+        }
+    }
+
+    private async ValueTask<KvEntry?> GetAsync(KvBytes key, ReadScope scope, CancellationToken cancellationToken)
+    {
+        await FetchAsync(key, scope, cancellationToken).ConfigureAwait(false);
+        lock (_gate) return Find(key);
+    }
+
+    /// <summary>
+    /// Reads a key, so that <see cref="Find"/> can return it. If the key is hot, the attempt first waits for a turn.
+    /// </summary>
+    private async ValueTask FetchAsync(KvBytes key, ReadScope scope, CancellationToken cancellationToken)
+    {
+        _keyspace.CheckKey(key);
+        KvBytes copy;
+        Turn? awaited;
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            if ((Writes.TryFind(key, out var put) && put is not { IsAddition: true }) || Reads.TryFind(key, out _))
+                return;
+            HasReadMetadata |= scope == ReadScope.Entry;
+            copy = key.ToArray();
+            if (Turn is null && hotKeys?.IsHot(_keyspace.Name, copy) == true)
+                hotKeys.Enqueue(Turn = NewTurn(copy, scope), []);
+            awaited = Turn;
+        }
+        var token = TokenOf(cancellationToken);
+        if (awaited is not null
+            && await awaited.WaitAsync(_keyspace.Client.HotKeys.Time, token).ConfigureAwait(false) is { } commit
+            && TryFetchFrom(commit, copy, scope))
+            return;
+        var (entry, isContended) = await _keyspace.ReadAsync(copy, run.Timeout, token).ConfigureAwait(false);
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            // A key that this transaction updates is also contended if another writer has changed it.
+            isContended |= updated is not null && updated.TryGetValue(copy, out var revision)
+                && revision != (entry?.ModRevision ?? 0);
+            if (Turn is not null || hotKeys is null || !isContended)
+            {
+                Reads.Add(copy, entry);
+                return;
+            }
+            hotKeys.EnqueueContended(Turn = NewTurn(copy, scope));
+        }
+        await FetchAsync(copy, scope, cancellationToken).ConfigureAwait(false);
+    }
+
+    private Turn NewTurn(KvBytes key, ReadScope scope) =>
+        new(run, number, key, scope == ReadScope.Value
+            ? CommitRequirement.Value : CommitRequirement.Entry, Reads.Footprint.ToList());
+
+    private bool TryFetchFrom(SharedCommit commit, KvBytes key, ReadScope scope)
+    {
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            if (!commit.TryRead(key, scope, out var entry, out var isStored))
+            {
+                if (!isStored || scope != ReadScope.Value || commit.LeaderTurn?.FindPending(key) is not { } pending)
+                    return false;
+                Reads.AddPending(pending);
+            }
+            else if (isStored) Reads.Add(key, entry);
+            else (_uncommitted ??= []).TryAdd(key, entry);
+            return true;
+        }
+    }
+
+    /// <summary>Returns the entry of a fetched key. The caller holds the lock.</summary>
+    private KvEntry? Find(KvBytes key)
+    {
+        ThrowIfClosed();
+        if (!Reads.TryFind(key, out var entry) && _uncommitted?.TryGetValue(key, out entry) != true)
+            entry = Reads.FindPending(key);
+        return Writes.TryFind(key, out var put) ? put?.AppliedTo(entry).Entry : entry;
+    }
+
+    private CancellationToken TokenOf(CancellationToken call) => call.CanBeCanceled ? call : run.Cancellation;
+
+    private void ThrowIfClosed()
+    {
+        if (_isClosed)
+            throw new InvalidOperationException(
+                "The transaction was used after its body had returned. Await all of its calls within the body that "
+                + "is passed to RunAsync.");
+    }
+}

@@ -1,0 +1,48 @@
+using KvStore.Raft;
+using KvStore.Storage.FileSystem;
+
+namespace KvStore.Node.Disk;
+
+/// <summary>
+/// Checks the free disk space before a new store is created, because a full disk would stop the node. Runs on the
+/// background worker.
+/// </summary>
+internal sealed class DiskSpaceGuard(IFileSystem fileSystem, NodeOptions options, WalWriter wal)
+{
+    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Queue<Action> _waiting = new();
+
+    private long Available => fileSystem.AvailableBytes(options.DataDirectory);
+
+    /// <summary>
+    /// Whether records of this size fit without using the reserve. Headers and padding add about a quarter. If they do
+    /// not fit, the WAL releases its spare files for the next attempt.
+    /// </summary>
+    public bool TryFit(long recordBytes)
+    {
+        if (Available - recordBytes * 5 / 4 >= options.DiskReserveBytes) return true;
+        wal.WantRoom();
+        return false;
+    }
+
+    /// <summary>
+    /// Runs the action once there is space. Like replicated entries, an empty store may use half of the reserve.
+    /// </summary>
+    public void WhenEmptyStoreFits(Action create)
+    {
+        _waiting.Enqueue(create);
+        CreateWhatFits();
+    }
+
+    public MonotonicTime? Look(MonotonicTime now)
+    {
+        CreateWhatFits();
+        return _waiting.Count == 0 ? null : now + LookInterval;
+    }
+
+    private void CreateWhatFits()
+    {
+        while (_waiting.Count > 0 && Available >= options.DiskReserveBytes / 2) _waiting.Dequeue()();
+    }
+}

@@ -1,0 +1,128 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Keyspaces;
+
+/// <summary>
+/// The work of a group's leader for keyspaces. The meta group's leader drives drops and watches quotas, and a data
+/// group's leader brings its group in line with the cluster map. Every step is idempotent and follows from the applied
+/// state, so a new leader continues where the last one stopped. Without a drop or a quota, nothing is sent.
+/// </summary>
+internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func<ClusterMap?> currentMap,
+    Func<DateTimeOffset> wallClock)
+{
+    /// <summary>How long a drop waits for continuous backups to save the keyspace's last writes.</summary>
+    public static readonly TimeSpan BackupTimeout = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
+    /// <summary>The minimum interval between two attempts of one step, each of which writes a log entry.</summary>
+    private static readonly TimeSpan RepeatAfter = TimeSpan.FromMilliseconds(500);
+
+    private readonly QuotaMonitor _quotas = new(calls);
+    /// <summary>When each recent step may be sent again.</summary>
+    private readonly Dictionary<(KeyspaceId Keyspace, GroupId Group, ulong QuotaVersion), MonotonicTime> _sent = [];
+    /// <summary>For each keyspace being dropped, the time at which this leader stops waiting for backups.</summary>
+    private readonly Dictionary<KeyspaceId, MonotonicTime> _timeLimit = [];
+    private MonotonicTime _next;
+
+    public void Run(RaftNode raft, MonotonicTime now)
+    {
+        if (now < _next || raft.Role != RaftRole.Leader || replica.Machine is not { } machine
+            || currentMap() is not { ClusterVersion: >= ClusterVersions.MovingRanges } map)
+            return;
+        _next = now + Interval;
+        foreach (var (step, until) in _sent)
+            if (until <= now) _sent.Remove(step);
+        if (replica.Group == GroupId.Meta)
+        {
+            DriveDrops(map, now);
+            _quotas.Run(map, now);
+            return;
+        }
+        CopyQuotas(map, machine, now);
+        RemoveLeftovers(map, machine, now);
+        RepeatLostDrops(map, machine, now);
+    }
+
+    private void DriveDrops(ClusterMap map, MonotonicTime now)
+    {
+        foreach (var id in _timeLimit.Keys)
+            if (map.Find(id) is null) _timeLimit.Remove(id);
+        foreach (var keyspace in map.Keyspaces)
+        {
+            if (keyspace.Drop is not { } drop) continue;
+            _timeLimit.TryAdd(keyspace.Id, now + BackupTimeout);
+            var command = new DropRanges
+            {
+                KeyspaceId = keyspace.Id.Value, UnixSecond = (ulong)drop.UnixTimeMs / 1000,
+                WaitsForBackups = now < _timeLimit[keyspace.Id],
+            };
+            foreach (var group in KeyspaceChanges.PendingGroups(map, keyspace))
+                Send(keyspace.Id, group, new GroupCommand { DropRanges = command }, now, Confirm);
+        }
+
+        void Confirm(CommandResult dropped) => calls.Call(GroupId.Meta,
+            KeyspaceProposals.ForMap(new() { ConfirmDrop = RangesDropped.Parser.ParseFrom(dropped.Response) }),
+            now + 2 * CallTimeout, CallRetry.UntilAnswered, static (_, _, _) => { });
+    }
+
+    /// <summary>The target of a hand-off gets the quota during the copy, before it opens the range.</summary>
+    private void CopyQuotas(ClusterMap map, GroupStateMachine machine, MonotonicTime now)
+    {
+        foreach (var keyspace in map.Keyspaces)
+        {
+            if (keyspace is not { Quota: { } quota, Drop: null }
+                || machine.Keyspaces.Quotas.GetValueOrDefault(keyspace.Id)?.Version >= quota.Version)
+                continue;
+            if (map.HandOffOf(replica.Group)?.Source.Keyspace == keyspace.Id
+                || map.Ranges.Any(range => range.Group == replica.Group && range.Keyspace == keyspace.Id))
+                Send(keyspace.Id, replica.Group, new GroupCommand { SetKeyspaceQuota = quota }, now);
+        }
+    }
+
+    /// <summary>
+    /// Removes leftover keyspace state. A group keeps the quota of a keyspace whose ranges have left it. After a
+    /// recovery from quorum loss, the group may also have ranges whose drop it has lost, or whose creation the meta
+    /// group has lost.
+    /// </summary>
+    private void RemoveLeftovers(ClusterMap map, GroupStateMachine machine, MonotonicTime now)
+    {
+        if (map.Recoveries.Count == 0 && machine.Keyspaces.Quotas.IsEmpty) return;
+        var known = machine.Owned.All.Select(range => range.Descriptor.Keyspace).Union(machine.Keyspaces.Quotas.Keys);
+        foreach (var id in known.Where(id => KeyspaceRules.IsGone(map, id)))
+            Send(id, replica.Group, new GroupCommand { DropRanges = new() { KeyspaceId = id.Value } }, now);
+    }
+
+    /// <summary>
+    /// Repeats drops that the meta group has lost in a recovery. A data group drops a keyspace only after the meta
+    /// group has decided to, so its state proves that decision.
+    /// </summary>
+    private void RepeatLostDrops(ClusterMap map, GroupStateMachine machine, MonotonicTime now)
+    {
+        if (map.Recoveries.Count == 0) return;
+        foreach (var keyspace in map.Keyspaces)
+        {
+            if (keyspace.Drop is not null || !machine.Keyspaces.Dropped.ContainsKey(keyspace.Id)) continue;
+            var drop =
+                new KeyspaceDrop { KeyspaceId = keyspace.Id.Value, UnixTimeMs = wallClock().ToUnixTimeMilliseconds() };
+            Send(keyspace.Id, GroupId.Meta, KeyspaceProposals.ForMap(new() { DropKeyspace = drop }), now);
+        }
+    }
+
+    /// <summary>A step that fails is still missing from the applied state, so a later run sends it again.</summary>
+    private void Send(KeyspaceId keyspace, GroupId group, GroupCommand command, MonotonicTime now,
+        Action<CommandResult>? succeeded = null)
+    {
+        if (!_sent.TryAdd((keyspace, group, command.SetKeyspaceQuota?.Version ?? 0), now + RepeatAfter)) return;
+        calls.Call(group, command, now + CallTimeout, CallRetry.UntilAnswered, (_, result, error) =>
+        {
+            if (error is null && result.Status == CommandStatus.Ok) succeeded?.Invoke(result);
+        });
+    }
+}

@@ -1,0 +1,25 @@
+using KvStore.Raft;
+
+namespace KvStore.Node.Membership;
+
+/// <summary>
+/// Decides by time whether a follower has nearly caught up: it must have everything that the leader's log contained a
+/// short while ago. A percentage would be a poor test, because a small fraction of a long log is still long.
+/// </summary>
+internal sealed class CatchUpTracker(TimeSpan behindMax)
+{
+    /// <summary>
+    /// The last log index as of one to two <c>behindMax</c> intervals ago, and the sample that will replace it.
+    /// </summary>
+    private (LogIndex Last, MonotonicTime At)? _before, _newest;
+
+    public void Note(LogIndex last, MonotonicTime now)
+    {
+        if (_newest is { } newest && now < newest.At + behindMax) return;
+        (_before, _newest) = (_newest, (last, now));
+    }
+
+    /// <param name="least">An index that the follower must have, however recent it is.</param>
+    public bool IsCloseBehind(LogIndex held, LogIndex least, MonotonicTime now) =>
+        held >= least && _before is { } before && now < before.At + behindMax * 3 && held >= before.Last;
+}

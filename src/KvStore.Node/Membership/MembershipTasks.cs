@@ -1,0 +1,222 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Consensus;
+using KvStore.Node.Measures;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using StepKind = KvStore.Raft.ConfigurationChange.StepKind;
+
+namespace KvStore.Node.Membership;
+
+/// <summary>
+/// Moves a group's Raft configuration towards the target in the cluster map, one change at a time, and reports the
+/// members to the map (docs/internals/membership.md). It has no essential state of its own: any leader derives the next
+/// step from the configuration and the map.
+/// </summary>
+internal sealed class MembershipTasks(GroupReplica replica, DriverServices services, FollowerProgress followers)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+    /// <summary>Limits how often leadership moves back and forth between two corrupt replicas.</summary>
+    private static readonly TimeSpan ResignationInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(5);
+
+    private readonly LeaderBalance _balance = new(replica, services, followers);
+    private readonly LeaderPreference _preference = new(services, followers);
+    private readonly CatchUpTracker _marks = new(services.Options.ElectionTimeoutMin);
+    private readonly FollowerReports _reports = new(replica, services, followers);
+    private MonotonicTime _next;
+    private MonotonicTime _nextResignation;
+    /// <summary>Cleared by the worker that receives the response.</summary>
+    private volatile bool _isReporting;
+
+    public void Run(RaftNode raft, MonotonicTime now)
+    {
+        _balance.Run(raft, now);
+        if (now < _next || raft.Role != RaftRole.Leader) return;
+        _next = now + Interval;
+        _marks.Note(raft.LastIndex, now);
+        _reports.Run(raft, now);
+        if (replica.Corruption is not null && TryResign(raft, now)) return;
+        if (services.Map() is not { ClusterVersion: >= ClusterVersions.ChangingMap } map
+            || map.Find(replica.Group) is not { } group)
+            return;
+        var (committed, index) = (raft.ConfigurationAt(raft.Commit), raft.ConfigurationIndexAt(raft.Commit).Value);
+        // Make one change at a time, because an uncommitted configuration may still be truncated.
+        if (!ReferenceEquals(committed, raft.Configuration) || committed.IsJoint) return;
+        if (index > group.ConfigurationIndex || ReplicaChanges.IsRecovered(map, group, committed.Members()))
+            Report(committed, index, now);
+        // A member id above the map's greatest may come from a newer map, and the map may know a later committed
+        // configuration than this leader does. In both cases the leader must wait.
+        if (raft.Commit.Value >= group.ConfigurationIndex
+            && committed.Members().All(member => member <= map.LastReplica))
+            Advance(raft, committed, group, now);
+    }
+
+    /// <summary>
+    /// Transfers leadership, so that another replica serves the reads and copies that would fail at this replica's
+    /// corrupt record.
+    /// </summary>
+    private bool TryResign(RaftNode raft, MonotonicTime now)
+    {
+        if (now < _nextResignation) return false;
+        var successor = raft.Configuration.Voters.Where(voter => voter != replica.Id && IsLive(voter, now))
+            .OrderByDescending(followers.Of).FirstOrDefault();
+        if (successor == ReplicaId.None || !raft.TransferLeadership(successor, now)) return false;
+        _nextResignation = now + ResignationInterval;
+        return true;
+    }
+
+    /// <summary>
+    /// Reports the committed members to the cluster map. It does so even if they are unchanged, so that a temporary
+    /// learner finds out about its removal.
+    /// </summary>
+    private void Report(Configuration committed, ulong index, MonotonicTime now)
+    {
+        if (_isReporting) return;
+        _isReporting = true;
+        var copy = new CopyReplicas
+        {
+            GroupId = replica.Group.Value, ConfigurationIndex = index,
+            Voters = { committed.Voters.Select(voter => voter.Value) },
+            Learners = { committed.Learners.Select(learner => learner.Value) },
+            VoterNodes = { committed.Voters.Select(NodeOf) }, LearnerNodes = { committed.Learners.Select(NodeOf) },
+        };
+        services.Calls.Call(
+            GroupId.Meta, new GroupCommand { ChangeClusterMap = new ChangeClusterMap { CopyReplicas = copy } },
+            now + ReportTime, CallRetry.UntilAnswered, (_, _, _) => _isReporting = false);
+    }
+
+    private ulong NodeOf(ReplicaId member) =>
+        (member == replica.Id ? services.Options.Id : services.Addresses.NodeOf(replica.Group, member)).Value;
+
+    private void Advance(RaftNode raft, Configuration current, GroupDescriptor group, MonotonicTime now)
+    {
+        if (current.Members().FirstOrDefault(member => NodeOf(member) == NodeId.None.Value) is { Value: > 0 } stray)
+        {
+            // This member's move was cancelled before the map recorded the member, and the map rejects any report that
+            // includes it.
+            if (!MayLive(stray, now)) Propose(raft, [(StepKind.Remove, stray)], now);
+        }
+        else if (group.Wanted.Count > 0)
+        {
+            // A removed replica never returns. The pending report will cancel a move that still wants it.
+            if (group.Wanted.All(wanted => current.Contains(wanted.Id)
+                || group.Replicas.All(known => known.Id != wanted.Id)))
+                Advance(raft, current, group.Wanted, now);
+        }
+        else if (group.Id != GroupId.Meta && current.Learners.Any(IsLeftOver))
+        {
+            Propose(raft, current.Learners.Where(IsLeftOver).Select(learner => (StepKind.Remove, learner)), now);
+        }
+        else if (SuccessorOnActiveNode(current, group, now) is { } successor)
+        {
+            raft.TransferLeadership(successor, now);
+        }
+        else
+        {
+            _preference.Run(raft, group, _marks, now);
+        }
+
+        // A learner that is not a read replica belongs to a cancelled move.
+        bool IsLeftOver(ReplicaId learner) => !group.Replicas.Any(known => known.Id == learner && known.IsReadReplica);
+    }
+
+    /// <summary>
+    /// Returns a successor if this node is not active. A draining node must not lead any group, even while its replicas
+    /// wait to be moved. This includes the meta group, whose replica stays.
+    /// </summary>
+    private ReplicaId? SuccessorOnActiveNode(Configuration current, GroupDescriptor group, MonotonicTime now)
+    {
+        var map = services.Map()!;
+        if (map.Find(services.Options.Id) is not { State: not NodeState.Active }) return null;
+        return group.Replicas.Where(member => map.Find(member.Node) is { State: NodeState.Active }
+            && current.IsVoter(member.Id) && IsLive(member.Id, now))
+            .OrderByDescending(member => followers.Of(member.Id)).Select(member => (ReplicaId?)member.Id)
+            .FirstOrDefault();
+    }
+
+    /// <summary>
+    /// Adds the new replicas as learners. Once they have caught up, one change promotes them and removes the old
+    /// replicas. A leader that must leave transfers its leadership first.
+    /// </summary>
+    private void Advance(
+        RaftNode raft, Configuration current, IReadOnlyList<ReplicaDescriptor> wanted, MonotonicTime now)
+    {
+        if (current.Members().FirstOrDefault(member => IsInTheWay(member, wanted)) is { Value: > 0 } old)
+        {
+            RemoveForReplacement(raft, current, old, now);
+            return;
+        }
+        var missing = wanted.Select(member => member.Id).Where(id => !current.Contains(id)).Order().ToList();
+        if (missing.Count > 0)
+        {
+            Propose(raft, missing.Select(id => (StepKind.AddLearner, id)), now);
+            return;
+        }
+        var voters = wanted.Where(member => member.Kind == ReplicaKind.Voter).Select(member => member.Id).ToList();
+        var coming = voters.Where(current.IsLearner).Order().ToList();
+        // A learner may delete itself as long as it has no configuration that includes it.
+        var configured = raft.ConfigurationIndexAt(raft.Commit);
+        if (coming.Exists(learner => !_marks.IsCloseBehind(followers.Of(learner), configured, now))) return;
+        // Voters that must be demoted or removed, and learners that are no longer wanted.
+        var leaving = current.Members().Where(member => !voters.Contains(member)
+            && (current.IsVoter(member) || wanted.All(each => each.Id != member))).ToList();
+        if (leaving.Contains(replica.Id))
+        {
+            // If no remaining member is a live voter yet, promote the learners first.
+            var successor = current.Voters.Where(voter => voters.Contains(voter) && IsLive(voter, now))
+                .OrderByDescending(followers.Of).FirstOrDefault();
+            if (successor != ReplicaId.None)
+            {
+                raft.TransferLeadership(successor, now);
+                return;
+            }
+            leaving.Clear();
+        }
+        var silent = voters.Count(id => !IsLive(id, now));
+        // The old configuration has a live quorum, or this replica would not lead. The new one needs one too.
+        if (silent > (voters.Count - 1) / 2) return;
+        // Keep live replicas while one of the remaining voters is unresponsive. Otherwise a group that has lost one
+        // copy would lose another.
+        if (silent > 0) leaving.RemoveAll(id => MayLive(id, now));
+        if (coming.Count + leaving.Count == 0) return;
+        Propose(
+            raft, coming.Select(id => (StepKind.AddVoter, id)).Concat(
+            leaving.Select(id => (wanted.Any(member => member.Id == id) ? StepKind.AddLearner : StepKind.Remove, id))),
+            now);
+    }
+
+    /// <summary>
+    /// Whether the member's node must host a newer replica of the group. A node has one replica per group.
+    /// </summary>
+    private bool IsInTheWay(ReplicaId member, IReadOnlyList<ReplicaDescriptor> wanted) =>
+        wanted.All(each => each.Id != member)
+        && wanted.Any(each => each.Id > member && each.Node.Value == NodeOf(member));
+
+    /// <summary>
+    /// Removes a replica before its replacement on the same node is added, so that no node deletes data on which a
+    /// quorum depends. A live voter is removed only if all other voters are alive.
+    /// </summary>
+    private void RemoveForReplacement(RaftNode raft, Configuration current, ReplicaId old, MonotonicTime now)
+    {
+        if (current.IsVoter(old) && MayLive(old, now)
+            && (current.Voters.Count == 1 || current.Voters.Any(voter => !IsLive(voter, now))))
+            return;
+        if (old == replica.Id) raft.TransferLeadership(followers.Furthest(current, old), now);
+        else Propose(raft, [(StepKind.Remove, old)], now);
+    }
+
+    private bool IsLive(ReplicaId id, MonotonicTime now) =>
+        id == replica.Id || followers.HasRespondedWithin(id, now, services.Options.ElectionTimeoutMax);
+
+    /// <summary>
+    /// Unlike <see cref="IsLive"/>, does not count a replica as dead merely because this leader is new.
+    /// </summary>
+    private bool MayLive(ReplicaId id, MonotonicTime now) =>
+        id == replica.Id || followers.SilenceOf(id, now) < services.Options.ElectionTimeoutMax;
+
+    private static void Propose(RaftNode raft, IEnumerable<(StepKind Kind, ReplicaId Id)> steps, MonotonicTime now) =>
+        raft.ProposeConfigurationChange(
+            new ConfigurationChange([.. steps.Select(step => new ConfigurationChange.Step(step.Kind, step.Id))]), now);
+}

@@ -1,0 +1,127 @@
+namespace KvStore.Protocol;
+
+/// <summary>
+/// A pool of connections to one node. A call uses the first connection on which fewer than 100 calls are waiting for
+/// response headers. A server such as Kestrel may allow 1,000 streams per connection but pools only 100 of them, so
+/// each additional call would make it allocate and discard a stream.
+/// </summary>
+/// <param name="open">Creates a connection.</param>
+/// <param name="credentials">Returns the current credentials. When they change, the connections are replaced.</param>
+/// <param name="observer">Is notified whether requests reach the node.</param>
+internal sealed class NodeConnectionPool(Func<HttpMessageHandler> open, Func<object?>? credentials = null,
+    IConnectionObserver? observer = null) : HttpMessageHandler
+{
+    internal const int CallsPerConnection = 100;
+
+    /// <summary>
+    /// When this many connections exist and all are busy, a call uses the connection with the fewest waiting calls.
+    /// </summary>
+    internal const int ConnectionsMax = 8;
+
+    private readonly Lock _growing = new();
+
+    /// <summary>The array is copy-on-write, so readers need no lock.</summary>
+    private Connection[] _connections = [new Connection(open())];
+
+    private object? _openedWith = credentials?.Invoke();
+
+    /// <summary>
+    /// The connections for the previous credentials. They stay open, because a call may already have selected one of
+    /// them.
+    /// </summary>
+    private Connection[] _former = [];
+
+    private bool _disposed;
+
+    protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request,
+        CancellationToken cancellationToken) => Choose().SendAsync(request, observer, cancellationToken);
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+        {
+            lock (_growing)
+            {
+                _disposed = true;
+                foreach (var connection in _connections.Concat(_former)) connection.Dispose();
+            }
+        }
+
+        base.Dispose(disposing);
+    }
+
+    private Connection Choose()
+    {
+        if (credentials is not null && credentials() != Volatile.Read(ref _openedWith)) ReplaceConnections();
+        var connections = Volatile.Read(ref _connections);
+        foreach (var connection in connections)
+            if (connection.Waiting < CallsPerConnection) return connection;
+        return TryGrow(connections.Length) ?? connections.MinBy(static connection => connection.Waiting)!;
+    }
+
+    /// <summary>
+    /// Replaces the connections after the credentials have changed. Running calls keep their connections.
+    /// </summary>
+    private void ReplaceConnections()
+    {
+        lock (_growing)
+        {
+            var current = credentials!();
+            if (_disposed || current == _openedWith) return;
+            foreach (var connection in _former) connection.Dispose();
+            _former = _connections;
+            Volatile.Write(ref _connections, [new Connection(open())]);
+            Volatile.Write(ref _openedWith, current);
+        }
+    }
+
+    /// <summary>
+    /// Adds a connection, or returns the connection that another thread has just added. Returns null if the pool is
+    /// full or disposed.
+    /// </summary>
+    private Connection? TryGrow(int seen)
+    {
+        if (seen >= ConnectionsMax) return null;
+        lock (_growing)
+        {
+            if (_disposed) return null;
+            if (_connections.Length == seen)
+                Volatile.Write(ref _connections, [.. _connections, new Connection(open())]);
+            return _connections[^1];
+        }
+    }
+
+    /// <summary>
+    /// Wraps a handler that uses a single connection as long as the server allows more streams on it.
+    /// </summary>
+    private sealed class Connection(HttpMessageHandler handler) : IDisposable
+    {
+        private readonly HttpMessageInvoker _http = new(handler);
+        private int _waiting;
+
+        public int Waiting => Volatile.Read(ref _waiting);
+
+        public async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, IConnectionObserver? watcher,
+            CancellationToken cancellationToken)
+        {
+            Interlocked.Increment(ref _waiting);
+            try
+            {
+                var response = await _http.SendAsync(request, cancellationToken).ConfigureAwait(false);
+                watcher?.Answered(response);
+                return response;
+            }
+            catch (HttpRequestException e)
+            {
+                watcher?.Failed(e);
+                throw;
+            }
+            finally
+            {
+                Interlocked.Decrement(ref _waiting);
+            }
+        }
+
+        public void Dispose() => _http.Dispose();
+    }
+}

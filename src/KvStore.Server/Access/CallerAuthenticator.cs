@@ -1,0 +1,80 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography.X509Certificates;
+using KvStore.Protocol.Tls;
+using KvStore.Server.Accounts;
+using KvStore.Server.Hosting;
+using KvStore.Server.Routes;
+using KvStore.Server.Tls;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Access;
+
+/// <summary>Identifies a caller by its token or, if it has no token, by its certificate.</summary>
+internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTokens etcdTokens)
+{
+    /// <summary>
+    /// The header that names the original caller of a forwarded call. It is trusted only if a node sends it.
+    /// </summary>
+    public const string Header = "kvstore-caller";
+    private const string Bearer = "Bearer ";
+
+    /// <summary>Caches the caller per connection, since each connection has its own certificate object.</summary>
+    private readonly ConditionalWeakTable<X509Certificate2, Caller> _ofConnection = [];
+
+    /// <summary>Formats a caller as the value of <see cref="Header"/>.</summary>
+    public static string TextOf(Caller caller) => string.Create(CultureInfo.InvariantCulture,
+        $"{(int)caller.Kind},{Uri.EscapeDataString(caller.Name)},{caller.Address},{caller.Stamp}");
+
+    public async ValueTask<Caller> IdentifyAsync(HttpContext http)
+    {
+        var shown = ByCertificate(http.Connection);
+        var headers = http.Request.Headers;
+        if (Router.IsForwarded(http))
+        {
+            // A forwarded call never gets the permissions of the forwarding node.
+            if (shown.Kind == CallerKind.Node)
+                shown = (Parse(headers[Header].ToString()) ?? new Caller(CallerKind.Nobody, "", shown.Address)) with
+                {
+                    IsForwarded = true,
+                };
+            if (await etcdTokens.ReadForwardedAsync(http, shown).ConfigureAwait(false) is { } user) return user;
+            if (shown.IsForwarded) return shown;
+        }
+        var authorization = headers.Authorization.ToString();
+        if (!authorization.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) || !http.HasTls()) return shown;
+        // The token signing key is created with the first user, whom this node may not have seen yet.
+        if (gate.LastUsers.IsEmpty) await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
+        if (gate.LastUsers.IsEmpty) return shown;
+        return tokens.Read(authorization.AsSpan(Bearer.Length), gate.LastUsers) is var (name, stamp)
+            ? new Caller(CallerKind.Token, name, shown.Address) { Stamp = stamp }
+            : new Caller(CallerKind.BadToken, "", shown.Address);
+    }
+
+    private Caller ByCertificate(ConnectionInfo connection)
+    {
+        var certificate = connection.ClientCertificate;
+        if (certificate is not null && _ofConnection.TryGetValue(certificate, out var known)) return known;
+        var address = RemoteHost.Of(connection.RemoteIpAddress) ?? "";
+        if (certificate is null) return new Caller(CallerKind.Nobody, "", address);
+        var named = CertificateIdentity.Of(certificate);
+        var caller = new Caller(named?.Role == CertificateIdentity.NodeRole ? CallerKind.Node : CallerKind.Certificate,
+            named?.Name ?? CommonName(certificate), address);
+        _ofConnection.AddOrUpdate(certificate, caller);
+        return caller;
+    }
+
+    /// <summary>
+    /// Returns the common name, or an empty string if there is none. No other part of the subject is used.
+    /// </summary>
+    private static string CommonName(X509Certificate2 certificate) =>
+        certificate.SubjectName.EnumerateRelativeDistinguishedNames()
+            .FirstOrDefault(part => !part.HasMultipleElements && part.GetSingleElementType().Value == "2.5.4.3")
+            ?.GetSingleElementValue() ?? "";
+
+    private static Caller? Parse(string text) =>
+        text.Split(',') is [var kindText, var name, var address, var stampText]
+        && Enum.TryParse<CallerKind>(kindText, out var kind) && Enum.IsDefined(kind)
+        && ulong.TryParse(stampText, CultureInfo.InvariantCulture, out var stamp)
+            ? new Caller(kind, Uri.UnescapeDataString(name), address) { Stamp = stamp } : null;
+}

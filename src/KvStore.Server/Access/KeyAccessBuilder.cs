@@ -1,0 +1,116 @@
+using Google.Protobuf;
+using KvStore.Protocol.V1;
+using KvStore.Server.Keys;
+using KvStore.StateMachine.Locks;
+using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Access;
+
+/// <summary>
+/// Adds the keys that operations read and write in one keyspace to an access request, regardless of the API that they
+/// came through. An operation counts as a read if its response reveals stored values or the number of keys.
+/// </summary>
+internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
+{
+    public const string LockOperation = "lock";
+    private const string LockKeyspace = "system";
+
+    public void Get(ReadOnlyMemory<byte> key) => Add("get", KeyPermissions.Read, key);
+
+    public void Put(ReadOnlyMemory<byte> key) => Add("put", KeyPermissions.Write, key);
+
+    public void Load(LoadRequest load)
+    {
+        foreach (var put in load.Puts) Put(put.Key.Memory);
+    }
+
+    public void Delete(ReadOnlyMemory<byte> key) => Add("delete", KeyPermissions.Write, key);
+
+    public void CompareAndSwap(ReadOnlyMemory<byte> key) => Add("compare-and-swap", KeyPermissions.ReadWrite, key);
+
+    public void Increment(ReadOnlyMemory<byte> key) => Add("increment", KeyPermissions.ReadWrite, key);
+
+    public void Watch(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) =>
+        Add("watch", KeyPermissions.Read, start, end);
+
+    /// <summary>
+    /// Checks the interval from the scan's resume position, because the caller may have forged that position.
+    /// </summary>
+    public void Scan(ScanRequest scan)
+    {
+        var (start, end) = ScanPosition.Of(scan).RestOf(scan);
+        Add("scan", KeyPermissions.Read, start, end);
+        if (scan is { TotalCount: true, Resume.IsEmpty: false }) Add("scan", KeyPermissions.Read, scan.Start, scan.End);
+    }
+
+    /// <summary>A compaction takes the history away from every reader of the keyspace.</summary>
+    public void Compact() => Add("compact", KeyPermissions.ReadWrite, ByteString.Empty, ByteString.Empty);
+
+    /// <summary>
+    /// Adds the keys of both branches, including nested transactions. Users of an etcd keyspace follow etcd's rules,
+    /// under which a write needs read permission only if it returns the previous entries.
+    /// </summary>
+    public void Transaction(TransactionRequest transaction, CallerKind caller = CallerKind.Nobody)
+    {
+        var isStrict = caller != CallerKind.EtcdUser;
+        // Even a transaction without keys returns the keyspace's revision.
+        access.Keyspace = keyspace;
+        foreach (var compare in transaction.Compares)
+            Add("compare", KeyPermissions.Read, compare.Key, compare.HasEnd ? compare.End : null);
+        foreach (var operation in transaction.Success.Concat(transaction.Failure))
+        {
+            if (operation.Get is { } get) Add("get", KeyPermissions.Read, get.Key, get.HasEnd ? get.End : null);
+            else if (operation.Put is { } put)
+                Add("put", put.ReturnPrevious || put.HasIncrement || (isStrict && (put.KeepValue || put.KeepLease))
+                    ? KeyPermissions.ReadWrite : KeyPermissions.Write, put.Key.Memory);
+            else if (operation.Delete is { } delete)
+                Add("delete", delete.ReturnPrevious || (isStrict && delete.HasEnd)
+                    ? KeyPermissions.ReadWrite : KeyPermissions.Write, delete.Key, delete.HasEnd ? delete.End : null);
+            else if (operation.Transaction is { } nested) Transaction(nested, caller);
+        }
+    }
+
+    /// <summary>In each of its keyspaces, a snapshot reads its intervals, or all keys if it has no intervals.</summary>
+    public static void Snapshot(AccessRequest access, SnapshotRequest snapshot)
+    {
+        foreach (var keys in SnapshotService.KeyspacesOf(snapshot).Select(name => new KeyAccessBuilder(access, name)))
+        {
+            if (snapshot.Intervals.Count == 0)
+                keys.Add("snapshot", KeyPermissions.Read, ByteString.Empty, ByteString.Empty);
+            foreach (var interval in snapshot.Intervals)
+                keys.Add("snapshot", KeyPermissions.Read, interval.Key, interval.HasEnd ? interval.End : null);
+        }
+    }
+
+    /// <summary>A reservation blocks writers, so it requires write permission.</summary>
+    public void Reserve(IEnumerable<KeyInterval> intervals)
+    {
+        foreach (var interval in intervals)
+            Add("reserve", KeyPermissions.ReadWrite, interval.Key, interval.HasEnd ? interval.End : null);
+    }
+
+    /// <summary>A turn delays other transactions on its key, and reveals the values of the pending keys.</summary>
+    public void TakeTurn(TakeTurnRequest turn)
+    {
+        Add("take-turn", KeyPermissions.ReadWrite, turn.Key.Memory);
+        foreach (var key in turn.PendingKeys) Get(key.Memory);
+    }
+
+    /// <summary>
+    /// Access to a lock is checked as access to the lock's key. A fenced write counts as a write of that key, because
+    /// the next grant of the lock must wait for the fenced group.
+    /// </summary>
+    public static void Lock(AccessRequest access, KeyPermissions rights, string name) =>
+        access.Keys.Add(new KeyAccess(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));
+
+    public static void Session(AccessRequest access, SessionId session) =>
+        access.SessionUser = session.IsNone ? null : session.User;
+
+    private void Add(string operation, KeyPermissions rights, ByteString key, ByteString? end) =>
+        Add(operation, rights, key.Memory, end?.Memory);
+
+    private void Add(string operation, KeyPermissions rights, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? end =
+        null) =>
+        access.Keys.Add(new KeyAccess(operation, rights, keyspace, key, end));
+}

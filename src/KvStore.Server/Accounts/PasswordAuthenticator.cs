@@ -1,0 +1,43 @@
+using KvStore.Node;
+using KvStore.Node.Users;
+using KvStore.Server.Access;
+using KvStore.Server.Tls;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>Verifies a user name and password on the node that received the call.</summary>
+internal sealed class PasswordAuthenticator(AccessGate gate, KnownUsers users, Passwords passwords)
+{
+    private const string Method = "/kvstore.v1.Users/SignIn";
+    private static readonly NodeError
+        Wrong = new(NodeErrorCode.Unauthenticated, "wrong name or password"),
+        Plain = new(NodeErrorCode.Unauthenticated, "passwords are accepted only over TLS; use an https:// endpoint"),
+        Unknown = new(NodeErrorCode.Unavailable,
+            "the name or password does not match, but this node has lost contact with the meta group and its list of "
+            + "users may be stale; try another node");
+
+    /// <summary>Returns the caller as the authenticated user.</summary>
+    /// <exception cref="NodeException">The sign-in is refused.</exception>
+    public async Task<Caller> CheckAsync(HttpContext http, Caller caller, string name, string password)
+    {
+        if (!http.HasTls()) throw new NodeException(Plain);
+        var user = users.Last.FindUser(name);
+        var matches = await MatchesAsync().ConfigureAwait(false);
+        if (!matches)
+        {
+            // The password may have been set a moment ago through another node.
+            await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
+            (var tried, user) = (user, users.Last.FindUser(name));
+            matches = !Equals(tried?.Password, user?.Password) && await MatchesAsync().ConfigureAwait(false);
+        }
+        if (matches)
+            caller = new Caller(CallerKind.Token, name, caller.Address) { Stamp = Tokens.StampOf(user!.Password) };
+        // An unknown user name is not logged, because it may be a password typed into the wrong field.
+        var access = new AccessRequest(Method, Scope.User) { Subject = user?.Name ?? "", Operations = 0 };
+        var refusal = matches ? null : users.Recent() is null ? Unknown : Wrong;
+        return gate.Conclude(caller, access, refusal) is { } error ? throw new NodeException(error) : caller;
+
+        Task<bool> MatchesAsync() => passwords.MatchesAsync(password, user?.Password, http.RequestAborted);
+    }
+}

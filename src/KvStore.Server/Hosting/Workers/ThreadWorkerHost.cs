@@ -1,0 +1,62 @@
+using KvStore.Node.Time;
+using KvStore.Node.Workers;
+using KvStore.Server.Telemetry.Stalls;
+
+namespace KvStore.Server.Hosting.Workers;
+
+/// <summary>
+/// Gives every worker its own thread. <see cref="WorkerThread"/> describes when other threads run its iterations.
+/// </summary>
+internal sealed class ThreadWorkerHost(ITimeSource time) : IWorkerHost
+{
+    private readonly List<WorkerThread> _threads = [];
+    private volatile bool _stopping;
+
+    /// <summary>
+    /// Called when a worker throws an exception, on the thread that ran the iteration. The worker does not run again.
+    /// </summary>
+    public Action<IWorker, Exception>? Crashed { get; set; }
+
+    /// <summary>Receives the long iterations and late timers of the workers that calls wait for.</summary>
+    public StallMonitor? Stalls { get; init; }
+
+    public bool IsStopping => _stopping;
+
+    public ITimeSource Time => time;
+
+    public IWakeup Start(IWorker worker)
+    {
+        var thread = new WorkerThread(this, worker);
+        lock (_threads) _threads.Add(thread);
+        thread.Start();
+        return thread;
+    }
+
+    /// <summary>
+    /// Runs the steps on dedicated threads, because a step may wait for work on the thread pool and could starve the
+    /// pool.
+    /// </summary>
+    public void DoAll(IReadOnlyList<Action> steps)
+    {
+        var next = -1;
+        var threads =
+            Enumerable.Range(0, Math.Min(steps.Count, Environment.ProcessorCount)).Select(
+                _ => Task.Factory.StartNew(DoNext, CancellationToken.None, TaskCreationOptions.LongRunning,
+                    TaskScheduler.Default));
+        Task.WhenAll(threads).GetAwaiter().GetResult();
+
+        void DoNext()
+        {
+            for (int i; (i = Interlocked.Increment(ref next)) < steps.Count;) steps[i]();
+        }
+    }
+
+    public void Stop()
+    {
+        _stopping = true;
+        WorkerThread[] threads;
+        lock (_threads) threads = [.. _threads];
+        foreach (var thread in threads) thread.End();
+        foreach (var thread in threads) thread.Join();
+    }
+}

@@ -1,0 +1,84 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using KvStore.Node;
+using KvStore.Node.Time;
+using KvStore.Server.Access;
+using KvStore.Server.Configuration;
+
+namespace KvStore.Server.RateLimits;
+
+/// <summary>
+/// Enforces per-user rate limits on the node that receives a call (docs/operating/audit-and-shares.md). Thread-safe.
+/// </summary>
+internal sealed class UserRateLimiter(ITimeSource time)
+{
+    private readonly ConcurrentDictionary<string, long> _refusals = new(StringComparer.Ordinal);
+    /// <summary>The current limits, or null if no user is limited.</summary>
+    private volatile RateLimitTable? _plan;
+
+    public bool IsOn => _plan is not null;
+
+    /// <summary>Applies the settings and resets all recorded usage. It must not be called concurrently.</summary>
+    /// <exception cref="ConfigurationException">The settings are malformed.</exception>
+    public void Change(KvStoreServerOptions options)
+    {
+        var usual = new UserRateLimit(options.ShareOperationsPerSecond, options.ShareBytesPerSecond);
+        var own = UserRateLimit.ParseList(options.SharesOfUsers) ?? throw new ConfigurationException("configuration",
+            nameof(options.SharesOfUsers), options.SharesOfUsers, UserRateLimit.Expected);
+        _plan = usual.IsUnlimited && own.Count == 0 ? null : new RateLimitTable(usual, own, time);
+    }
+
+    /// <summary>
+    /// Charges an authorized request to the caller's rate limit. Returns an error if it is throttled, otherwise null.
+    /// </summary>
+    public NodeError? Admit(Caller caller, AccessRequest access)
+    {
+        if (access is not { Scope: Scope.Keys, Operations: > 0 } || AccountOf(caller) is not { } account) return null;
+        var operations = Math.Max(access.Operations, access.Keys.Count);
+        if (IsExemptFromThrottling(access.Method))
+        {
+            account.Take(operations, access.Bytes);
+            return null;
+        }
+
+        var refusal = account.TryTake(operations, access.Bytes);
+        if (refusal is not null) _refusals.AddOrUpdate(AccountName(caller), 1, static (_, count) => count + 1);
+        return refusal;
+    }
+
+    public void Answered(Caller caller, int bytes) => AccountOf(caller)?.Take(0, bytes);
+
+    public IEnumerable<Measurement<long>> MeasureRefusals() => _refusals.Select(
+        user => new Measurement<long>(user.Value, new KeyValuePair<string, object?>("user", user.Key)));
+
+    /// <summary>
+    /// These calls are never throttled, so that a busy user neither loses a lease nor keeps others waiting for a lock.
+    /// </summary>
+    private static bool IsExemptFromThrottling(string method) => method is "/kvstore.v1.Lease/KeepAlive"
+        or "/kvstore.v1.Lease/Revoke" or "/kvstore.v1.Lock/Release" or "/kvstore.v1.Lock/Withdraw"
+        or "/kvstore.v1.Election/Resign";
+
+    private UserTokenBucket? AccountOf(Caller caller) =>
+        caller is { Kind: CallerKind.Certificate or CallerKind.Token or CallerKind.EtcdUser, IsForwarded: false }
+            ? _plan?.AccountOf(AccountName(caller)) : null;
+
+    /// <summary>
+    /// All users of an etcd keyspace share one rate limit, because its root can create any number of users.
+    /// </summary>
+    private static string AccountName(Caller caller) =>
+        caller.Kind == CallerKind.EtcdUser ? $"{caller.Keyspace}/*" : caller.Name;
+
+    private sealed class RateLimitTable(UserRateLimit usual, Dictionary<string, UserRateLimit> own, ITimeSource time)
+    {
+        /// <summary>
+        /// Holds only authorized users, so unauthenticated callers cannot make it grow. A null value means no limit.
+        /// </summary>
+        private readonly ConcurrentDictionary<string, UserTokenBucket?> _accounts = new(StringComparer.Ordinal);
+
+        public UserTokenBucket? AccountOf(string user) =>
+            _accounts.GetOrAdd(user, static (name, plan) => plan.Open(name), this);
+
+        private UserTokenBucket? Open(string user) => own.GetValueOrDefault(user, usual) is { IsUnlimited: false } share
+            ? new UserTokenBucket(user, share, time) : null;
+    }
+}

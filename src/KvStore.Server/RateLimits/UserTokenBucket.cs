@@ -1,0 +1,65 @@
+using KvStore.Node;
+using KvStore.Node.Time;
+
+namespace KvStore.Server.RateLimits;
+
+/// <summary>
+/// The token bucket of one user. A call is admitted while any quota remains, and may exceed that quota. No call is
+/// therefore too large to be admitted, and responses can be charged once their size is known. Thread-safe.
+/// </summary>
+internal sealed class UserTokenBucket(string user, UserRateLimit share, ITimeSource time)
+{
+    private const long Second = 1_000_000_000, Millisecond = 1_000_000;
+    /// <summary>The burst size: unused quota accumulates for at most this time.</summary>
+    private const long SavedMax = Second;
+    /// <summary>The maximum period over which the retries of throttled calls are spread.</summary>
+    private const long RetrySpreadMax = Second;
+
+    private readonly Lock _lock = new();
+    /// <summary>Guarded by _lock. The times at which the quota will have covered all usage so far.</summary>
+    private long _operationsPaid = long.MinValue, _bytesPaid = long.MinValue;
+    /// <summary>
+    /// Guarded by _lock. The retry time for the next throttled call. It advances with each refusal, so that the retries
+    /// do not all arrive at once.
+    /// </summary>
+    private long _nextRetryTime = long.MinValue;
+
+    /// <summary>
+    /// Charges the call and returns null, or returns an error if it is throttled. A throttled call is not charged.
+    /// </summary>
+    public NodeError? TryTake(int operations, int bytes)
+    {
+        lock (_lock)
+        {
+            var (now, paid) = (time.Now.Nanoseconds, Math.Max(_operationsPaid, _bytesPaid));
+            if (paid <= now)
+            {
+                Take(operations, bytes, now);
+                return null;
+            }
+
+            var turn = Math.Clamp(_nextRetryTime, paid, paid + RetrySpreadMax);
+            _nextRetryTime = turn + Math.Max(Cost(operations, share.Operations), Cost(bytes, share.Bytes));
+            var limit = paid == _bytesPaid ? $"{share.Bytes} bytes" : $"{share.Operations} operations";
+            return new NodeError(NodeErrorCode.ResourceExhausted,
+                $"user {user} has exceeded the rate limit of {limit} per second on this node; retry later")
+            {
+                RetryAfter = TimeSpan.FromMilliseconds((turn - now + Millisecond - 1) / Millisecond),
+            };
+        }
+    }
+
+    /// <summary>Charges usage unconditionally, for responses and for calls that are never throttled.</summary>
+    public void Take(int operations, int bytes)
+    {
+        lock (_lock) Take(operations, bytes, time.Now.Nanoseconds);
+    }
+
+    private void Take(int operations, int bytes, long now)
+    {
+        _operationsPaid = Math.Max(_operationsPaid, now - SavedMax) + Cost(operations, share.Operations);
+        _bytesPaid = Math.Max(_bytesPaid, now - SavedMax) + Cost(bytes, share.Bytes);
+    }
+
+    private static long Cost(int amount, long perSecond) => perSecond == 0 ? 0 : amount * Second / perSecond;
+}

@@ -1,0 +1,25 @@
+using System.Collections.Concurrent;
+using Grpc.Core;
+using KvStore.Raft;
+using KvStore.Server.Requests;
+
+namespace KvStore.Server.Routes;
+
+/// <summary>
+/// Remembers for each group which node a request tries first, as an attempt number for <c>NodeToAsk</c>. An
+/// unresponsive node uses up a request's whole deadline, so later requests start with the next node. Thread-safe.
+/// </summary>
+internal sealed class PreferredNodes
+{
+    private readonly ConcurrentDictionary<GroupId, int> _first = [];
+
+    public int Of(GroupId group) => _first.GetValueOrDefault(group);
+
+    /// <summary>
+    /// Advances to the next node if the error has no error trailer, which means that no node responded.
+    /// </summary>
+    public void Failed(GroupId group, int guess, RpcException error)
+    {
+        if (error.Trailers.Get(Errors.Trailer) is null) _first[group] = (guess + 1) % ushort.MaxValue;
+    }
+}

@@ -1,0 +1,74 @@
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>
+/// Tracks the results of a transaction's conditions while its per-range shares are evaluated one after the other. The
+/// state has one byte per condition, in the order of <see cref="AccessedKeys.AllOf"/>, and is passed from each part to
+/// the next.
+/// </summary>
+internal static class ConditionResults
+{
+    /// <summary>The condition holds in all shares that have been evaluated so far.</summary>
+    private const byte Unrefuted = 0;
+
+    /// <summary>The condition does not hold, whatever the other shares contain.</summary>
+    private const byte Refuted = 1;
+
+    /// <summary>
+    /// The states of a condition that tests whether any key exists in an interval. A single share can satisfy it.
+    /// </summary>
+    private const byte NotFoundYet = 2, Found = 3;
+
+    public static byte[] Initial(Transaction transaction) => new byte[Count(transaction)];
+
+    /// <summary>Evaluates the conditions of one share and updates their states.</summary>
+    public static void Evaluate(Transaction share, CompareEvaluation compares, Span<byte> truths) =>
+        Visit(share, compares, ref truths);
+
+    /// <summary>
+    /// Returns the branches that will run, unless a remaining share changes the result of a condition.
+    /// </summary>
+    public static TransactionPath PathOf(Transaction transaction, ReadOnlySpan<byte> truths) =>
+        Choose(transaction, ref truths);
+
+    private static int Count(Transaction transaction) =>
+        transaction.Compares.Count + Nested(transaction.Success.Concat(transaction.Failure)).Sum(Count);
+
+    private static IEnumerable<Transaction> Nested(IEnumerable<TransactionOperation> operations) =>
+        operations.Select(operation => operation.Transaction).Where(nested => nested is not null);
+
+    /// <param name="share">The share, or a transaction nested in it.</param>
+    /// <param name="compares">The evaluator, or null in a branch that is known not to run.</param>
+    /// <param name="truths">The states of the conditions. The span is advanced past the conditions of this transaction
+    /// and of its nested transactions.</param>
+    private static void Visit(Transaction share, CompareEvaluation? compares, ref Span<byte> truths)
+    {
+        var own = truths[..share.Compares.Count];
+        truths = truths[own.Length..];
+        var isRefuted = own.Contains(Refuted);
+        for (var i = 0; i < own.Length && compares is not null && !isRefuted; i++)
+        {
+            var compare = share.Compares[i];
+            if (compare.TargetCase == Compare.TargetOneofCase.None || own[i] == Found) continue;
+            var holds = compares.AllHold([compare]);
+            own[i] = compare is { HasEnd: true, Exists: true }
+                ? holds ? Found : NotFoundYet
+                : holds ? Unrefuted : Refuted;
+            isRefuted = own[i] == Refuted;
+        }
+        foreach (var nested in Nested(share.Success)) Visit(nested, isRefuted ? null : compares, ref truths);
+        foreach (var nested in Nested(share.Failure)) Visit(nested, compares, ref truths);
+    }
+
+    private static TransactionPath Choose(Transaction transaction, ref ReadOnlySpan<byte> truths)
+    {
+        var succeeded = !truths[..transaction.Compares.Count].ContainsAny(Refuted, NotFoundYet);
+        truths = truths[transaction.Compares.Count..];
+        List<TransactionPath> success = [], failure = [];
+        foreach (var nested in Nested(transaction.Success)) success.Add(Choose(nested, ref truths));
+        foreach (var nested in Nested(transaction.Failure)) failure.Add(Choose(nested, ref truths));
+        return new TransactionPath(succeeded, succeeded ? success : failure);
+    }
+}

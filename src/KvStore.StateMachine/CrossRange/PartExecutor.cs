@@ -1,0 +1,152 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>
+/// Runs one group's part of a transaction, which consists of one share per range. It evaluates the conditions, makes
+/// dry runs and writes the records.
+/// </summary>
+internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWriter records, LeaseAttachments leases,
+    EntryContext entry)
+{
+    /// <summary>The piece of a transaction that lies in one range, together with that range.</summary>
+    public readonly record struct RangeOperations(HostedRange Range, Transaction Transaction);
+
+    public static IEnumerable<Transaction> Parse(PreparePart part) =>
+        part.Shares.Select(share => Transaction.Parser.ParseFrom(share.Transaction));
+
+    /// <summary>
+    /// Finds the range of each share. Returns null if the group does not own all of the part's ranges.
+    /// </summary>
+    public List<RangeOperations>? Locate(PreparePart part)
+    {
+        var shares = new List<RangeOperations>(part.Shares.Count);
+        foreach (var share in part.Shares)
+        {
+            if (ranges.Find(new RangeRoute(new RangeId(share.Route.RangeId), share.Route.Epoch)) is not { } range)
+                return null;
+            shares.Add(new RangeOperations(range, Transaction.Parser.ParseFrom(share.Transaction)));
+        }
+        return shares;
+    }
+
+    public List<RangeOperations> Locate(OpenPart part) =>
+        Locate(part.Command) ?? throw new InvariantViolationException("a range stays while it has a prepared part");
+
+    /// <summary>
+    /// Evaluates the conditions of the shares and updates their states. Stops when too many keys have been visited.
+    /// </summary>
+    /// <returns>How many keys were visited.</returns>
+    public ulong EvaluateConditions(List<RangeOperations> shares, Span<byte> truths)
+    {
+        var visited = 0;
+        foreach (var (range, share) in shares)
+        {
+            using var reads = new TransactionReads(range, new StagedWrites(),
+                TransactionLimits.KeysVisitedMax - visited);
+            try
+            {
+                ConditionResults.Evaluate(share, new CompareEvaluation(reads, entry.VersionOverflow), truths);
+            }
+            catch (TransactionRefusedException)
+            {
+                // The returned count exceeds the limit, so the transaction is refused when the results are merged.
+                return (ulong)(visited + reads.Visited);
+            }
+            visited += reads.Visited;
+        }
+        return (ulong)visited;
+    }
+
+    /// <summary>
+    /// Runs the shares without writing. If that succeeds, <see cref="Write"/> cannot fail on the same path while the
+    /// part is held, because the part's keys are locked, its leases are pinned and its space in the lease table is
+    /// reserved.
+    /// </summary>
+    /// <param name="shares">The part's shares.</param>
+    /// <param name="path">The branches to run.</param>
+    /// <param name="holder">The prepared part, or null if the shares are written by the same command.</param>
+    public DryRun Try(List<RangeOperations> shares, TransactionPath path, OpenPart? holder)
+    {
+        var result = new DryRun { Path = PathEncoding.Encode(path) };
+        var named = new List<ulong>();
+        var leaseBytes = 0L;
+        foreach (var (range, share) in shares)
+        {
+            var staged = new StagedWrites();
+            using var reads = new TransactionReads(range, staged);
+            var run = new TransactionRun(range, reads, staged, leases, entry, RunMode.DryRun, leaseBytes);
+            try
+            {
+                result.Responses.Add(run.Execute(share, path));
+                entry.Keyspaces.RequireRoom(range, staged);
+            }
+            catch (TransactionRefusedException e)
+            {
+                Refuse(result, e, run.Position);
+            }
+            leaseBytes = run.AttachedBytes;
+            result.KeysVisited += (ulong)reads.Visited;
+            result.Writes |= !staged.IsEmpty;
+            for (var i = 0; i < staged.InOrder.Count; i++)
+                if (staged.InOrder[i].Put is { Value.Lease: not LeaseAttachments.None and var lease }) named.Add(lease);
+            if (result.KeysVisited > TransactionLimits.KeysVisitedMax) break;
+        }
+        // The size is limited because the result is sent to the coordinator in one message.
+        if (result.Responses.Sum(response => (long)response.CalculateSize()) > TransactionLimits.ResponseBytesMax)
+            Refuse(result, TransactionExecutor.TooLarge(), uint.MaxValue);
+        if (result.Refusal is not null) result.Responses.Clear();
+        else if (holder is not null) parts.Reserve(holder, named, leaseBytes);
+        return result;
+    }
+
+    /// <summary>Writes each share at one new revision of its range, and makes the writes visible to readers.</summary>
+    /// <param name="shares">The part's shares.</param>
+    /// <param name="path">The branches to run.</param>
+    /// <param name="second">The timestamp of the writes, which may be older than those of other recent writes.</param>
+    public void Write(List<RangeOperations> shares, ByteString path, ulong second)
+    {
+        ranges.RaiseTimestamp(second);
+        foreach (var (range, share) in shares)
+        {
+            var staged = new StagedWrites();
+            using (var reads = new TransactionReads(range, staged))
+            {
+                new TransactionRun(range, reads, staged, leases, entry, RunMode.Finish)
+                    .Execute(share, PathEncoding.Decode(share, path));
+            }
+            if (!staged.IsEmpty) ranges.Hold(range, range.Held.WithTransactionTimestamp(second, range.Revision));
+            staged.WriteTo(range, records);
+            range.Publish();
+        }
+    }
+
+    /// <summary>Fills in the revisions of keys that were just written to these shares and are read back.</summary>
+    /// <returns>Whether there was such a key.</returns>
+    public static bool FillRevisions(TransactionResponse response, List<RangeOperations> shares)
+    {
+        var hasChanged = false;
+        foreach (var written in ResultMerger.WrittenKeys(response))
+        {
+            if (shares.Find(share => share.Range.Descriptor.Contains(written.Key.Span)).Range is not { } range)
+                continue;
+            written.ModRevision = range.Revision.Value;
+            if (written.CreateRevision == 0) written.CreateRevision = range.Revision.Value;
+            hasChanged = true;
+        }
+        return hasChanged;
+    }
+
+    /// <summary>Records an error, unless an earlier operation has already failed.</summary>
+    private static void Refuse(DryRun run, TransactionRefusedException reason, uint position)
+    {
+        if (run.Refusal is null || position < run.Refusal.Position)
+            run.Refusal = new() { Status = (uint)reason.Status, Message = reason.Message, Position = position };
+    }
+}

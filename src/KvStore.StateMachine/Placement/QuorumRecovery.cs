@@ -1,0 +1,9 @@
+using KvStore.Raft;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>
+/// A recovery from quorum loss. The cluster continued without the lost nodes, and acknowledged writes may have been
+/// lost with them.
+/// </summary>
+public sealed record QuorumRecovery(IReadOnlyList<NodeId> LostNodes, long UnixTimeMilliseconds);

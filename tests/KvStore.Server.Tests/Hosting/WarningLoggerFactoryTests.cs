@@ -1,0 +1,123 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Grpc.Core;
+using Grpc.Net.Client;
+using KvStore.Protocol.V1;
+using KvStore.Server.Grpc;
+using KvStore.Server.Hosting;
+using KvStore.Server.Tests.EndToEnd;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Server.Tests.Hosting;
+
+public sealed class WarningLoggerFactoryTests
+{
+    public static TheoryData<Exception?, LogLevel> Failures => new()
+    {
+        { new IOException("The client reset the request stream."), LogLevel.Debug },
+        { new ConnectionResetException("The connection was reset."), LogLevel.Debug },
+        { new OperationCanceledException(), LogLevel.Debug },
+        { new IOException("read: input/output error"), LogLevel.Error },
+        { new ObjectDisposedException("FileStream"), LogLevel.Error },
+        { null, LogLevel.Error },
+    };
+
+    [Theory]
+    [MemberData(nameof(Failures))]
+    public void What_comes_of_a_caller_that_gave_up_is_told_at_debug(Exception? failure, LogLevel told)
+    {
+        using var log = new Log();
+        using var loggers = new WarningLoggerFactory(log);
+        var logger = loggers.CreateLogger("Grpc.AspNetCore.Server.ServerCallHandler");
+        logger.Log(LogLevel.Error, failure, "Error when executing service method 'Acquire'.");
+        Assert.Equal([told], log.Levels);
+    }
+
+    /// <summary>The exceptions come from the real gRPC server, because they have no types of their own.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_write_to_a_stream_that_was_cancelled_is_not_a_failure(bool byDeadline)
+    {
+        using var log = new Log();
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.Services.AddNodeWebHost(log);
+        builder.Services.AddGrpc();
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(
+            kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen => listen.Protocols = HttpProtocols.Http2));
+        await using var web = builder.Build();
+        var service = new LateWriter();
+        web.MapGrpcService(new OpenStreams().Count(Watch.BindService(service)));
+        // A client would cancel the call at its deadline, so only the server is given one.
+        web.Use((http, next) =>
+        {
+            if (byDeadline) http.Request.Headers["grpc-timeout"] = "50m";
+            return next(http);
+        });
+        await web.StartAsync();
+        using (var channel = GrpcChannel.ForAddress(web.Urls.Single()))
+        {
+            using var call = new Watch.WatchClient(channel).Watch();
+            await service.Started.Task.WaitAsync(Patiently.Limit);
+            if (!byDeadline) call.Dispose();
+            await Assert.ThrowsAsync<InvalidOperationException>(() => service.Writing!.WaitAsync(Patiently.Limit));
+        }
+        await web.StopAsync();
+        Assert.DoesNotContain(LogLevel.Error, log.Levels);
+
+        var responses = await service.Started.Task;
+        var disposed = await Assert.ThrowsAsync<ObjectDisposedException>(
+            () => responses.WriteAsync(new(), new CancellationToken(canceled: true)));
+        What_comes_of_a_caller_that_gave_up_is_told_at_debug(disposed, LogLevel.Debug);
+        What_comes_of_a_caller_that_gave_up_is_told_at_debug(new AggregateException(disposed), LogLevel.Debug);
+    }
+
+    private sealed class LateWriter : Watch.WatchBase
+    {
+        public TaskCompletionSource<IServerStreamWriter<WatchResponse>> Started { get; } =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task? Writing { get; private set; }
+
+        public override Task Watch(IAsyncStreamReader<WatchRequest> requestStream,
+            IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context)
+        {
+            Writing = WriteAsync();
+            Started.SetResult(responseStream);
+            return Writing;
+
+            async Task WriteAsync()
+            {
+                await Patiently.FiredAsync(context.CancellationToken);
+                await responseStream.WriteAsync(new());
+            }
+        }
+    }
+
+    private sealed class Log : ILoggerFactory, ILogger
+    {
+        public ConcurrentQueue<LogLevel> Levels { get; } = [];
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        void ILogger.Log<TState>(
+            LogLevel level, EventId id, TState state, Exception? failure, Func<TState, Exception?, string> formatter) =>
+            Levels.Enqueue(level);
+
+        public void Dispose()
+        {
+        }
+    }
+}
