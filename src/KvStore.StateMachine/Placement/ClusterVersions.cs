@@ -88,7 +88,7 @@ public static class ClusterVersions
     public const uint Loads = 4;
 
     /// <summary>The newest cluster version that this release supports.</summary>
-    public const uint Newest = 4;
+    public const uint Newest = 5;
 
     /// <summary>The error for a change of the map that is rejected before it is proposed.</summary>
     internal static string UpgradeRequired(uint version) =>
