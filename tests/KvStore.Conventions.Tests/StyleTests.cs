@@ -29,7 +29,7 @@ public sealed class StyleTests
     [Fact]
     public void Only_one_folder_names_FASTER() =>
         None(Matches(Product, @"FASTER\.core").Where(
-            m => !m.StartsWith("src/KvStore.Storage/Engine/Faster", StringComparison.Ordinal)));
+            m => !m.StartsWith("src/KvStore.Storage/Engine/Faster/", StringComparison.Ordinal)));
 
     [Fact]
     public void Assertions_stay_on_in_release() => None(Matches(Product, @"\bDebug\.Assert"));

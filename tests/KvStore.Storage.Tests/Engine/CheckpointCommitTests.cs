@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Faster;
 
 namespace KvStore.Storage.Tests.Engine;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Faster;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Tests.FileSystem;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,4 +1,5 @@
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Faster;
 using KvStore.Storage.Tests.FileSystem;
 
 namespace KvStore.Storage.Tests.Engine;

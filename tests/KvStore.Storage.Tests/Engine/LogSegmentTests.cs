@@ -1,5 +1,5 @@
 using KvStore.Simulation.MemoryStorage;
-using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Faster;
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Faster;
 using KvStore.Storage.Engine.Index;
 using KvStore.Storage.Engine.Index.Paging;
 using KvStore.Storage.FileSystem;

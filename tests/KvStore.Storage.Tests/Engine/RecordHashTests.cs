@@ -1,4 +1,5 @@
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Faster;
 
 namespace KvStore.Storage.Tests.Engine;
 

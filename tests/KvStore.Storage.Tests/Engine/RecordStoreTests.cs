@@ -1,5 +1,6 @@
 using System.Text;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Faster;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.Engine;

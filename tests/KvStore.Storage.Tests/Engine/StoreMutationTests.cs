@@ -1,4 +1,5 @@
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Faster;
 using KvStore.Storage.Scrubbing;
 using KvStore.Tests;
 using static KvStore.Storage.Tests.Engine.GroupStoreTests;

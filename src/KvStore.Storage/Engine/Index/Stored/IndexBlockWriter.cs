@@ -22,7 +22,7 @@ internal sealed class IndexBlockWriter : IDisposable
     public ReadOnlySpan<byte> Block => _bytes.AsSpan(0, _length);
 
     /// <param name="offset">The record's position in its page. It grows from call to call.</param>
-    /// <param name="isAbandoned">See <see cref="RecordHeaderState.Abandoned"/>.</param>
+    /// <param name="isAbandoned">See <see cref="Faster.RecordHeaderState.Abandoned"/>.</param>
     public void Add(int offset, in RecordId id, in RecordHead head, bool isAbandoned)
     {
         var key = head.Key;

@@ -4,7 +4,7 @@ using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 using KvStore.Storage.Wal;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// Reads the files of a FASTER log directly, because FASTER serves pages from memory and skips data that it cannot

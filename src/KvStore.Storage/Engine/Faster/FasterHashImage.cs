@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using FASTER.core;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// A hash table in the format of FASTER's index checkpoints, built in memory and served as a read-only device. FASTER

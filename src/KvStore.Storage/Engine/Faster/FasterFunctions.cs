@@ -1,7 +1,7 @@
 using FASTER.core;
 using KvStore.Raft;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// The callbacks with which FASTER copies values. A value is written once, as a whole, and is never updated in place.

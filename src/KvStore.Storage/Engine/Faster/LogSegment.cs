@@ -2,7 +2,7 @@ using System.Collections;
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// One file of a record log. Writes bypass the page cache, because new records are still in memory and most are never

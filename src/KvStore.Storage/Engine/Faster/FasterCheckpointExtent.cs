@@ -1,4 +1,4 @@
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>The part of the log that a checkpoint covers.</summary>
 /// <param name="Begin">The address of the oldest record.</param>

@@ -3,7 +3,7 @@ using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 using Microsoft.Extensions.Logging;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>Keeps the <see cref="StoredIndex"/> of a FASTER log (docs/internals/decisions/stored-index.md).</summary>
 internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory, FasterOptions options,

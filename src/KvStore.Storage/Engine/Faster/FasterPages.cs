@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using FASTER.core;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// Gives access to private fields of FASTER 2.6.5: the pages of a log's circular buffer, and the pool of pages that the

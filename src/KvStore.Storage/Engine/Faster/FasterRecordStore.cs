@@ -7,9 +7,9 @@ using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 using Microsoft.Extensions.Logging;
 using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTER.core.SpanByte, int, byte[]?, int,
-    KvStore.Storage.Engine.FasterFunctions>;
+    KvStore.Storage.Engine.Faster.FasterFunctions>;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// Records in FASTER's hybrid log, each written once, under the rules of docs/internals/decisions/record-store.md.

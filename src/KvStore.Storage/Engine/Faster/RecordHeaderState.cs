@@ -1,4 +1,4 @@
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>The state of a record according to FASTER's record header. No checksum covers it.</summary>
 internal enum RecordHeaderState

@@ -2,7 +2,7 @@ using FASTER.core;
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// Stores FASTER's log in the node's file system, with segment n in the file <c>path.n</c>. A write completes only when

@@ -3,7 +3,7 @@ using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>Opens record stores that use FASTER and the real file system.</summary>
 public sealed class FasterRecordStoreFactory : IRecordStoreFactory

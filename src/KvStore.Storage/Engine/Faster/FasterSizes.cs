@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>Calculates the sizes of a store's hash table and buffers.</summary>
 internal static class FasterSizes

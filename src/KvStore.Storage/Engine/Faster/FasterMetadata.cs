@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// Reads and patches the metadata of a FASTER checkpoint (format version 5). It consists of lines of text. The second

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using KvStore.Storage.FileSystem;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// Identifies the last complete checkpoint of a FASTER store. It holds the checkpoint's token, which also names the

@@ -3,7 +3,7 @@ using FASTER.core;
 using KvStore.Raft;
 using KvStore.Storage.Engine.Pages;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// Runs a store's checkpoints one at a time, each on its own thread, from fixing the checkpoint's position in the log

@@ -2,7 +2,7 @@ using FASTER.core;
 using KvStore.Storage.Engine.Index.Stored;
 using KvStore.Storage.Scrubbing;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// Verifies the flushed part of a FASTER log, one page per step. A position is the address of a page, and every page

@@ -4,7 +4,7 @@ using FASTER.core;
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// Prepares the memory that one store's log grows into. On its own, FASTER clears either all pages when the store

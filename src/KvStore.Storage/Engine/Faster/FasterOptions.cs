@@ -1,4 +1,4 @@
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>The settings of one group's FASTER store. FASTER's own defaults would use gigabytes of memory.</summary>
 public sealed record FasterOptions

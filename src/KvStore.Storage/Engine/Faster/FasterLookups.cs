@@ -1,9 +1,9 @@
 using FASTER.core;
 using KvStore.Storage.FileSystem;
 using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTER.core.SpanByte, int, byte[]?, int,
-    KvStore.Storage.Engine.FasterFunctions>;
+    KvStore.Storage.Engine.Faster.FasterFunctions>;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>Record lookups in a FASTER session. The calling thread must have exclusive use of the session.</summary>
 internal static class FasterLookups

@@ -3,7 +3,7 @@ using KvStore.Raft;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
 /// The files of a store's checkpoints. FASTER reports a checkpoint on any thread that reads or appends, so that call
