@@ -1,14 +1,19 @@
+using KvStore.Node.Backups;
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.HandOffs;
+using KvStore.Node.Keyspaces;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Measures;
 using KvStore.Node.Membership;
 using KvStore.Node.Memory;
 using KvStore.Node.Reads;
-using KvStore.Node.Reads.Snapshots;
 using KvStore.Node.Replicas;
+using KvStore.Node.Reports;
+using KvStore.Node.Runtime;
+using KvStore.Node.Scrubbing;
+using KvStore.Node.SnapshotReads;
 using KvStore.Node.Startup;
 using KvStore.Node.Transactions;
 using KvStore.Node.Users;
@@ -38,20 +43,24 @@ public sealed class KvNode : IDisposable
     private int _closed;
 
     private KvNode(NodeOptions options, NodeServices services, DataDirectory directory, Wal wal, NodeFailure failure,
-        NodeRuntime runtime, PeerIdentities peers)
+        NodeRuntime runtime)
     {
-        (_options, _services, _directory, _wal, _failure, Peers) = (options, services, directory, wal, failure, peers);
+        (_options, _services, _directory, _wal, _failure) = (options, services, directory, wal, failure);
         (_runtime, _replicas) = (runtime, runtime.Registry);
-        Reads = new ReadPath(_replicas, runtime.LeaseTrust, runtime.Transactions.Reads, runtime.HandOffWaits, failure,
-            options.LeaderTimeout, services.Time);
         Scans = new ScanPath(_replicas, Reads, runtime.Transactions, options.LeaderTimeout, services.Time);
         Leases = new LeaseReads(Reads, services.Time);
         Watches = new WatchPath(_replicas, runtime.Watches, Reads, () => runtime.IsStopping);
         Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, Reads);
-        runtime.Calls.Checks = new RangeChecks(this, Reads);
-        runtime.LeaseAdmissions.Groups = Groups = new KnownGroups(_replicas, Reads);
         Users = new KnownUsers(_replicas, Reads, services.Time);
-        Scrubber = Scrubbing.Scrubber.Of(options, services, wal.Integrity, runtime, failure);
+        Backups = new NodeBackups(_replicas, Reads, Writes, HandOffs);
+        Snapshots = new NodeSnapshots(_replicas, Calls, KeyLocks, runtime.HandOffWaits, Writes);
+        SpaceAlarms = new SpaceAlarms(_replicas);
+        if (options.Scrub is { } scrub)
+        {
+            var items = new ScrubItems(services.FileSystem, options.DataDirectory, wal.Integrity, runtime.WalWriter,
+                () => _replicas.View, Calls, services.Time);
+            Scrubber = new Scrubber(scrub, options.DataDirectory, services, items, Admission, failure);
+        }
         failure.Reported += _ => runtime.WakeAll();
     }
 
@@ -105,13 +114,12 @@ public sealed class KvNode : IDisposable
             wal = Wal.Open(services.FileSystem, walOptions, directory.Identity.WalId, logger);
             var recovered = Recovery.Recover(directory, wal, services, options, logger);
             options = BootstrapSettingsCheck.Check(options, directory, recovered, services.FileSystem, logger);
-            var peers = new PeerIdentities(services.FileSystem, options.DataDirectory, directory.Identity, logger);
             var failure = new NodeFailure(logger);
-            var runtime = new NodeRuntime(options, services, directory, peers, wal, failure, random, logger);
+            var runtime = new NodeRuntime(options, services, directory, wal, failure, random, logger);
             foreach (var replica in recovered) runtime.Factory.AddRecovered(replica);
             NodeLog.Opened(logger, options.Id, options.DataDirectory,
                 Convert.ToHexStringLower(directory.Identity.ClusterId.Span), recovered.Count);
-            return new KvNode(options, services, directory, wal, failure, runtime, peers);
+            return new KvNode(options, services, directory, wal, failure, runtime);
         }
         catch (IOException corruption)
         {
@@ -140,7 +148,7 @@ public sealed class KvNode : IDisposable
     /// <summary>
     /// The known identities of other nodes, against which the transport checks their Hello handshakes.
     /// </summary>
-    public PeerIdentities Peers { get; }
+    public PeerIdentities Peers => _runtime.Peers;
 
     /// <summary>The newest cluster map that this node knows, or null until the first start has finished.</summary>
     public ClusterMap? Map => _replicas.View.Map;
@@ -181,13 +189,21 @@ public sealed class KvNode : IDisposable
 
     internal WritePath Writes => _runtime.Writes;
 
-    internal ReadPath Reads { get; }
+    internal ReadPath Reads => _runtime.Reads;
 
     internal ScanPath Scans { get; }
 
     internal WatchPath Watches { get; }
 
     internal LeaseReads Leases { get; }
+
+    internal NodeBackups Backups { get; }
+
+    internal NodeSnapshots Snapshots { get; }
+
+    internal NodeKeyspaces Keyspaces => _runtime.Keyspaces;
+
+    internal SpaceAlarms SpaceAlarms { get; }
 
     internal Transport.RoundTrips RoundTrips => _runtime.RoundTrips;
 
@@ -215,7 +231,7 @@ public sealed class KvNode : IDisposable
 
     internal KnownUsers Users { get; }
 
-    internal KnownGroups Groups { get; }
+    internal KnownGroups Groups => _runtime.Groups;
 
     internal NodeBudgets Budgets => _runtime.Budgets;
 
@@ -236,7 +252,7 @@ public sealed class KvNode : IDisposable
 
     internal (ulong Recovered, ulong Synced) WalBatches => (_wal.RecoveredBatch, _wal.SyncedBatch);
 
-    internal Scrubbing.Scrubber? Scrubber { get; }
+    internal Scrubber? Scrubber { get; }
 
     /// <summary>
     /// The fatal error that has stopped the node, such as a failed disk or a broken invariant, or null. It is set once,
@@ -300,7 +316,7 @@ public sealed class KvNode : IDisposable
     /// Makes this node take over a group that has permanently lost its quorum. Returns why it was refused, or null.
     /// </summary>
     public Task<string?> TakeOverAsync(GroupId group, QuorumRecovery recovery) =>
-        TakeOver.RequestAsync(this, _replicas, Reads, group, recovery, _services.Time.Now);
+        new TakeOverPath(Id, _replicas, Reads, Writes).RequestAsync(group, recovery, _services.Time.Now);
 
     /// <summary>
     /// Returns the revision below which the range's history is compacted, or null if this node does not have the range.

@@ -27,7 +27,7 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     /// <summary>For <see cref="NodeErrorCode.NotColocated"/>, the keys that are not colocated.</summary>
     public NonColocatedKeys? Keys { get; init; }
     /// <summary>For a read that timed out waiting for key locks, the keys that are still locked.</summary>
-    public IReadOnlyList<Transactions.KeySpan>? LockedKeys { get; init; }
+    public IReadOnlyList<KeySpan>? LockedKeys { get; init; }
 
     /// <summary>The node that leads the group, or none if it is unknown.</summary>
     public NodeId LeaderNode { get; init; }

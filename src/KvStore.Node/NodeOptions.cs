@@ -1,4 +1,3 @@
-using KvStore.Node.Memory;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 
@@ -26,14 +25,14 @@ public sealed record NodeOptions
     /// <summary>The id of the cluster from which this copied directory is to be separated, or empty.</summary>
     public string SeparateFromCluster { get; init; } = "";
     /// <summary>In a separated copy, the addresses that replace those of the original cluster.</summary>
-    internal IReadOnlyList<Startup.Relocation> Relocations { get; init; } = [];
+    internal IReadOnlyList<Relocation> Relocations { get; init; } = [];
     public int DataGroups { get; init; } = 4;
     public int ReplicasPerGroup { get; init; } = 3;
     /// <summary>Whether a cluster that this node bootstraps starts with automatic balancing on.</summary>
     public bool BalanceNewCluster { get; init; }
     /// <summary>Whether the meta group's leader looks for large prefixes even while balancing is off.</summary>
     internal bool SurveysWhileOff { get; init; }
-    internal Balancing.BalancingPolicy BalancingPolicy { get; init; } = new();
+    internal BalancingPolicy BalancingPolicy { get; init; } = new();
     /// <summary>
     /// This node's configured addresses and location, or null if the configuration does not specify them.
     /// </summary>
@@ -55,7 +54,7 @@ public sealed record NodeOptions
     /// </summary>
     public long CopyBytesPerSecondMax { get; init; }
     /// <summary>The scrubber's settings, or null if the node has no scrubber, as in simulations.</summary>
-    public Scrubbing.ScrubOptions? Scrub { get; init; }
+    public ScrubOptions? Scrub { get; init; }
     /// <summary>The node's memory limit, and the budgets that have no option of their own.</summary>
     internal MemoryPlan Memory { get; init; } = MemoryPlan.Unlimited;
     public int ReplicaLoops { get; init; } = 1;

@@ -6,13 +6,17 @@ using KvStore.Node.Checkpoints;
 using KvStore.Node.Consensus;
 using KvStore.Node.Disk;
 using KvStore.Node.HandOffs;
+using KvStore.Node.Keyspaces;
+using KvStore.Node.Leadership;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
-using KvStore.Node.Measures;
 using KvStore.Node.Membership;
 using KvStore.Node.Memory;
 using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
+using KvStore.Node.Reports;
+using KvStore.Node.Routing;
+using KvStore.Node.Runtime;
 using KvStore.Node.Snapshots;
 using KvStore.Node.Startup;
 using KvStore.Node.Transactions;
@@ -38,16 +42,19 @@ internal sealed class NodeRuntime
     private readonly AddressPublisher _addressPublisher;
     private readonly FrameRouter _frames;
     private readonly HandOffScheduler _handOffLeaders;
+    private readonly QueryServer _queries;
     private int _stopping;
 
     /// <remarks>
     /// The order of construction fixes the order of timers and of random draws, on which simulation seeds depend.
     /// </remarks>
-    public NodeRuntime(NodeOptions options, NodeServices services, DataDirectory directory, PeerIdentities peers,
-        Wal wal, NodeFailure failure, SeededRandom random, ILogger logger)
+    public NodeRuntime(NodeOptions options, NodeServices services, DataDirectory directory, Wal wal,
+        NodeFailure failure, SeededRandom random, ILogger logger)
     {
         (_options, _services) = (options, services);
         var (time, transport) = (services.Time, services.Transport);
+        Peers = new PeerIdentities(
+            services.FileSystem, options.DataDirectory, directory.Identity, () => View.Map, logger);
         Budgets = new NodeBudgets(options);
         Memory = new MemoryPressure(options.Id);
         _background = new BackgroundWorker(time, failure);
@@ -60,10 +67,9 @@ internal sealed class NodeRuntime
         var checkpoints = new ReplicaCheckpoints(Registry, maintenance, _background, directory, logger);
         WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest);
 
-        Membership = new NodeMembership(options, directory, peers, Registry, transport, _background, failure,
+        Membership = new NodeMembership(options, directory, Peers, Registry, transport, _background, failure,
             createMeta: meta => Factory!.CreateMissing([meta]));
-        peers.Map = () => View.Map;
-        peers.GivenUp = Membership.ReplicasAbandoned;
+        Peers.GivenUp += Membership.ReplicasAbandoned;
 
         var pace = new CopyRateLimiter(options.CopyBytesPerSecondMax, Admission);
         var sender = new SnapshotSender(_background, transport, time, pace, RoundTrips, random, logger)
@@ -87,8 +93,12 @@ internal sealed class NodeRuntime
         MemoryMonitor = services.MemoryGauge is { } gauge
             ? new MemoryMonitor(gauge, options.Memory, Memory, uses.Estimate, uses.SpareBytes, time, failure, logger)
             : null;
-        LeaseAdmissions = new LeaseAdmissions(Calls, () => View.Map);
         HandOffWaits = new HandOffWaits(services.Workers, time, options.QueueBytesMax, failure);
+        var counts = new TransactionCounts();
+        var lockedReads = new LockedReads(Calls, time, counts);
+        Reads = new ReadPath(Registry, LeaseTrust, lockedReads, HandOffWaits, failure, options.LeaderTimeout, time);
+        Groups = new KnownGroups(Registry, Reads);
+        var leases = new LeaseAdmissions(Calls, () => View.Map, Groups);
         var handOffs = new HandOffServices(options, () => View, new HandOffWorker(services.Workers, time, failure),
             Calls, pace, HandOffWaits, new HandOffCounts(), logger);
         _handOffLeaders = new HandOffScheduler(handOffs, failure);
@@ -97,17 +107,23 @@ internal sealed class NodeRuntime
         Balancer = new Balancer(handOffs, RangeReports, services.WallClock);
         var moving =
             new MovingWrites(() => View, HandOffWaits, options.LeaderTimeout, time, batch => Writes!.Propose(batch));
-        Transactions = new NodeTransactions(options, services, () => View, Calls, LeaseAdmissions,
-            batch => Writes!.Propose(batch), moving, HandOffWaits, logger);
-        Calls.Interceptor = Transactions;
-        Writes = new WritePath(options, Budgets, Registry, WalWriter, Calls, LeaseAdmissions, Transactions, moving,
+        Transactions = new NodeTransactions(options, services, () => View, Calls, leases,
+            batch => Writes!.Propose(batch), moving, HandOffWaits, lockedReads, counts, logger);
+        Writes = new WritePath(options, Budgets, Registry, WalWriter, Calls, leases, Transactions, moving,
             failure, time, () => IsStopping);
+        Keyspaces = new NodeKeyspaces(Registry, Calls, HandOffWaits, time);
+        _queries = new QueryServer(Reads, RangeReports, Keyspaces, options.LeaderTimeout);
         var corrupt = new CorruptReplicas(directory, () => View, Calls, removal, logger);
         _background.AddTimer(corrupt.Look);
 
         Outdated = new OutdatedReplicas(services.FileSystem, directory.Path, () => View, logger);
         var led = new LedGroupCounter(() => View);
         var leaders = new LeaderLog(options, logger, services.Events);
+        var leaderServices = new LeaderServices(Calls, Balancer)
+        {
+            SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look,
+            FoundersVersion = () => Membership.InitialMembersVersion,
+        };
         var longApply = new SlowApplyPool(services.Workers, failure);
         Workers = new ReplicaWorkers(
             [.. Enumerable.Range(0, options.ReplicaLoops).Select(NewLoop)],
@@ -117,7 +133,7 @@ internal sealed class NodeRuntime
         var meter = new RoundTripMeter(options, RoundTrips, () => View.Map, transport, time, logger);
         _background.AddTimer(meter.Tick);
         _frames = new FrameRouter(
-            peers, Membership, Registry, Workers, corrupt, Calls, sender, receiver, _background, meter, time);
+            Peers, Membership, Registry, Workers, corrupt, Calls, sender, receiver, _background, meter, time);
 
         SnapshotInstall BeginInstall(ReplicaApplier applier) => GroupStore.BeginInstall(services.FileSystem,
             directory.Group(applier.Replica.Group), services.RecordStoresOf(applier.Replica.Group), logger);
@@ -126,11 +142,11 @@ internal sealed class NodeRuntime
             new ReplicaLoop(number, time, transport, WalWriter, options.HeartbeatInterval, failure),
             new DriverServices(options, WalWriter, Registry.Addresses, sender, new EntryPayloadWriter(), random, logger)
             {
-                IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer, Calls = Calls,
+                IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer,
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
-                WallClock = services.WallClock, FoundersVersion = () => Membership.InitialMembersVersion,
-                SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look,
-                Balancer = Balancer, Budgets = Budgets, RoundTrips = RoundTrips, Memory = Memory,
+                WallClock = services.WallClock, Budgets = Budgets, RoundTrips = RoundTrips, Memory = Memory,
+                CreateLeaderTasks = (replica, raft, clock, proposals, followers, driver) =>
+                    new LeaderTasks(replica, raft, clock, proposals, followers, driver, leaderServices),
             });
 
         (ApplyWorker, ApplierServices) NewApplyWorker(int number) => (
@@ -159,7 +175,10 @@ internal sealed class NodeRuntime
     public GroupCalls Calls { get; }
     public WatchHub Watches { get; }
     public LockWaits LockWaits { get; } = new();
-    public LeaseAdmissions LeaseAdmissions { get; }
+    public PeerIdentities Peers { get; }
+    public ReadPath Reads { get; }
+    public KnownGroups Groups { get; }
+    public NodeKeyspaces Keyspaces { get; }
 
     public NodeTransactions Transactions { get; }
 
@@ -184,7 +203,7 @@ internal sealed class NodeRuntime
         _services.Transport.Receive(_frames);
         WalWriter.StartOn(_services.Workers);
         _background.StartOn(_services.Workers);
-        Calls.StartOn(_services.Workers);
+        Calls.Start(_services.Workers, Transactions, _queries);
         foreach (var worker in Workers.ApplyWorkers) worker.StartOn(_services.Workers);
         foreach (var loop in Workers.Loops) loop.StartOn(_services.Workers);
         Watches.StartOn(_services.Workers);

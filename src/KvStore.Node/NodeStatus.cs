@@ -1,6 +1,5 @@
 using KvStore.Node.Backups;
 using KvStore.Node.Measures;
-using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
 using KvStore.Node.Transactions;
 using KvStore.Raft;
@@ -20,16 +19,13 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     LogIndex Commit, LogIndex Applied, LogIndex Last, LogIndex First,
     long Keys, ulong StateHash, int Sessions, string? StoppedReason)
 {
-    /// <summary>The <see cref="StoppedReason"/> of a replica that has left its group and awaits its deletion.</summary>
-    internal const string RemovedReason = "it was removed from the group";
-
     public string? Alarm { get; init; }
 
     /// <inheritdoc cref="GroupReplica.Corruption"/>
     internal string? Corruption { get; init; }
 
     /// <summary>Whether a fault has stopped the replica. A move or a rebuild is not a fault.</summary>
-    internal bool HasFailed => StoppedReason is not (null or RemovedReason);
+    internal bool HasFailed => StoppedReason is not (null or GroupReplica.RemovedReason);
 
     /// <summary>The term of the entry at <see cref="Last"/>.</summary>
     public Term LastTerm { get; init; }

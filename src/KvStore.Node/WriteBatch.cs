@@ -1,5 +1,5 @@
 using KvStore.Node.Measures;
-using KvStore.Node.Memory;
+using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 

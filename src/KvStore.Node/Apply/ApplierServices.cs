@@ -37,14 +37,14 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
     public Action<GroupReplica, WriteBatch, CommandResult[]> Park { get; init; } =
         static (_, batch, results) => batch.Applied(results);
 
-    /// <inheritdoc cref="HandOffs.MovingWrites.TryRepeat"/>
+    /// <inheritdoc cref="Routing.MovingWrites.TryRepeat"/>
     public Func<WriteBatch, bool> TryRepeat { get; init; } = static _ => false;
 
     /// <summary>Called on the apply worker when a hand-off step has changed the ranges that the group serves.</summary>
     public Action HandOffChanged { get; init; } = static () => { };
 
     /// <summary>The callers on this node that are waiting for locks.</summary>
-    public required Locks.LockWaits LockWaits { get; init; }
+    public required ILockListener LockWaits { get; init; }
 
     /// <summary>Called on any thread when a checkpoint is durable and verified, or has failed.</summary>
     public required Action<ReplicaApplier, GroupStore, LogIndex, Exception?> Checkpointed { get; init; }

@@ -1,6 +1,6 @@
 using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
-using KvStore.Node.Reads;
+using KvStore.Node.Replicas;
 using KvStore.Raft;
 
 namespace KvStore.Node.Apply;

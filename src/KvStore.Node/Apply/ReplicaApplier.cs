@@ -1,11 +1,8 @@
 using System.Runtime.InteropServices;
-using Google.Protobuf;
 using KvStore.Node.Checkpoints;
 using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
-using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
-using KvStore.Node.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -16,13 +13,12 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// Owns the applied state of one replica on its apply worker: the state machine, the store, the readers that wait for
-/// an index, and the decision when to checkpoint.
+/// Owns the applied state of one replica on its apply worker: the state machine, the store, and the readers that wait
+/// for an index.
 /// </summary>
 internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, GroupStateMachine machine,
     ApplierServices services)
 {
-    private const int CutStepGrowth = 8;
     /// <summary>
     /// The minimum number of voters with which a group still has a quorum to replace a stopped replica.
     /// </summary>
@@ -44,24 +40,10 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private ulong _usersVersion;
     private ulong _lastHandOff;
     private IReadOnlyList<PendingRemoval> _removals = [];
-    private CheckpointTrigger _trigger = new(store.WrittenRecords, store.RecoveredState?.Length ?? 0);
-    private bool _checkpointWanted;
-    /// <summary>
-    /// True if the requested checkpoint serves only to speed up a restart. It then does not truncate the log, which
-    /// followers may need.
-    /// </summary>
-    private bool _keepsLog;
-    private volatile bool _mustTruncateLog;
-    /// <summary>The number of steps spent on emptying the tombstone backlog for the requested checkpoint.</summary>
-    private long _cutSteps;
     private bool _isBacklogStepPosted;
-    private bool _detached;
-    /// <summary>
-    /// True while a <see cref="SlowApplyWorker"/> is applying entries. That worker then owns the state and the store,
-    /// and the apply worker only queues incoming jobs.
-    /// </summary>
-    private bool _isOnSlowWorker;
-    private string? _stopsWith;
+    private ApplierPhase _phase;
+    /// <summary>The reason for a stop that waits until the slow worker has returned the replica.</summary>
+    private string? _deferredStop;
     private bool _configurationApplied;
     /// <summary>
     /// The index of the last installed snapshot. Until a later entry is applied, the WAL may still contain the log that
@@ -74,6 +56,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     /// <summary>Set by the worker for replicas that need <see cref="EndTurn"/> in the current iteration.</summary>
     public bool Touched { get; set; }
 
+    public CheckpointScheduler Checkpoint { get; } = new(store, services);
     public GroupStore Store => _store;
     public GroupStateMachine Machine => _machine;
     public string? Alarm => _hashes.Alarm;
@@ -85,14 +68,15 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             Refuse(job, Replica.StoppedError() with { OutcomeUnknown = true });
             return;
         }
-        if ((_detached && job.Kind != ApplyJobKind.Attach) || (_isOnSlowWorker && job.Kind != ApplyJobKind.Return))
+        if ((_phase == ApplierPhase.Detached && job.Kind != ApplyJobKind.Attach)
+            || (_phase == ApplierPhase.OnSlowWorker && job.Kind != ApplyJobKind.Return))
         {
             _held.Enqueue(job);
             return;
         }
         if (job.IsLong)
         {
-            _isOnSlowWorker = true;
+            _phase = ApplierPhase.OnSlowWorker;
             services.LongApply.Post(this, job.Entries);
             return;
         }
@@ -117,7 +101,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             case ApplyJobKind.ReadTogether:
                 foreach (var reader in job.Readers) Add(reader);
                 break;
-            case ApplyJobKind.Cut: Cut(); break;
+            case ApplyJobKind.Cut: Checkpoint.Cut(this); break;
             case ApplyJobKind.BacklogStep: RunBacklogStep(); break;
             case ApplyJobKind.Inspect or ApplyJobKind.Attach: job.Action(this); break;
             case ApplyJobKind.Return: Return(); break;
@@ -148,8 +132,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
 
     private void Return()
     {
-        _isOnSlowWorker = false;
-        if (_stopsWith is { } reason) Stop(reason);
+        _phase = ApplierPhase.Running;
+        if (_deferredStop is { } reason) Stop(reason);
         DoHeld();
     }
 
@@ -191,7 +175,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     /// <summary>Publishes the changes of the worker's current iteration.</summary>
     public void EndTurn()
     {
-        if (_detached || _isOnSlowWorker || Replica.StoppedReason is not null) return;
+        if (_phase != ApplierPhase.Running || Replica.StoppedReason is not null) return;
         WakeReaders();
         Replica.Statistics = new ReplicaStatistics(_machine.Applied, _machine.Hash, _machine.Sessions, _hashes.Alarm);
         var applied = LoopInput.Applied(Replica, _machine.Applied);
@@ -204,20 +188,20 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         {
             _map = map;
             services.MapApplied(map);
-            if (services.Options.CheckpointsEachMap) WantCheckpoint();
+            if (services.Options.CheckpointsEachMap) Checkpoint.Request(this);
         }
         if (_machine.HandOffs.LastEnded != _lastHandOff)
         {
             _lastHandOff = _machine.HandOffs.LastEnded;
             services.HandOffChanged();
             // A node that starts without a quorum reports the ranges in its checkpoint to a recovery.
-            if (services.Options.CheckpointsEachMap) WantCheckpoint();
+            if (services.Options.CheckpointsEachMap) Checkpoint.Request(this);
         }
         if (_machine.Users.Version > _usersVersion)
         {
             // A node that starts without a quorum authorizes status calls with the users in its checkpoint.
             _usersVersion = _machine.Users.Version;
-            WantCheckpoint();
+            Checkpoint.Request(this);
         }
         foreach (var (node, report) in _reports) services.Frames.To(node).Hashes.Add(report);
         _reports.Clear();
@@ -270,13 +254,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             _machine.Configuration = configuration;
             _configurationApplied = true;
         }
-        var logBytesMax = services.Budgets.CheckpointBytes;
-        if (_trigger.LogBytes >= logBytesMax) WantCheckpoint();
-        else if (!_checkpointWanted && _trigger.AreRecordsDue(logBytesMax, _store.WrittenRecords))
-        {
-            WantCheckpoint();
-            _keepsLog = true;
-        }
+        Checkpoint.RequestIfDue(this);
     }
 
     private void Apply(Entry entry, AppendedProposals? waiting, PendingResponses responses)
@@ -290,7 +268,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             services.Events?.MapChanged(map, _machine.Map!);
         Replica.Applied = entry.Index;
         services.Observer?.Applied(Replica, entry, _machine.Hash);
-        _trigger.LogBytes += entry.Size;
+        Checkpoint.CountApplied(entry);
         if (waiting is not null) Answer(waiting, responses);
         if (_machine.Locks.Events is { Count: > 0 } events)
             services.LockWaits.Happened(Replica.Group, entry.Index, events);
@@ -355,43 +333,6 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         }
     }
 
-    public void WantCheckpoint()
-    {
-        _keepsLog = false;
-        if (_checkpointWanted) return;
-        _checkpointWanted = true;
-        services.Maintenance.WantCheckpoint(this);
-    }
-
-    /// <summary>Makes the next checkpoint truncate the log, regardless of its trigger. Thread-safe.</summary>
-    public void RequireTruncation() => _mustTruncateLog = true;
-
-    private void Cut()
-    {
-        // A checkpoint would write the whole backlog at once, so this job writes a part and requeues itself instead.
-        // The parts grow slowly, so that further deletes cannot postpone the checkpoint indefinitely.
-        _store.TombstoneBacklog.Write(TombstoneBacklog.StepRecords + CutStepGrowth * _cutSteps++);
-        if (!_store.TombstoneBacklog.IsEmpty)
-        {
-            Replica.ApplyWorker.Post(ApplyJob.Cut(this));
-            return;
-        }
-        var (truncatesUpTo, keptBytes) =
-            _keepsLog && !_mustTruncateLog ? (LogIndex.None, _trigger.LogBytes) : (_machine.Applied, 0);
-        (_checkpointWanted, _keepsLog, _mustTruncateLog, _cutSteps) = (false, false, false, 0);
-        // A checkpoint must not include entries that are missing from the local WAL. This happens only while the log
-        // reset after an installed snapshot is still being written.
-        if (_machine.Applied > Replica.Durable)
-        {
-            services.Maintenance.Finished(null);
-            return;
-        }
-        var (store, state) = (_store, CaptureState().ToByteArray());
-        _trigger = new CheckpointTrigger(store.WrittenRecords, state.Length) { LogBytes = keptBytes };
-        var begun = store.BeginCheckpoint(state, failure => services.Checkpointed(this, store, truncatesUpTo, failure));
-        Invariant.That(begun, "one checkpoint of a store runs at a time");
-    }
-
     /// <summary>Captures all state except the records, as of the applied index.</summary>
     public GroupState CaptureState()
     {
@@ -406,7 +347,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     /// </summary>
     public void Detach()
     {
-        _detached = true;
+        _phase = ApplierPhase.Detached;
         Replica.Machine = null;
         _machine.Parts.Abandon();
         _machine.Expiries.Abandon();
@@ -415,10 +356,10 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     /// <summary>Continues with the state of an installed snapshot.</summary>
     public void Attach(GroupStore store, GroupStateMachine machine)
     {
-        Invariant.That(_detached);
+        Invariant.That(_phase == ApplierPhase.Detached);
         Invariant.That(machine.Applied >= _machine.Applied, "an installed snapshot never takes back what was applied");
-        (_store, _machine, _detached) = (store, machine, false);
-        _trigger = new CheckpointTrigger(store.WrittenRecords, stateBytes: 0);
+        (_store, _machine, _phase) = (store, machine, ApplierPhase.Running);
+        Checkpoint.Restart(store);
         _installedAt = machine.Applied;
         Replica.Machine = machine;
         Replica.Applied = machine.Applied;
@@ -449,7 +390,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     /// <summary>Stops a replica that was removed from its group, and hides its state from readers.</summary>
     public void Retire()
     {
-        TryEnd(ReplicaStatus.RemovedReason);
+        TryEnd(GroupReplica.RemovedReason);
         Replica.Machine = null;
     }
 
@@ -464,9 +405,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private bool TryEnd(string reason)
     {
         if (Replica.StoppedReason is not null) return false;
-        if (_isOnSlowWorker)
+        if (_phase == ApplierPhase.OnSlowWorker)
         {
-            _stopsWith ??= reason;
+            _deferredStop ??= reason;
             return false;
         }
         Replica.StoppedReason = reason;

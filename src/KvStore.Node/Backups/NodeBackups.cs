@@ -1,5 +1,9 @@
 using KvStore.Node.Calls;
+using KvStore.Node.HandOffs;
+using KvStore.Node.Reads;
+using KvStore.Node.Replicas;
 using KvStore.Node.Transactions;
+using KvStore.Node.Writes;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -12,7 +16,7 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Backups;
 
 /// <summary>A node's operations for backup and restore. They report errors as <see cref="NodeException"/>.</summary>
-internal sealed class NodeBackups(KvNode node)
+internal sealed class NodeBackups(ReplicaRegistry replicas, ReadPath reads, WritePath writes, NodeHandOffs handOffs)
 {
     private const int NameLengthMax = 64;
 
@@ -20,6 +24,8 @@ internal sealed class NodeBackups(KvNode node)
     /// The time before the deadline that is reserved for the second release, after waiting for hand-offs.
     /// </summary>
     private static readonly TimeSpan SecondReleaseTime = TimeSpan.FromSeconds(1.5);
+
+    private ClusterMap? Map => replicas.View.Map;
 
     /// <summary>
     /// Creates or advances a retention hold. The command goes through the group's log, so that a deposed leader cannot
@@ -37,7 +43,7 @@ internal sealed class NodeBackups(KvNode node)
                 LatestSecond = result.HeldSecond,
             },
             CommandStatus.FailedPrecondition => throw Refusal(result.HoldRefusal, hold.Name),
-            CommandStatus.EpochNotMatch when node.Map is { } map
+            CommandStatus.EpochNotMatch when Map is { } map
                 && map.Find(new RangeId(hold.Route.RangeId)) is { } range
                 && map.Find(range.Keyspace) is { Drop: not null } dropped =>
                 throw Error(NodeErrorCode.NotFound, $"the keyspace '{dropped.Name}' has been dropped"),
@@ -57,12 +63,12 @@ internal sealed class NodeBackups(KvNode node)
         var results = await ProposeToAllAsync(map, command, deadline);
         var isRefused = results.Exists(IsRefused);
         // A range that was closed before the command reached it takes the hold to its new group.
-        if (node.Map is { } now && (now.HandOffs.Count > 0 || HasRangeMoved(map)))
+        if (Map is { } now && (now.HandOffs.Count > 0 || HasRangeMoved(map)))
         {
             var until = deadline + SecondReleaseTime.Negate();
-            foreach (var handOff in now.HandOffs) await node.HandOffs.WaitAsync(handOff.Id, until);
+            foreach (var handOff in now.HandOffs) await handOffs.WaitAsync(handOff.Id, until);
             // Until its hand-off has ended, a closed range can move to a group that has already applied the command.
-            isRefused &= now.HandOffs.Any(handOff => node.Map?.HandOffs.Any(other => other.Id == handOff.Id) == true);
+            isRefused &= now.HandOffs.Any(handOff => Map?.HandOffs.Any(other => other.Id == handOff.Id) == true);
             var repeated = await ProposeToAllAsync(now, command, deadline);
             isRefused |= repeated.Exists(IsRefused);
             results.AddRange(repeated);
@@ -76,7 +82,7 @@ internal sealed class NodeBackups(KvNode node)
     /// <inheritdoc cref="ChangePage.Read"/>
     public ValueTask<ChangePage> ReadChangesAsync(RangeRoute route, Revision after, ulong skip, Revision through,
         CancellationToken cancellationToken, int bytesMax = ChangePage.BytesByDefault) =>
-        node.Reads.ReadRangeAsync(route, ReadConsistency.FollowerQuorum, TimeSpan.Zero,
+        reads.ReadRangeAsync(route, ReadConsistency.FollowerQuorum, TimeSpan.Zero,
             (after, skip, through, bytesMax), static (owned, asked) =>
                 ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through, asked.bytesMax)),
             AwaitedKeys.None, cancellationToken);
@@ -105,10 +111,10 @@ internal sealed class NodeBackups(KvNode node)
     }
 
     private bool HasRangeMoved(ClusterMap before) =>
-        node.Map is { } now && before.Ranges.Any(range => now.Find(range.Id)?.Epoch != range.Epoch);
+        Map is { } now && before.Ranges.Any(range => now.Find(range.Id)?.Epoch != range.Epoch);
 
     private ClusterMap MapOf(uint version, string what) =>
-        node.Map is not { } map ? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet")
+        Map is not { } map ? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet")
         : map.ClusterVersion >= version ? map
         : throw Error(NodeErrorCode.FailedPrecondition,
             $"the cluster version is {map.ClusterVersion}, but {what} requires version {version}: "
@@ -125,7 +131,7 @@ internal sealed class NodeBackups(KvNode node)
     private Task<CommandResult> ProposeAsync(GroupId group, GroupCommand command, MonotonicTime deadline)
     {
         var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Writes.Propose(group, command, deadline, CallRetry.UntilAnswered, (_, result, error) =>
+        writes.Propose(group, command, deadline, CallRetry.UntilAnswered, (_, result, error) =>
         {
             if (error is null) done.SetResult(result);
             else done.SetException(new NodeException(error));

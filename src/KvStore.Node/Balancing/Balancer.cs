@@ -1,7 +1,7 @@
 using System.Text;
 using KvStore.Node.Calls;
 using KvStore.Node.HandOffs;
-using KvStore.Node.Measures;
+using KvStore.Node.Reports;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;

@@ -9,7 +9,8 @@ namespace KvStore.Node.Balancing;
 /// The part of balancing that runs on the loop of the meta group. Every replica keeps the history of hand-offs, and the
 /// leader starts the rounds of the <see cref="Balancer"/>.
 /// </summary>
-internal sealed class BalancingTasks(GroupReplica replica, DriverServices services, FollowerProgress followers)
+internal sealed class BalancingTasks(GroupReplica replica, DriverServices services, FollowerProgress followers,
+    Balancer balancer)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
@@ -18,7 +19,7 @@ internal sealed class BalancingTasks(GroupReplica replica, DriverServices servic
 
     public void Run(RaftNode raft, MonotonicTime now)
     {
-        if (replica.Group != GroupId.Meta || now < _next || services.Balancer is not { } balancer) return;
+        if (replica.Group != GroupId.Meta || now < _next) return;
         _next = now + Interval;
         if (raft.Role != RaftRole.Leader) balancer.Resign();
         if (replica.Machine?.Map is not { ClusterVersion: >= ClusterVersions.MovingRanges } map

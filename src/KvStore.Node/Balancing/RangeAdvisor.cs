@@ -1,4 +1,5 @@
 using KvStore.Node.Measures;
+using KvStore.Node.Reports;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 

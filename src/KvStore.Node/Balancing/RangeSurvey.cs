@@ -1,4 +1,4 @@
-using KvStore.Node.Measures;
+using KvStore.Node.Reports;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Balancing;

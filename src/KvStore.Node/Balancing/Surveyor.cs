@@ -1,4 +1,4 @@
-using KvStore.Node.Measures;
+using KvStore.Node.Reports;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;

@@ -1,7 +1,5 @@
 using KvStore.Node.Consensus;
-using KvStore.Node.HandOffs;
 using KvStore.Node.Peer;
-using KvStore.Node.Reads.Snapshots;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transport;
@@ -45,6 +43,8 @@ internal sealed class GroupCalls : NodeWorker
     /// current call.
     /// </summary>
     private ulong _lastId;
+    private ICallInterceptor? _interceptor;
+    private IQueryServer? _queries;
 
     public GroupCalls(NodeOptions options, Func<NodeView> view, ITransport transport, ITimeSource time,
         RoundTrips roundTrips, ulong firstId, NodeFailure failure) : base("calls", failure)
@@ -58,11 +58,12 @@ internal sealed class GroupCalls : NodeWorker
     /// <summary>The measured round-trip times, for callers whose time limits span several calls.</summary>
     public RoundTrips RoundTrips { get; }
 
-    /// <summary>Set before the worker starts.</summary>
-    public ICallInterceptor? Interceptor { get; set; }
-
-    /// <summary>Serves the checks of ranges. Set before the worker starts.</summary>
-    public RangeChecks? Checks { get; set; }
+    /// <summary>Starts the worker, which passes incoming commands and queries to these handlers.</summary>
+    public void Start(IWorkerHost host, ICallInterceptor interceptor, IQueryServer queries)
+    {
+        (_interceptor, _queries) = (interceptor, queries);
+        StartOn(host);
+    }
 
     /// <summary>
     /// Sends a command to the group's leader. Thread-safe. <paramref name="completed"/> is called once on a worker of
@@ -80,11 +81,8 @@ internal sealed class GroupCalls : NodeWorker
         _calls.Add(call.Id, call);
     });
 
-    /// <summary>
-    /// Asks the group's leader to check a range, without proposing anything. Thread-safe. <paramref name="completed"/>
-    /// is called as for a command.
-    /// </summary>
-    public void Check(GroupId group, RangeCheck check, MonotonicTime deadline,
+    /// <summary>Sends one of the <see cref="GroupQueries"/> to the group's leader. Thread-safe.</summary>
+    public void Query(GroupId group, RangeCheck check, MonotonicTime deadline,
         Action<LogIndex, CommandResult, NodeError?> completed) => _inbox.Post(() =>
     {
         var call = new OutgoingCall(++_lastId, group, command: null, deadline, CallRetry.UntilAnswered, completed)
@@ -95,9 +93,9 @@ internal sealed class GroupCalls : NodeWorker
     });
 
     /// <summary>
-    /// Sends a check that needs no leader to one node, and does not resend it if it is lost. Thread-safe.
+    /// Sends a query that needs no leader to one node, and does not resend it if it is lost. Thread-safe.
     /// </summary>
-    public void CheckAt(NodeId node, RangeCheck check, MonotonicTime deadline,
+    public void QueryNode(NodeId node, RangeCheck check, MonotonicTime deadline,
         Action<LogIndex, CommandResult, NodeError?> completed) => _inbox.Post(() =>
     {
         var call = new OutgoingCall(++_lastId, GroupId.Meta, command: null, deadline, CallRetry.WhenRefused, completed)
@@ -139,7 +137,7 @@ internal sealed class GroupCalls : NodeWorker
         foreach (var work in _inbox.Drain()) work();
         var now = _time.Now;
         if (_calls.Count > 0) MakeDue(now);
-        var next = Interceptor?.Tick(now);
+        var next = _interceptor?.Tick(now);
         _frames.Send();
         foreach (var call in _calls.Values)
         {
@@ -248,7 +246,7 @@ internal sealed class GroupCalls : NodeWorker
         Action<LogIndex, CommandResult, NodeError?> completed)
     {
         if (check is null) ProposeHere(group, command!, deadline, completed);
-        else if (!check.HasCopiesOfEntry) Checks!.Serve(check, Answer);
+        else if (!check.HasCopiesOfEntry) _queries!.Serve(check, Answer);
         else if (_view().Find(group) is not { } replica) Answer(default, NoReplica(group));
         else
             replica.Loop.Post(
@@ -270,7 +268,7 @@ internal sealed class GroupCalls : NodeWorker
             return;
         }
         var proposal = new GroupProposal(command, deadline, completed);
-        if (Interceptor?.TryTake(replica, proposal) != true) replica.Loop.Post(LoopInput.Propose(replica, proposal));
+        if (_interceptor?.TryTake(replica, proposal) != true) replica.Loop.Post(LoopInput.Propose(replica, proposal));
     }
 
     private static NodeError InTime(OutgoingCall call) => new(NodeErrorCode.DeadlineExceeded,
@@ -298,7 +296,7 @@ internal sealed class GroupCalls : NodeWorker
     protected override void Abandon(NodeError error)
     {
         foreach (var work in _inbox.Drain()) work();
-        Interceptor?.Abandon(error);
+        _interceptor?.Abandon(error);
         foreach (var call in _calls.Values.ToList())
             Complete(call, LogIndex.None, default, error with { OutcomeUnknown = call.MayBeProposed });
     }

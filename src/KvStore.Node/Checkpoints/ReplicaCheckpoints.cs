@@ -26,7 +26,7 @@ internal sealed class ReplicaCheckpoints(
             return false;
         }
         if (registry.View.FindApplier(group) is not { } applier) return true;
-        applier.RequireTruncation();
+        applier.Checkpoint.RequireTruncation();
         maintenance.WantCheckpoint(applier);
         return true;
     }

@@ -1,7 +1,7 @@
 using KvStore.Node.Disk;
-using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
 using KvStore.Node.Snapshots;
+using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
 using Microsoft.Extensions.Logging;
@@ -26,7 +26,7 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     public required Func<StateMachine.Placement.ClusterMap?> Map { get; init; }
 
     /// <summary>Revoked when a replica detects a faulty clock.</summary>
-    public required Reads.LeaseReadSwitch LeaseTrust { get; init; }
+    public required LeaseReadSwitch LeaseTrust { get; init; }
 
     public required Transport.RoundTrips RoundTrips { get; init; }
 
@@ -35,16 +35,8 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
 
     public required LedGroupCounter Led { get; init; }
 
-    /// <summary>Sends a leader's commands to other groups.</summary>
-    public required Calls.GroupCalls Calls { get; init; }
-
-    /// <inheritdoc cref="Transactions.NodeTransactions.Sweep"/>
-    public required Action<GroupReplica> SweepTransactions { get; init; }
-
-    /// <inheritdoc cref="HandOffs.HandOffScheduler.Look"/>
-    public Action<GroupReplica> DriveHandOffs { get; init; } = static _ => { };
-
-    public Balancing.Balancer? Balancer { get; init; }
+    public required Func<GroupReplica, RaftNode, GroupClock, ProposalQueue, FollowerProgress, DriverServices,
+        ILeaderTasks> CreateLeaderTasks { get; init; }
 
     /// <summary>Deletes removed replicas from this node.</summary>
     public required ReplicaRemoval Removal { get; init; }
@@ -53,9 +45,6 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     public required Func<DateTimeOffset> WallClock { get; init; }
 
     public IReplicaObserver? Observer { get; init; }
-
-    /// <inheritdoc cref="Membership.BootstrapHandshake.CommonVersion"/>
-    public Func<uint?> FoundersVersion { get; init; } = static () => null;
 
     /// <summary>Receives evidence that the data directory was rolled back.</summary>
     public required OutdatedReplicas Outdated { get; init; }

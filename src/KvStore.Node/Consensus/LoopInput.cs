@@ -1,8 +1,5 @@
 using KvStore.Node.Disk;
-using KvStore.Node.HandOffs;
-using KvStore.Node.Membership;
 using KvStore.Node.Peer;
-using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Node.Snapshots;
 using KvStore.Raft;

@@ -27,7 +27,8 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             var message = FrameCodec.Encode(group, messages[i]);
             times.Tell(message, kind, turn.Now);
             (message.DiskNearlyFull, message.DiskFull) = (disk != DiskLevel.Roomy, disk == DiskLevel.Full);
-            (message.MemoryLevel, message.DeletableKeys) = ((uint)services.Memory.Level, services.Memory.DeletableKeys);
+            (message.MemoryLevel, message.DeletableKeys) =
+                ((uint)services.Memory.Level, LargeDeletions.KeysFor(services.Memory.FreeBytes));
             if (kind == MessageKind.Heartbeat)
             {
                 (message.LeaderCommit, message.FullNode) = (raft.Commit.Value, replica.FullNode.Value);

@@ -1,11 +1,6 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Disk;
-using KvStore.Node.HandOffs;
-using KvStore.Node.Leases;
-using KvStore.Node.Membership;
-using KvStore.Node.Memory;
 using KvStore.Node.Peer;
-using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transport;
@@ -27,7 +22,7 @@ internal sealed class ReplicaDriver
     private readonly ProposalQueue _proposals;
     private readonly ReadRounds _reads;
     private readonly DriverServices _services;
-    private readonly LeaderTasks _leaderTasks;
+    private readonly ILeaderTasks _leaderTasks;
     private readonly RaftMessageSender _messages;
     private readonly LeaseRenewals _renewals = new();
     private readonly FollowerProgress _followers = new();
@@ -57,7 +52,7 @@ internal sealed class ReplicaDriver
         _proposals = new(replica, services.PayloadWriter, options.EntryBytesMax, options.Memory.GroupBytes,
             new ProposalWindow(services.RoundTrips, options.EntryBytesMax), services.WallClock, services.Map);
         _reads = new ReadRounds(replica, services.Random.Next(), services.Options, services.RoundTrips);
-        _leaderTasks = new LeaderTasks(replica, raft, clock, _proposals, _followers, services);
+        _leaderTasks = services.CreateLeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica, raft, _times, services);
         _tail = new LogRetention(services.Options, services.Budgets, raft.FirstIndex.Previous);
         _memory = new GroupMemory(replica, raft, _followers, services);

@@ -1,4 +1,3 @@
-using KvStore.Node.Memory;
 using KvStore.Node.Replicas;
 using KvStore.Node.Transactions;
 using KvStore.Raft;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Node.Workers;
 using KvStore.Raft;
@@ -82,7 +81,7 @@ internal sealed class HandOffScheduler(HandOffServices services, NodeFailure fai
             await work();
             return true;
         }
-        catch (Exception e) when (e is StepFailedException || ReadPath.Translate(replica, e) is not null
+        catch (Exception e) when (e is StepFailedException || ReadFailures.Translate(replica, e) is not null
             || e is IOException)
         {
             HandOffLog.Interrupted(services.Logger, replica.Group, e.Message);

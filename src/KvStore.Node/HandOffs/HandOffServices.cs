@@ -1,5 +1,6 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
 using KvStore.Node.Snapshots;
 using Microsoft.Extensions.Logging;
 

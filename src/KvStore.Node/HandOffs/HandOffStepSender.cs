@@ -79,16 +79,15 @@ internal sealed class HandOffStepSender(GroupReplica leader, HandOffWorker worke
     public async Task<RangeList> ReadRangeListAsync(GroupId group)
     {
         var (result, _) = await AskAsync(group, worker.Now + CallTimeout, (deadline, completed) =>
-            calls.Check(group, new RangeCheck { RangesOfGroup = group.Value }, deadline, completed));
+            calls.ListRanges(group, deadline, completed));
         return RangeList.Parser.ParseFrom(result.Response ?? []);
     }
 
     /// <summary>Returns null if the group's leader runs a release that cannot count the copies of an entry.</summary>
     public async Task<CopyCount?> CountCopiesAsync(GroupId group, LogIndex index, MonotonicTime until)
     {
-        var check = new RangeCheck { CopiesOfEntry = index.Value, RangesOfGroup = group.Value };
         var (result, _) =
-            await AskAsync(group, until, (deadline, completed) => calls.Check(group, check, deadline, completed));
+            await AskAsync(group, until, (deadline, completed) => calls.CountCopies(group, index, deadline, completed));
         return result.Succeeded ? CopyCount.Parser.ParseFrom(result.Response ?? []) : null;
     }
 

@@ -1,8 +1,8 @@
 using System.Text;
 using KvStore.Node.Calls;
-using KvStore.Node.HandOffs;
-using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
+using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -20,19 +20,15 @@ public sealed class NodeKeyspaces
     /// <summary>How long a change waits for a node that does not confirm that it has the new map.</summary>
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(1.5);
 
-    private readonly Func<NodeView> _view;
+    private readonly ReplicaRegistry _replicas;
     private readonly GroupCalls _calls;
     private readonly HandOffWaits _waits;
-    private readonly HandOffWorker _time;
+    private readonly ITimeSource _time;
 
-    public NodeKeyspaces(KvNode node)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        var services = node.HandOffs.Services;
-        (_view, _calls, _waits, _time) = (services.View, services.Calls, services.Waits, services.Worker);
-    }
+    internal NodeKeyspaces(ReplicaRegistry replicas, GroupCalls calls, HandOffWaits waits, ITimeSource time) =>
+        (_replicas, _calls, _waits, _time) = (replicas, calls, waits, time);
 
-    private ClusterMap Map => _view().Map
+    private ClusterMap Map => _replicas.View.Map
         ?? throw Error(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly");
 
     /// <summary>Creates a keyspace, and returns when its range exists and every reachable node knows it.</summary>
@@ -44,12 +40,15 @@ public sealed class NodeKeyspaces
         ArgumentNullException.ThrowIfNull(wanted);
         if (KeyspaceRules.NameRefusal(wanted.Name) is { } reason) throw Error(NodeErrorCode.InvalidArgument, reason);
         var system = RequireVersion().Resolve(KeyspaceId.System, default)!.Group;
-        var holds = await AskAsync(completed =>
-            _calls.Check(system, new RangeCheck { InheritedHoldsOfGroup = system.Value }, deadline, completed));
+        var holds = await AskAsync(completed => _calls.ReadInheritedHolds(system, deadline, completed));
         wanted = wanted.Clone();
         (wanted.Origin ??= new()).Holds.Add(KeyspaceOrigin.Parser.ParseFrom(holds.Response ?? []).Holds);
         return await AwaitUsableAsync(await ChangeAsync(new() { CreateKeyspace = wanted }, deadline), deadline);
     }
+
+    /// <inheritdoc cref="EtcdPlacement.ChooseNodesAsync"/>
+    internal Task<IReadOnlyList<ulong>> ChooseEtcdNodesAsync(ClusterMap map) =>
+        EtcdPlacement.ChooseNodesAsync(_calls, map, _time.Now);
 
     /// <summary>Returns when the keyspace's range exists and every reachable node knows the keyspace.</summary>
     /// <exception cref="NodeException">The keyspace has been dropped, or its group did not answer.</exception>
@@ -114,20 +113,20 @@ public sealed class NodeKeyspaces
         ArgumentNullException.ThrowIfNull(drop);
         var id = new KeyspaceId(drop.KeyspaceId);
         if (Map.Find(id)?.Drop is null) await ChangeAsync(new() { DropKeyspace = drop }, deadline);
-        if (!await _waits.WaitAsync(() => _view().Map?.Find(id) is null, until)) return false;
+        if (!await _waits.WaitAsync(() => _replicas.View.Map?.Find(id) is null, until)) return false;
         await AnnounceAsync(Map);
         return true;
     }
 
     /// <summary>Returns the size of the keys and values in the ranges that this node leads, by keyspace.</summary>
-    public Dictionary<KeyspaceId, long> LedBytes() => _view().Replicas.Where(replica => replica.View.IsLeader)
+    public Dictionary<KeyspaceId, long> LedBytes() => _replicas.View.Replicas.Where(replica => replica.View.IsLeader)
         .SelectMany(replica => replica.Machine?.Owned.All ?? []).GroupBy(range => range.Descriptor.Keyspace)
         .ToDictionary(ranges => ranges.Key, ranges => ranges.Sum(range => range.Store.Bytes));
 
     /// <summary>Answers another node when this node's map has reached a revision.</summary>
     internal async ValueTask<CommandResult> ConfirmMapAsync(ulong revision) => new(CommandStatus.Ok, default)
     {
-        Succeeded = await _waits.WaitAsync(() => _view().Map?.Revision >= revision, _time.Now + NodeTimeout),
+        Succeeded = await _waits.WaitAsync(() => _replicas.View.Map?.Revision >= revision, _time.Now + NodeTimeout),
     };
 
     /// <summary>Returns when this node's map has the change.</summary>
@@ -137,9 +136,8 @@ public sealed class NodeKeyspaces
         var result = await CallAsync(GroupId.Meta, KeyspaceProposals.ForMap(change), deadline);
         if (result.Status != CommandStatus.Ok)
             throw Error(NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []));
-        var revision = (await AskAsync(completed =>
-            _calls.Check(GroupId.Meta, new RangeCheck { MapRevisionOfLeader = true }, deadline, completed))).Revision;
-        return await _waits.WaitAsync(() => _view().Map?.Revision >= revision.Value, deadline)
+        var revision = (await AskAsync(completed => _calls.ReadMapRevision(deadline, completed))).Revision;
+        return await _waits.WaitAsync(() => _replicas.View.Map?.Revision >= revision.Value, deadline)
             ? new KeyspaceId(result.Id)
             : throw new NodeException(
                 new NodeError(NodeErrorCode.Unavailable, "this node has not received the new cluster map in time")
@@ -168,8 +166,7 @@ public sealed class NodeKeyspaces
         map.Nodes.Where(node => node is { IsExpected: false, IsGivenUp: false }).Select(async node =>
         {
             var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _calls.CheckAt(node.Id, new RangeCheck { AwaitedMapRevision = map.Revision }, _time.Now + NodeTimeout,
-                (_, _, _) => done.SetResult());
+            _calls.AwaitMapRevision(node.Id, map.Revision, _time.Now + NodeTimeout, (_, _, _) => done.SetResult());
             await done.Task;
         }));
 

@@ -30,7 +30,7 @@ internal sealed class QuotaMonitor(GroupCalls calls)
         var (sizes, awaited) = (new Dictionary<(RangeId, ulong Epoch), long>(), groups.Count);
         // All callbacks run on the GroupCalls worker.
         foreach (var group in groups)
-            calls.Check(group, new RangeCheck { StatisticsOfGroup = group.Value }, _next, (_, result, error) =>
+            calls.ReadStatistics(group, _next, (_, result, error) =>
             {
                 if (error is null)
                     foreach (var range in GroupStatistics.Parser.ParseFrom(result.Response).Ranges)

@@ -6,7 +6,7 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Keyspaces;
 
 /// <summary>Reports from this node's replica of a range whether writes are refused for lack of space.</summary>
-internal sealed class SpaceAlarms(KvNode node)
+internal sealed class SpaceAlarms(ReplicaRegistry replicas)
 {
     /// <summary>Whether the disk of any voter of the group is nearly full.</summary>
     public bool IsAnyDiskFull(GroupId group) => Find(group) is { } replica && replica.FullNode != NodeId.None;
@@ -28,5 +28,5 @@ internal sealed class SpaceAlarms(KvNode node)
     /// <summary>Forgets the refused write, which may be too large ever to fit into the quota.</summary>
     public void Disarm(RangeDescriptor range) => Find(range.Group)?.Machine?.Keyspaces.ForgetRefusal(range.Keyspace);
 
-    private GroupReplica? Find(GroupId group) => node.HandOffs.Services.View().Find(group);
+    private GroupReplica? Find(GroupId group) => replicas.View.Find(group);
 }

@@ -14,15 +14,12 @@ namespace KvStore.Node.Leases;
 /// in the same group share one attempt. A crash in between leaves either an announcement, which expires, or a
 /// registration, which is removed when the lease ends.
 /// </summary>
-internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map)
+internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map, KnownGroups groups)
 {
     /// <summary>
     /// The callbacks of each admission in progress. Only the <see cref="GroupCalls"/> worker accesses them.
     /// </summary>
     private readonly SortedDictionary<(GroupId Group, LeaseId Lease), List<Action<NodeError?>>> _waiting = [];
-
-    /// <summary>Set before the node starts.</summary>
-    public KnownGroups? Groups { get; set; }
 
     /// <summary>
     /// Admits the leases to the group, and then calls back on a worker. Thread-safe. The callback receives a definite
@@ -61,7 +58,7 @@ internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map)
     {
         try
         {
-            if (await Groups!.ExistsAsync(lease.Owner, CancellationToken.None)) Announce(group, lease, deadline);
+            if (await groups.ExistsAsync(lease.Owner, CancellationToken.None)) Announce(group, lease, deadline);
             else calls.Post(() => Finish(group, lease, null));
         }
         catch (NodeException e)

@@ -1,3 +1,4 @@
+using KvStore.Node.Apply;
 using KvStore.Raft;
 using KvStore.StateMachine.Locks;
 
@@ -7,7 +8,7 @@ namespace KvStore.Node.Locks;
 /// The callers on this node that wait for or watch locks. Apply workers report lock events to this class. Any thread
 /// may add and remove waits and watches.
 /// </summary>
-internal sealed class LockWaits
+internal sealed class LockWaits : ILockListener
 {
     private readonly Dictionary<(GroupId, string, ulong), List<LockWait>> _waits = [];
     private readonly Dictionary<(GroupId, string), List<LockWatch>> _watches = [];
@@ -54,9 +55,6 @@ internal sealed class LockWaits
         }
     }
 
-    /// <summary>
-    /// Delivers an entry's lock events. Called on the group's apply worker, after the entry's callers were answered.
-    /// </summary>
     public void Happened(GroupId group, LogIndex index, IReadOnlyList<LockEvent> events)
     {
         foreach (var what in events)
@@ -68,10 +66,7 @@ internal sealed class LockWaits
         }
     }
 
-    /// <summary>
-    /// Called when a snapshot at this index has replaced the group's state. The skipped lock events are derived from
-    /// the new lock table.
-    /// </summary>
+    /// <summary>Derives the lock events that the snapshot has skipped from the new lock table.</summary>
     public void Replaced(GroupId group, LogIndex index, LockTable locks)
     {
         List<LockWait> waiting;
@@ -92,9 +87,6 @@ internal sealed class LockWaits
         foreach (var watch in watching) watch.Changed();
     }
 
-    /// <summary>
-    /// Fails the group's waits, because this node's replica of the group has stopped applying entries.
-    /// </summary>
     public void Fail(GroupId group, NodeError error)
     {
         List<LockWait> waiting;

@@ -1,5 +1,7 @@
 using System.Text;
 using KvStore.Node.Calls;
+using KvStore.Node.Consensus;
+using KvStore.Node.Writes;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -23,20 +25,19 @@ internal static class LostGroup
     /// Makes the map list a learner of the group on this node, and returns its id. Every step can be repeated.
     /// </summary>
     /// <exception cref="NodeException">The meta group has refused a step or has not answered.</exception>
-    public static async Task<ReplicaId> AddLearnerAsync(KvNode node, ClusterMap map, GroupId id,
-        QuorumRecovery recovery,
-        MonotonicTime deadline)
+    public static async Task<ReplicaId> AddLearnerAsync(NodeId self, WritePath writes, ClusterMap map, GroupId id,
+        QuorumRecovery recovery, MonotonicTime deadline)
     {
         var group = map.Find(id)!;
         // Only the newest replica may take over. Otherwise two commands could start two groups under one id.
         var newest = group.Replicas.Concat(group.Wanted).Where(replica => !IsLost(replica, map, recovery))
             .MaxBy(replica => replica.Id);
-        if (newest is not null && newest.Node != node.Id)
+        if (newest is not null && newest.Node != self)
             throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
                 $"node {newest.Node} has the newest replica of the group and must take it over"));
         await ChangeMapAsync(TakeOver.MarkOf(recovery).ChangeClusterMap);
         var own = newest?.Id ?? new ReplicaId(
-            await ChangeMapAsync(new() { MoveReplica = new() { GroupId = id.Value, ToNode = node.Id.Value } }));
+            await ChangeMapAsync(new() { MoveReplica = new() { GroupId = id.Value, ToNode = self.Value } }));
         if (group.Replicas.Any(replica => replica.Id == own)) return own;
         // The new log has lower indexes than the lost one. The map accepts a report from it only if it lists the
         // replica as a survivor (ReplicaChanges.IsRecovered).
@@ -51,7 +52,7 @@ internal static class LostGroup
         Task<ulong> ChangeMapAsync(ChangeClusterMap change)
         {
             var done = new TaskCompletionSource<ulong>(TaskCreationOptions.RunContinuationsAsynchronously);
-            node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline,
+            writes.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline,
                 CallRetry.WhenRefused,
                 (_, result, error) =>
                 {

@@ -1,6 +1,5 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
-using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
@@ -14,7 +13,8 @@ namespace KvStore.Node.Membership;
 /// members to the map (docs/internals/membership.md). It has no essential state of its own: any leader derives the next
 /// step from the configuration and the map.
 /// </summary>
-internal sealed class MembershipTasks(GroupReplica replica, DriverServices services, FollowerProgress followers)
+internal sealed class MembershipTasks(GroupReplica replica, DriverServices services, FollowerProgress followers,
+    GroupCalls calls)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
     /// <summary>Limits how often leadership moves back and forth between two corrupt replicas.</summary>
@@ -82,7 +82,7 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
             Learners = { committed.Learners.Select(learner => learner.Value) },
             VoterNodes = { committed.Voters.Select(NodeOf) }, LearnerNodes = { committed.Learners.Select(NodeOf) },
         };
-        services.Calls.Call(
+        calls.Call(
             GroupId.Meta, new GroupCommand { ChangeClusterMap = new ChangeClusterMap { CopyReplicas = copy } },
             now + ReportTime, CallRetry.UntilAnswered, (_, _, _) => _isReporting = false);
     }

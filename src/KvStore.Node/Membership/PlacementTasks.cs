@@ -12,13 +12,14 @@ namespace KvStore.Node.Membership;
 /// leader of each affected group carries them out (<see cref="MembershipTasks"/>). The placement of ranges runs
 /// alongside (<see cref="BalancingTasks"/>).
 /// </summary>
-internal sealed class PlacementTasks(GroupReplica replica, DriverServices services, FollowerProgress followers)
+internal sealed class PlacementTasks(GroupReplica replica, DriverServices services, FollowerProgress followers,
+    Balancer balancer)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
     /// <summary>The deadline of a proposal. A failed proposal is repeated, and apply makes that safe.</summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
 
-    private readonly BalancingTasks _balancing = new(replica, services, followers);
+    private readonly BalancingTasks _balancing = new(replica, services, followers, balancer);
     private MonotonicTime _next;
     private ulong _proposedAt;
 

@@ -13,9 +13,6 @@ internal sealed class MemoryPressure(NodeId node)
     /// <summary>How much more the process may allocate before it is <see cref="MemoryLevel.Full"/>.</summary>
     public long FreeBytes { get => Volatile.Read(ref _freeBytes); set => Volatile.Write(ref _freeBytes, value); }
 
-    /// <inheritdoc cref="LargeDeletions.KeysFor"/>
-    public int DeletableKeys => LargeDeletions.KeysFor(FreeBytes);
-
     /// <param name="node">The node that is short of memory.</param>
     /// <param name="consequence">What is refused, and what the caller can do.</param>
     public static NodeError Error(NodeId node, string consequence) =>

@@ -52,7 +52,7 @@ public sealed class PinnedHistory : IDisposable
             {
                 if (!records.MoveNext()) yield break;
             }
-            catch (Exception failure) when (ReadPath.Translate(_replica, failure) is { } error)
+            catch (Exception failure) when (ReadFailures.Translate(_replica, failure) is { } error)
             {
                 throw new NodeException(error);
             }

@@ -46,7 +46,7 @@ public sealed class PinnedRange : IDisposable
             return await _snapshot.ReadPageAsync(start, end, ScanOrder.Ascending, ScanContent.KeysAndValues, limit,
                 bytesMax);
         }
-        catch (Exception failure) when (ReadPath.Translate(_replica, failure) is { } error)
+        catch (Exception failure) when (ReadFailures.Translate(_replica, failure) is { } error)
         {
             throw new NodeException(error);
         }

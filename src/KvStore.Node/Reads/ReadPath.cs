@@ -1,8 +1,8 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
-using KvStore.Node.HandOffs;
 using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
 using KvStore.Node.Workers;
@@ -89,7 +89,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
             {
                 answer = await read(this, replica, query);
             }
-            catch (Exception failure) when (Translate(replica, failure) is { } error)
+            catch (Exception failure) when (ReadFailures.Translate(replica, failure) is { } error)
             {
                 if (replica.Machine?.HandOffs.LastEnded > lastHandOff) continue;
                 throw new NodeException(error);
@@ -341,32 +341,6 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
             else done.TrySetResult(inspect(inspected.Machine, inspected.Replica));
         }));
         return await done.Task.WaitAsync(cancellationToken);
-    }
-
-    /// <summary>
-    /// Returns the caller's error for a failed read, and reports corruption to the replica. Returns null if the failure
-    /// does not come from the engine.
-    /// </summary>
-    internal static NodeError? Translate(GroupReplica replica, Exception failure)
-    {
-        switch (failure)
-        {
-            case CompactedException:
-                return new NodeError(NodeErrorCode.Compacted, failure.Message);
-            case FutureRevisionException:
-                return new NodeError(NodeErrorCode.FutureRevision, failure.Message);
-            case ObjectDisposedException or SnapshotEndedException:
-                return new NodeError(NodeErrorCode.Unavailable,
-                    $"the replica of group {replica.Group} has just switched to a snapshot")
-                {
-                    RetryAfter = TimeSpan.FromMilliseconds(10),
-                };
-            case RecordCorruptException corruption:
-                replica.ReportCorruption(corruption);
-                return new NodeError(NodeErrorCode.Unavailable, failure.Message);
-            default:
-                return null;
-        }
     }
 
     private GroupReplica Find(GroupId group) =>

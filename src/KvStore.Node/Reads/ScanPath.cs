@@ -1,4 +1,5 @@
 using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
 using KvStore.Raft;

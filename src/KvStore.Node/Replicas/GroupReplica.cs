@@ -1,8 +1,6 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
-using KvStore.Node.HandOffs;
 using KvStore.Node.Measures;
-using KvStore.Node.Membership;
 using KvStore.Node.Memory;
 using KvStore.Node.Workers;
 using KvStore.Raft;
@@ -20,6 +18,9 @@ namespace KvStore.Node.Replicas;
 internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop, ApplyWorker applyWorker,
     ReplicaView view, GroupStateMachine? machine)
 {
+    /// <summary>The <see cref="StoppedReason"/> of a replica that has left its group and awaits its deletion.</summary>
+    public const string RemovedReason = "it was removed from the group";
+
     private long _leaseUntil;
     private ulong _commit;
     private ulong _last;
@@ -76,7 +77,8 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
 
     /// <summary>
     /// Describes a corrupt record that a reader has found, or is null. The replica still votes and applies entries, but
-    /// gives up its leadership (<see cref="MembershipTasks"/>) and is rebuilt (<see cref="CorruptReplicas"/>).
+    /// gives up its leadership (<see cref="Membership.MembershipTasks"/>) and is rebuilt
+    /// (<see cref="Membership.CorruptReplicas"/>).
     /// </summary>
     public string? Corruption { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 

@@ -91,7 +91,7 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
 
     private static string Checkpoint(ReplicaApplier applier)
     {
-        applier.Replica.ApplyWorker.Post(ApplyJob.Inspect(applier, static own => own.WantCheckpoint()));
+        applier.Replica.ApplyWorker.Post(ApplyJob.Inspect(applier, static own => own.Checkpoint.Request(own)));
         return "The node replaces the file by writing a new checkpoint.";
     }
 

@@ -51,7 +51,7 @@ internal sealed class Scrubber : NodeWorker
     private MonotonicTime _nextSave;
     private MonotonicTime _nextRepair;
 
-    private Scrubber(ScrubOptions options, string directory, NodeServices services, ScrubItems items,
+    public Scrubber(ScrubOptions options, string directory, NodeServices services, ScrubItems items,
         BackgroundAdmission admission, NodeFailure failure) : base("scrub", failure)
     {
         (Options, _directory, _services, _items, _admission) = (options, directory, services, items, admission);
@@ -59,12 +59,6 @@ internal sealed class Scrubber : NodeWorker
         _status = new ScrubStatus(ScrubProgress.Read(services.FileSystem, directory) ?? new(0, UnixTime, null, 0));
         _nextStep = services.Time.Now + StartDelay;
     }
-
-    /// <summary>Null if the options ask for no scrubber.</summary>
-    public static Scrubber? Of(NodeOptions options, NodeServices services, WalIntegrity wal, NodeRuntime runtime,
-        NodeFailure failure) => options.Scrub is not { } scrub ? null : new Scrubber(scrub, options.DataDirectory,
-            services, new ScrubItems(services.FileSystem, options.DataDirectory, wal, runtime.WalWriter,
-                () => runtime.Registry.View, runtime.Calls, services.Time), runtime.Admission, failure);
 
     public ScrubOptions Options { get; }
 

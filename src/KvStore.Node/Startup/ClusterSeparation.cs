@@ -1,5 +1,4 @@
 using System.Globalization;
-using KvStore.Node.Membership;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.FileSystem;

@@ -21,20 +21,20 @@ public sealed class PeerIdentities
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeId, Peer> _known = [];
+    private readonly Func<ClusterMap?> _map;
 
     /// <summary>
-    /// Returns the newest cluster map, which records the replacements of lost nodes, or null if there is no map.
+    /// Raised when a peer reports that the cluster has abandoned this node's replicas up to the given id.
     /// </summary>
-    internal Func<ClusterMap?> Map { get; set; } = static () => null;
+    internal event Action<ReplicaId>? GivenUp;
 
-    /// <summary>
-    /// Called when a peer reports that the cluster has abandoned this node's replicas up to the given id.
-    /// </summary>
-    internal Action<ReplicaId> GivenUp { get; set; } = static _ => { };
+    internal void ReportGivenUp(ReplicaId newest) => GivenUp?.Invoke(newest);
 
-    internal PeerIdentities(IFileSystem fileSystem, string directory, NodeIdentity self, ILogger logger)
+    /// <param name="map">Returns the newest cluster map, which records the replacements of lost nodes.</param>
+    internal PeerIdentities(IFileSystem fileSystem, string directory, NodeIdentity self, Func<ClusterMap?> map,
+        ILogger logger)
     {
-        (_fileSystem, _directory, _self, _logger) = (fileSystem, directory, self, logger);
+        (_fileSystem, _directory, _self, _map, _logger) = (fileSystem, directory, self, map, logger);
         var path = $"{directory}/{FileName}";
         if (DurableFile.Read(fileSystem, path) is not { } content) return;
         try
@@ -104,14 +104,14 @@ public sealed class PeerIdentities
     /// </summary>
     internal ReplicaId LostReplicaOf(NodeId peer)
     {
-        var lost = Map()?.Find(peer)?.LostReplica ?? ReplicaId.None;
+        var lost = _map()?.Find(peer)?.LostReplica ?? ReplicaId.None;
         lock (_lock) return _known.TryGetValue(peer, out var known) && known.Lost > lost ? known.Lost : lost;
     }
 
     /// <summary>Whether the peer was accepted when it connected, but has been replaced or abandoned since.</summary>
     internal bool IsOutdated(NodeId peer)
     {
-        if (Map()?.Find(peer) is not { LostReplica.Value: > 0 } node) return false;
+        if (_map()?.Find(peer) is not { LostReplica.Value: > 0 } node) return false;
         lock (_lock)
             return !_known.TryGetValue(peer, out var known)
                 || LostBefore(peer, known.Incarnation, ReplicaId.None) < node.LostReplica;
@@ -124,7 +124,7 @@ public sealed class PeerIdentities
     private ReplicaId LostBefore(NodeId peer, ReadOnlySpan<byte> incarnation, ReplicaId said)
     {
         var lost = said.Value;
-        if (Map()?.Find(peer) is { } given && incarnation.SequenceEqual(given.Incarnation.Span))
+        if (_map()?.Find(peer) is { } given && incarnation.SequenceEqual(given.Incarnation.Span))
             lost = Math.Max(lost, given.LostReplica.Value);
         if (_known.TryGetValue(peer, out var known) && incarnation.SequenceEqual(known.Incarnation))
             lost = Math.Max(lost, known.Lost.Value);

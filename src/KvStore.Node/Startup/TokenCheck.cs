@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using KvStore.Node.Membership;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;

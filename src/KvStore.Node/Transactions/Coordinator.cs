@@ -1,9 +1,9 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
-using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;

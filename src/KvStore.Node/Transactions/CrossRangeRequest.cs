@@ -1,4 +1,5 @@
 using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;

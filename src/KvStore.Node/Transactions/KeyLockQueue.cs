@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Node.Apply;
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Measures;

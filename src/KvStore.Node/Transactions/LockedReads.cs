@@ -1,6 +1,6 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Measures;
-using KvStore.Node.Reads;
+using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine.CrossRange;

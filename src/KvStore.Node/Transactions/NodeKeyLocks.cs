@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node.Calls;
-using KvStore.Node.HandOffs;
 using KvStore.Node.Measures;
+using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine;

@@ -1,9 +1,10 @@
+using KvStore.Node.Apply;
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
-using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions.Turns;
 using KvStore.Raft;
@@ -45,12 +46,12 @@ internal sealed class NodeTransactions : ICallInterceptor
     /// <param name="propose">Proposes the parked commands of a batch again.</param>
     public NodeTransactions(NodeOptions options, NodeServices services, Func<NodeView> view, GroupCalls calls,
         LeaseAdmissions leases, Action<WriteBatch> propose, MovingWrites moving, HandOffWaits handOffWaits,
-        ILogger logger)
+        LockedReads reads, TransactionCounts counts, ILogger logger)
     {
         (_options, _view, _calls, _time, _propose, _logger) = (options, view, calls, services.Time, propose, logger);
         var ids = new AttemptIds(options.Id, services.WallClock);
         Torn = new TornTransactions(services.WallClock, logger);
-        Reads = new LockedReads(calls, _time, Counts);
+        (Reads, Counts) = (reads, counts);
         _participants = new Participants(view, calls, _time);
         _delivery = new CommitDelivery(_participants, Torn);
         _coordinator = new Coordinator(
@@ -59,7 +60,7 @@ internal sealed class NodeTransactions : ICallInterceptor
         Turns = new KeyTurns(view, calls, _time);
     }
 
-    public TransactionCounts Counts { get; } = new();
+    public TransactionCounts Counts { get; }
 
     public LockOwners Owners { get; } = new();
 

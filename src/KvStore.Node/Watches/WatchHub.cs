@@ -1,5 +1,6 @@
 using KvStore.Node.Memory;
 using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
@@ -106,7 +107,7 @@ internal sealed class WatchHub : NodeWorker
         {
             Interlocked.Decrement(ref _count);
             // The store may have been replaced or removed since the caller's read.
-            if (Reads.ReadPath.Translate(replica, failure) is { } error) throw new NodeException(error);
+            if (ReadFailures.Translate(replica, failure) is { } error) throw new NodeException(error);
             throw;
         }
     }

@@ -27,7 +27,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     /// </summary>
     private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly NodeBackups _backups = new(node);
+    private readonly NodeBackups _backups = node.Backups;
     private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.BackupHoldsMax);
 
     public override Task<SnapshotResponse> Snapshot(SnapshotRequest request, ServerCallContext context) =>

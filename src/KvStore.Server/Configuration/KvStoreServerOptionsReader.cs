@@ -1,5 +1,5 @@
 using System.Net;
-using KvStore.Node.Memory;
+using KvStore.Node;
 using KvStore.Server.Membership;
 using KvStore.Server.RateLimits;
 using KvStore.StateMachine.Placement;

@@ -18,7 +18,7 @@ internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router route
     /// <summary>An unresponsive node must not use up the timeout of a client's health check.</summary>
     private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
 
-    private readonly SpaceAlarms _space = new(node);
+    private readonly SpaceAlarms _space = node.SpaceAlarms;
 
     /// <summary>Returns the keyspace's quota in bytes, or 0 if it has none.</summary>
     public long QuotaOf(EtcdKeyspace keyspace) =>

@@ -17,7 +17,7 @@ namespace KvStore.Server.Etcd;
 /// </summary>
 internal sealed class ManualAlarms(KvNode node, AccessGate gate, ITimeSource time)
 {
-    private readonly NodeKeyspaces _keyspaces = new(node);
+    private readonly NodeKeyspaces _keyspaces = node.Keyspaces;
 
     /// <summary>Returns the alarm that the request has raised or disarmed, or all alarms for a Get request.</summary>
     public async Task<IEnumerable<AlarmMember>> ServeAsync(AlarmRequest request, EtcdKeyspace keyspace,

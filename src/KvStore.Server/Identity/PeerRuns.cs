@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Google.Protobuf;
-using KvStore.Node.Membership;
 using KvStore.Node.Peer;
 using KvStore.Node.Startup;
 using KvStore.Raft;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using KvStore.Node.Membership;
 using KvStore.Node.Peer;
 using KvStore.Node.Startup;
 using KvStore.Storage.FileSystem;

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Time;
-using KvStore.Node.Transactions;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;

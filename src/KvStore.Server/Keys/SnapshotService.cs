@@ -1,6 +1,6 @@
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Node.Reads.Snapshots;
+using KvStore.Node.SnapshotReads;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
@@ -26,7 +26,7 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
     private const int IntervalsMax = 1000;
     private const int KeyspacesMax = StateMachine.Placement.KeyspaceRules.KeyspacesMax;
 
-    private readonly NodeSnapshots _snapshots = new(node);
+    private readonly NodeSnapshots _snapshots = node.Snapshots;
 
     /// <summary>Returns the names of the request's keyspaces.</summary>
     /// <exception cref="NodeException">The request exceeds a limit.</exception>

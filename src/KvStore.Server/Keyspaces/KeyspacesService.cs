@@ -1,7 +1,7 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Keyspaces;
-using KvStore.Node.Measures;
+using KvStore.Node.Reports;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
@@ -25,7 +25,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
     /// <summary>How long a call waits for the end of a drop, or for the statistics of a group.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
 
-    private readonly NodeKeyspaces _keyspaces = new(node);
+    private readonly NodeKeyspaces _keyspaces = node.Keyspaces;
 
     public override Task<V1.KeyspaceDescriptor> Create(CreateKeyspaceRequest request, ServerCallContext context) =>
         ServeAsync(context, request.RequestId != 0 ? CallEffect.Reads : CallEffect.Writes,
@@ -97,7 +97,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
             },
         };
         if (request.Etcd)
-            wanted.GroupNodes.Add(await EtcdPlacement.ChooseNodesAsync(node, ranges.Map).ConfigureAwait(false));
+            wanted.GroupNodes.Add(await _keyspaces.ChooseEtcdNodesAsync(ranges.Map).ConfigureAwait(false));
         try
         {
             return await _keyspaces.CreateAsync(wanted, deadline).ConfigureAwait(false);

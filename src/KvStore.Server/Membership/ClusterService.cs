@@ -144,7 +144,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 Keys = (ulong)r.Keys,
                 StateHash = UnsafeByteOperations.UnsafeWrap(hash),
                 StoppedReason = r.StoppedReason ?? "",
-                Removed = r.StoppedReason == Node.ReplicaStatus.RemovedReason,
+                Removed = r.StoppedReason == Node.Replicas.GroupReplica.RemovedReason,
                 Corruption = r.Corruption ?? "",
                 Sessions = (ulong)r.Sessions,
                 WritesPerSecondMax = (ulong)r.WritesPerSecondMax,

@@ -24,7 +24,7 @@ internal sealed class PeerAdmission(KvNode node)
     {
         var refusal =
             node.Peers.Refuse(peer, hello.ClusterId.Span, hello.Incarnation.Span, new ReplicaId(hello.JoinedAfter));
-        if (refusal is null && hello.LostReplicaId > 0) node.Peers.GivenUp(new ReplicaId(hello.LostReplicaId));
+        if (refusal is null && hello.LostReplicaId > 0) node.Peers.ReportGivenUp(new ReplicaId(hello.LostReplicaId));
         return refusal;
     }
 }

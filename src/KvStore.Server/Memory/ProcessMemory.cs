@@ -1,3 +1,4 @@
+using KvStore.Node;
 using KvStore.Node.Memory;
 
 namespace KvStore.Server.Memory;

@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using KvStore.Node;
-using KvStore.Node.Keyspaces;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Metrics;
@@ -10,7 +9,7 @@ internal static class KeyspaceMetrics
 {
     public static void Describe(Meter meter, KvNode node)
     {
-        var keyspaces = new NodeKeyspaces(node);
+        var keyspaces = node.Keyspaces;
         meter.CreateObservableGauge("kvstore_keyspace_bytes", () =>
             {
                 var led = keyspaces.LedBytes();

@@ -1,7 +1,7 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Balancing;
-using KvStore.Node.Measures;
+using KvStore.Node.Reports;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;

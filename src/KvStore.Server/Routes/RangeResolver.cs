@@ -1,5 +1,5 @@
 using KvStore.Node;
-using KvStore.Node.HandOffs;
+using KvStore.Node.Routing;
 using KvStore.Protocol.V1;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Ranges;

@@ -1,4 +1,4 @@
-using KvStore.Node.Transactions;
+using KvStore.Node;
 using KvStore.Node.Transactions.Turns;
 using KvStore.Server.Keys;
 using KvStore.StateMachine.Ranges;

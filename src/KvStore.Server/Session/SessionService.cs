@@ -1,6 +1,6 @@
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Node.HandOffs;
+using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Protocol;
 using KvStore.Raft;
@@ -11,8 +11,8 @@ using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine;
-using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Server.Session;
 
@@ -23,7 +23,7 @@ namespace KvStore.Server.Session;
 internal sealed class SessionService(KvNode node, RangeResolver ranges, KvService service, RequestLimits limits,
     KeyspaceNames keyspaces, SessionCounts counts, AccessGate gate, ITimeSource time)
 {
-    private readonly Node.Keyspaces.SpaceAlarms _space = new(node);
+    private readonly Node.Keyspaces.SpaceAlarms _space = node.SpaceAlarms;
 
     public async Task RunAsync(IAsyncStreamReader<RawRequest> requests, IServerStreamWriter<RawResponse> responses,
         ServerCallContext context)

@@ -1,5 +1,4 @@
 using KvStore.Node;
-using KvStore.Node.Transactions;
 
 namespace KvStore.Server.Session;
 

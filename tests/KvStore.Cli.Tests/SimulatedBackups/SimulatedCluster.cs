@@ -1,6 +1,4 @@
 using Google.Protobuf;
-using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
-using KvNode = KvStore.Node.KvNode;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Files;
 using KvStore.Client;
@@ -8,7 +6,7 @@ using KvStore.Client.History;
 using KvStore.Node;
 using KvStore.Node.Backups;
 using KvStore.Node.Calls;
-using KvStore.Node.Reads.Snapshots;
+using KvStore.Node.SnapshotReads;
 using KvStore.Raft;
 using KvStore.Simulation.World;
 using KvStore.StateMachine.Commands;
@@ -17,6 +15,8 @@ using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
+using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
+using KvNode = KvStore.Node.KvNode;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
@@ -125,7 +125,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     {
         var (number, leaseNumber) = RestoredCounters.After(revision, leases.Select(lease => lease.Value),
             (ulong)world.WallClock.ToUnixTimeMilliseconds() * 1000);
-        await new NodeBackups(node).StartAboveAsync(number, leaseNumber, Deadline);
+        await node.Backups.StartAboveAsync(number, leaseNumber, Deadline);
         return true;
     });
 
@@ -178,7 +178,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         _leaders[range.Id] = leader;
         for (var (skip, more) = (0UL, after < through); more;)
         {
-            var page = Ask(node => new NodeBackups(node)
+            var page = Ask(node => node.Backups
                 .ReadChangesAsync(RouteOf(range), new Revision(after), skip, new Revision(through), default).AsTask());
             foreach (var ((stored, second), earliest) in page.Changes.Zip(page.EarliestSeconds))
             {
@@ -196,12 +196,12 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     }
 
     public Task<bool> ReleaseAsync(string name, CancellationToken cancellationToken) =>
-        Step(node => new NodeBackups(node).ReleaseAsync(name, Deadline));
+        Step(node => node.Backups.ReleaseAsync(name, Deadline));
 
     public Task<IReadOnlyList<KvRangeRevision>> SnapshotAsync(KvSnapshotScope scope,
         CancellationToken cancellationToken)
     {
-        var taken = Ask(node => new NodeSnapshots(node).TakeAsync(ScopeOf(scope), Deadline));
+        var taken = Ask(node => node.Snapshots.TakeAsync(ScopeOf(scope), Deadline));
         return Task.FromResult<IReadOnlyList<KvRangeRevision>>([.. taken.Select(part =>
             new KvRangeRevision(Ranges.Single(range => range.Id == part.Range.Id.Value), part.Revision.Value))]);
     }
@@ -209,7 +209,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     public Task HoldSnapshotAsync(KvSnapshotScope scope, ulong id, TimeSpan timeToLive,
         CancellationToken cancellationToken) => Step(async node =>
     {
-        await new NodeSnapshots(node).HoldAsync(ScopeOf(scope), id, timeToLive, holdsMax: 100, Deadline);
+        await node.Snapshots.HoldAsync(ScopeOf(scope), id, timeToLive, holdsMax: 100, Deadline);
         return true;
     });
 
@@ -269,7 +269,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         (command.Name, command.Log, command.Run) = (hold.Name, hold.Log, hold.Run);
         return Step(async node =>
         {
-            var held = await new NodeBackups(node).HoldAsync(new GroupId(range.Group), command, Deadline);
+            var held = await node.Backups.HoldAsync(new GroupId(range.Group), command, Deadline);
             return new KvHistoryMark(held.Revision.Value, (long)held.Second) { LatestSecond = (long)held.LatestSecond };
         });
     }

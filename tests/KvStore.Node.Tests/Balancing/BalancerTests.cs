@@ -65,7 +65,7 @@ public sealed class BalancerTests
     public void A_backup_that_cannot_follow_moves_is_named_and_balancing_continues_when_its_hold_is_released()
     {
         using var world = Started(4, nodes: 3, Quick with { MoveBytes = 16 << 10 });
-        var (range, backups) = (world.RangeOf("a"), new Backups.NodeBackups(world.Nodes[0].Node));
+        var (range, backups) = (world.RangeOf("a"), world.Nodes[0].Node.Backups);
         var hold = new HoldHistory
         {
             Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Name = "nightly", Begin = true,

@@ -1,6 +1,6 @@
 using System.Text;
 using Google.Protobuf;
-using KvStore.Node.Reads.Snapshots;
+using KvStore.Node.SnapshotReads;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -102,7 +102,7 @@ public class SnapshotReadTests
         using var cluster = VirtualCluster.Started(5, configure: options => options with { HistoryRevisionsKept = 2 });
         cluster.Put("a", "held");
         var leader = cluster.WaitForLeaderOf(cluster.RangeOf("a").Group);
-        cluster.Run(new NodeSnapshots(leader.Node)
+        cluster.Run(leader.Node.Snapshots
             .HoldAsync(AllKeys, 1, TimeSpan.FromMinutes(1), 1, cluster.SoonEnough));
         var snapshot = Take(cluster, leader);
         leader.Crash();
@@ -134,7 +134,7 @@ public class SnapshotReadTests
 
     private static IReadOnlyList<RangeRevision> Take(VirtualCluster cluster, VirtualNode node,
         SnapshotScope? scope = null) =>
-        cluster.Run(new NodeSnapshots(node.Node).TakeAsync(scope ?? AllKeys, cluster.SoonEnough));
+        cluster.Run(node.Node.Snapshots.TakeAsync(scope ?? AllKeys, cluster.SoonEnough));
 
     private static List<string?> Read(VirtualCluster cluster, IReadOnlyList<RangeRevision> snapshot,
         params string[] keys) => [.. keys.Select(key =>

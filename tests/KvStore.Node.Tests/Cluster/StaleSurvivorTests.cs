@@ -1,4 +1,4 @@
-using KvStore.Node.Membership;
+using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;

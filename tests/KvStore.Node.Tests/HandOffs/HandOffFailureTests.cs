@@ -1,4 +1,3 @@
-using KvStore.Node.Backups;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -121,7 +120,7 @@ public sealed class HandOffFailureTests
     {
         using var cluster = new MovingCluster(seed: 22);
         var (world, range) = (cluster.World, cluster.World.RangeOf("d"));
-        var backups = new NodeBackups(world.Nodes[0].Node);
+        var backups = world.Nodes[0].Node.Backups;
         var hold = new HoldHistory
         {
             Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Name = "nightly", Begin = true,

@@ -1,6 +1,6 @@
 using System.Text;
 using Google.Protobuf;
-using KvStore.Node.Reads.Snapshots;
+using KvStore.Node.SnapshotReads;
 using KvStore.Node.Tests.Transactions;
 using KvStore.Node.Tests.Watches;
 using KvStore.Node.Watches;
@@ -121,7 +121,7 @@ public sealed class HandOffTests
 
         var range = world.RangeOf(first);
         var commit = world.Propose(world.WaitForLeaderOf(range.Group), range, Txn.Command(transaction));
-        var snapshot = new NodeSnapshots(world.Nodes[2].Node)
+        var snapshot = world.Nodes[2].Node.Snapshots
             .TakeAsync(new SnapshotScope([KeyspaceId.Default], []), world.SoonEnough);
         world.RunFor(TimeSpan.FromMilliseconds(200));
         cluster.DropNothing();

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using KvStore.Node.Backups;
 using KvStore.Node.Keyspaces;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
@@ -162,7 +161,7 @@ public sealed class KeyspaceTests
         {
             (hold.Name, hold.FollowsKeyspaces) = ("nightly", true);
             hold.Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch };
-            world.Run(new NodeBackups(world.Nodes[0].Node).HoldAsync(range.Group, hold, world.SoonEnough));
+            world.Run(world.Nodes[0].Node.Backups.HoldAsync(range.Group, hold, world.SoonEnough));
         }
     }
 

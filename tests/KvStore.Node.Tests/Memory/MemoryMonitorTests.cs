@@ -1,4 +1,5 @@
 using KvStore.Node.Memory;
+using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
@@ -33,7 +34,7 @@ public sealed class MemoryMonitorTests : ITimeSource
     {
         _gauge.Live = live;
         RunFor(1);
-        Assert.Equal(keys, _pressure.DeletableKeys);
+        Assert.Equal(keys, LargeDeletions.KeysFor(_pressure.FreeBytes));
     }
 
     [Fact]

@@ -1,5 +1,3 @@
-using KvStore.Node.Memory;
-
 namespace KvStore.Node.Tests.Memory;
 
 public sealed class MemoryPlanTests

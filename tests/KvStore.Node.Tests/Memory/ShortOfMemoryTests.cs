@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using KvStore.Node.Keyspaces;
 using KvStore.Node.Memory;
 using KvStore.Node.Tests.Keyspaces;
 using KvStore.Node.Tests.StateMachine.Transactions;
@@ -46,7 +45,7 @@ public sealed class ShortOfMemoryTests
         AssertRefused(() => Send(Interval("a/0000", "a/1001")));
         AssertRefused(() => Send(Interval("a/0000", "a/0700"), Interval("a/0700", "a/1400")));
         var range = world.RangeOf("a/");
-        Assert.True(new SpaceAlarms(world.WaitForLeaderOf(range.Group).Node).LimitsDeletions(range));
+        Assert.True(world.WaitForLeaderOf(range.Group).Node.SpaceAlarms.LimitsDeletions(range));
         Set(world, MemoryLevel.NearlyFull, [0, 1, 2]);
         Send(Interval("a/0000", "a/1000"));
         AssertRefused(() => Send(Delete("a/1000")));

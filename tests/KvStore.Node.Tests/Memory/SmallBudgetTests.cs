@@ -1,5 +1,3 @@
-using KvStore.Node.Memory;
-
 namespace KvStore.Node.Tests.Memory;
 
 /// <summary>A node with the smallest budgets still accepts the largest writes.</summary>

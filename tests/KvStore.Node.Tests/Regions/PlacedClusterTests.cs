@@ -113,7 +113,7 @@ public sealed class PlacedClusterTests
 
     private static void Place(VirtualCluster world, PlacementPolicy policy)
     {
-        world.Run(new NodeKeyspaces(world.Nodes[0].Node).PlaceAsync(KeyspaceId.Default, policy, world.SoonEnough));
+        world.Run(world.Nodes[0].Node.Keyspaces.PlaceAsync(KeyspaceId.Default, policy, world.SoonEnough));
         for (var end = world.Clock.Now + Enough; ViolationOf(world) is { } violation;)
         {
             Assert.True(world.Clock.Now < end, violation);

@@ -1,4 +1,3 @@
-using KvStore.Node.Transactions;
 using KvStore.StateMachine;
 using static KvStore.Node.Tests.Regions.DistantCluster;
 

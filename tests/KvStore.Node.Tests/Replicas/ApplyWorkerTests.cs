@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using KvStore.Node.Apply;
-using KvStore.Node.Reads;
+using KvStore.Node.Replicas;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine.Protos.Commands;

@@ -30,7 +30,7 @@ public sealed class ReplicaApplierTests : IDisposable
         _applier = new ReplicaApplier(replica, _group.GroupStore, _group.Machine,
             new ApplierServices(options, null!, null!, null!, NullLogger.Instance)
             {
-                Time = null!, MapApplied = null!, LockWaits = new(), Admission = new(),
+                Time = null!, MapApplied = null!, LockWaits = new Node.Locks.LockWaits(), Admission = new(),
                 Checkpointed = (_, _, _, outcome) => _checkpoints.Add(outcome),
                 LongApply = new SlowApplyPool(new IdleHost(), failure),
                 Budgets = new NodeBudgets(options),

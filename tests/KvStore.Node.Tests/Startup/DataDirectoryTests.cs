@@ -83,7 +83,7 @@ public class DataDirectoryTests
         using var directory = DataDirectory.Open(Options, disk, new SeededRandom(1));
         var (self, first, second) = (directory.Identity, Enumerable.Repeat((byte)1, 16).ToArray(),
             Enumerable.Repeat((byte)2, 16).ToArray());
-        var peers = new PeerIdentities(disk, "/data", self, NullLogger.Instance);
+        var peers = new PeerIdentities(disk, "/data", self, () => null, NullLogger.Instance);
         Assert.Null(peers.Refuse(new NodeId(2), self.ClusterId.Span, first));
         Assert.Equal("node 2 was wiped: kvctl node replace 2",
             peers.Refuse(new NodeId(2), self.ClusterId.Span, second));
@@ -94,7 +94,8 @@ public class DataDirectoryTests
             StringComparison.Ordinal);
         disk.Crash(1);
         Assert.NotNull(
-            new PeerIdentities(disk, "/data", self, NullLogger.Instance).Refuse(new NodeId(2), self.ClusterId.Span,
+            new PeerIdentities(disk, "/data", self, () => null, NullLogger.Instance).Refuse(
+                new NodeId(2), self.ClusterId.Span,
                 second));
     }
 }

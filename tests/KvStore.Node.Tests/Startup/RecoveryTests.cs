@@ -1,3 +1,4 @@
+using KvStore.Node.Runtime;
 using KvStore.Node.Startup;
 using KvStore.Raft;
 using KvStore.Simulation.Consensus;

@@ -1,4 +1,4 @@
-using KvStore.Node.Consensus;
+using KvStore.Node.Leadership;
 using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine;

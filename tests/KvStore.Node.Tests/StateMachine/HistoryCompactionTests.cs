@@ -1,4 +1,4 @@
-using KvStore.Node.Consensus;
+using KvStore.Node.Leadership;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Protos.Commands;

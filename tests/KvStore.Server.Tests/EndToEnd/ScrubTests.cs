@@ -31,7 +31,7 @@ public sealed class ScrubTests
 
     [Theory]
     [InlineData(null, false)]
-    [InlineData(ReplicaStatus.RemovedReason, false)]
+    [InlineData(Node.Replicas.GroupReplica.RemovedReason, false)]
     [InlineData("a record fails its checksum", true)]
     public void A_replica_that_was_only_removed_from_its_group_has_not_failed(string? reason, bool hasFailed) =>
         Assert.Equal(hasFailed, new ReplicaStatus(default, default, default, default, default, default, default,

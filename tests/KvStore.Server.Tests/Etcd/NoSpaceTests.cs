@@ -5,7 +5,6 @@ using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
-using KvStore.Node.Keyspaces;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Etcd;
@@ -76,7 +75,7 @@ public sealed class NoSpaceTests : IAsyncLifetime
             .Last(place => place.Keyspace == "default" && place.Keys.Start.Span.SequenceCompareTo("a/old"u8) <= 0);
         // Each group notices a full disk by itself. Until then, it refuses the whole batch, and the SDK sends it again.
         foreach (var server in _nodes.Servers)
-            await Patiently.UntilAsync(() => new SpaceAlarms(server.Node!).IsAnyDiskFull(new(range.Group)),
+            await Patiently.UntilAsync(() => server.Node!.SpaceAlarms.IsAnyDiskFull(new(range.Group)),
                 "the group has noticed the full disk");
         var batch = new Protocol.V1.Batch
         {

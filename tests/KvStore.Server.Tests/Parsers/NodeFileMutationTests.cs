@@ -1,6 +1,6 @@
 using System.Text;
 using KvStore.Node;
-using KvStore.Node.Membership;
+using KvStore.Node.Replicas;
 using KvStore.Node.Scrubbing;
 using KvStore.Node.Startup;
 using KvStore.Raft;
@@ -100,7 +100,7 @@ public sealed class NodeFileMutationTests
         using var directory = DataDirectory.Open(Options, disk, new SeededRandom(1));
         switch (file)
         {
-            case "PEERS": _ = new PeerIdentities(disk, Data, directory.Identity, log); break;
+            case "PEERS": _ = new PeerIdentities(disk, Data, directory.Identity, () => null, log); break;
             case "REMOVED": directory.Removed.HasAny(GroupId.Meta); break;
             case "REPLICA-2": directory.NameOf(new GroupId(2)); break;
             case "TOKEN": new TokenCheck(Options, directory, null, disk).Run(new(() => []), log); break;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using KvStore.Node.Balancing;
+using KvStore.Node;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 

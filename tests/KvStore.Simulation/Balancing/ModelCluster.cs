@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Node.Balancing;
-using KvStore.Node.Measures;
+using KvStore.Node.Reports;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;

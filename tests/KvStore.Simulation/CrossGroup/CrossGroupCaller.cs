@@ -1,8 +1,7 @@
 using System.Text;
 using Google.Protobuf;
 using KvStore.Node;
-using KvStore.Node.Reads.Snapshots;
-using KvStore.Node.Transactions;
+using KvStore.Node.SnapshotReads;
 using KvStore.Node.Transactions.Turns;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.Running;
@@ -111,7 +110,7 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         var scope = new SnapshotScope([KeyspaceId.Default],
             [.. intervals.Select(keys => new KeyBounds(Utf8(keys.Start), Utf8(keys.End)))]);
         var reply = await client.CallAsync(null,
-            node => new NodeSnapshots(node.Node).TakeAsync(scope, ClientBatch.DeadlineOf(node, CallTime)));
+            node => node.Node.Snapshots.TakeAsync(scope, ClientBatch.DeadlineOf(node, CallTime)));
         if (reply is not { IsAnswered: true, Answer: { } revisions }) return null;
         var rows = new KeysAndValues(StringComparer.Ordinal);
         foreach (var keys in intervals)

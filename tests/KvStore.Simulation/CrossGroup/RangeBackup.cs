@@ -1,5 +1,4 @@
 using System.Text;
-using KvStore.Node.Backups;
 using KvStore.Simulation.Clients;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -34,7 +33,7 @@ internal sealed class RangeBackup(SimulatedClient client, RangeDescriptor range)
             Begin = _saved is null, SavedRevision = _saved?.Value ?? 0,
         };
         var reply = await client.CallAsync(null,
-            node => new NodeBackups(node.Node).HoldAsync(range.Group, hold, ClientBatch.DeadlineOf(node, CallTime)));
+            node => node.Node.Backups.HoldAsync(range.Group, hold, ClientBatch.DeadlineOf(node, CallTime)));
         if (!reply.IsAnswered) return false;
         var (through, second) = reply.Answer;
         if (await ReadAsync(_saved ??= through, through) is not { } changes) return false;
@@ -52,7 +51,7 @@ internal sealed class RangeBackup(SimulatedClient client, RangeDescriptor range)
         for (var more = through > after; more;)
         {
             var skip = (ulong)changes.Count;
-            var reply = await client.CallAsync(null, node => new NodeBackups(node.Node)
+            var reply = await client.CallAsync(null, node => node.Node.Backups
                 .ReadChangesAsync(new RangeRoute(range.Id, range.Epoch), after, skip, through, default).AsTask());
             if (reply is not { IsAnswered: true, Answer: { } page }) return null;
             foreach (var (write, second) in page.Changes)

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Node.Calls;
-using KvStore.Node.Keyspaces;
 using KvStore.Raft;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.Running;
@@ -111,7 +110,7 @@ internal sealed class EtcdWorkload(SimulationRun run) : IWorkload
         };
         var known = await client.CallAsync(null, async node =>
         {
-            await new NodeKeyspaces(node.Node).SetAlarmAsync(alarm, node.Clock.Now + CallTime);
+            await node.Node.Keyspaces.SetAlarmAsync(alarm, node.Clock.Now + CallTime);
             return node.Node.Map!.Find(range.Keyspace)!.SpaceAlarms.Contains(member);
         });
         if (!known.IsAnswered) return;

@@ -65,7 +65,7 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
             Name = name, SplitAnywhere = true, Origin = new() { RequestId = client.Random.Next() | 1 },
         };
         var created =
-            await client.CallAsync(null, node => new NodeKeyspaces(node.Node).CreateAsync(wanted, Deadline(node)));
+            await client.CallAsync(null, node => node.Node.Keyspaces.CreateAsync(wanted, Deadline(node)));
         if (created.IsAnswered) run.Count("keyspaces created");
         return created.Answer;
     }
@@ -105,7 +105,7 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
         var range = RangeOf(run.NewestMap(), id);
         var drop = new KeyspaceDrop { KeyspaceId = id.Value, RequestId = client.Random.Next() | 1 };
         var dropped = await client.CallAsync(null,
-            node => new NodeKeyspaces(node.Node).DropAsync(drop, Deadline(node), Deadline(node)));
+            node => node.Node.Keyspaces.DropAsync(drop, Deadline(node), Deadline(node)));
         if (!dropped.Answer || range is null) return;
         run.Count("keyspaces dropped");
         var read = await client.CallAsync(range.Group, async node =>

@@ -1,0 +1,70 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node;
+
+/// <summary>The thresholds and waiting times of balancing (docs/internals/balancing.md). Tests lower them.</summary>
+internal sealed record BalancingPolicy
+{
+    /// <summary>
+    /// A group is too large above this multiple of its target size. The threshold is lower on a node that is fuller
+    /// than the others.
+    /// </summary>
+    public const double SizeHigh = 1.15;
+
+    /// <summary>A group is too small below this multiple of its target size.</summary>
+    public const double SizeLow = 0.8;
+
+    /// <summary>A group is too busy above this multiple of the mean load.</summary>
+    public const double LoadHigh = 1.5;
+
+    /// <summary>
+    /// Balancing by size stops at this many ranges. The rest of the cluster's limit is reserved for hot spots and for
+    /// operators.
+    /// </summary>
+    public const int RangesForSizeMax = HandOffRules.RangesMax - 64;
+
+    /// <summary>A cluster with less data is not balanced by size.</summary>
+    public long ClusterBytesMin { get; init; } = 4L << 20;
+
+    /// <summary>
+    /// The preferred maximum size of a move. While every node has a replica of every group, moves do not change the
+    /// bytes per node, so only a size difference of at least this much justifies a move.
+    /// </summary>
+    public long MoveBytes { get; init; } = 256L << 20;
+
+    /// <summary>A group with fewer operations per second is never too busy.</summary>
+    public double LoadMin { get; init; } = 500;
+
+    /// <summary>The maximum combined size of two ranges that are merged automatically.</summary>
+    public long MergeBytesMax { get; init; } = HandOffRules.MergeBytesMax / 2;
+
+    /// <summary>How long a group must be too large or too small before the planner acts.</summary>
+    public TimeSpan SizeDelay { get; init; } = TimeSpan.FromSeconds(20);
+
+    /// <summary>How long a group must be too busy before the planner acts.</summary>
+    public TimeSpan LoadDelay { get; init; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>How long two ranges must be idle before they are merged.</summary>
+    public TimeSpan MergeDelay { get; init; } = TimeSpan.FromHours(1);
+
+    /// <summary>
+    /// How long the planner waits after a replica has moved, because further replica moves often follow.
+    /// </summary>
+    public TimeSpan PlacementDelay { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Keys do not return to a group that they have left within this time.</summary>
+    public TimeSpan ReturnDelay { get; init; } = TimeSpan.FromMinutes(10);
+
+    /// <summary>The backoff after an aborted hand-off. It doubles with each further abort.</summary>
+    public TimeSpan Backoff { get; init; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>The groups among which ranges are balanced.</summary>
+    public static List<GroupDescriptor> SharedGroups(ClusterMap map) =>
+        [.. map.Groups.Where(group => group.Id != GroupId.Meta && !map.IsDedicated(group.Id))];
+
+    /// <summary>Whether the groups are all on the same nodes.</summary>
+    public static bool IsFullyReplicated(IReadOnlyList<GroupDescriptor> groups) =>
+        groups.SelectMany(group => group.Replicas).DistinctBy(replica => replica.Node).Count()
+        <= groups.Min(group => group.Replicas.Count);
+}

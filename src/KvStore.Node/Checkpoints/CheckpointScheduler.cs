@@ -1,0 +1,85 @@
+using Google.Protobuf;
+using KvStore.Node.Apply;
+using KvStore.Raft;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Checkpoints;
+
+/// <summary>
+/// Requests and begins the checkpoints of one replica. It runs on the worker that owns the replica's applied state.
+/// </summary>
+internal sealed class CheckpointScheduler(GroupStore recovered, ApplierServices services)
+{
+    private const int CutStepGrowth = 8;
+
+    private CheckpointTrigger _trigger = new(recovered.WrittenRecords, recovered.RecoveredState?.Length ?? 0);
+    private Requested _requested;
+    private volatile bool _mustTruncateLog;
+    /// <summary>The number of steps spent on emptying the tombstone backlog for the requested checkpoint.</summary>
+    private long _cutSteps;
+
+    private enum Requested
+    {
+        None,
+
+        /// <summary>The checkpoint only speeds up a restart. It keeps the log, which followers may need.</summary>
+        KeepingLog,
+
+        TruncatingLog,
+    }
+
+    public void CountApplied(Entry entry) => _trigger.LogBytes += entry.Size;
+
+    /// <summary>Starts counting again, because a snapshot has replaced the store.</summary>
+    public void Restart(GroupStore store) => _trigger = new CheckpointTrigger(store.WrittenRecords, stateBytes: 0);
+
+    public void RequestIfDue(ReplicaApplier applier)
+    {
+        var logBytesMax = services.Budgets.CheckpointBytes;
+        if (_trigger.LogBytes >= logBytesMax) Request(applier);
+        else if (_requested == Requested.None && _trigger.AreRecordsDue(logBytesMax, applier.Store.WrittenRecords))
+            Request(applier, Requested.KeepingLog);
+    }
+
+    /// <summary>Requests a checkpoint that truncates the log.</summary>
+    public void Request(ReplicaApplier applier) => Request(applier, Requested.TruncatingLog);
+
+    private void Request(ReplicaApplier applier, Requested kind)
+    {
+        var isQueued = _requested != Requested.None;
+        _requested = kind;
+        if (!isQueued) services.Maintenance.WantCheckpoint(applier);
+    }
+
+    /// <summary>Makes the next checkpoint truncate the log, regardless of its trigger. Thread-safe.</summary>
+    public void RequireTruncation() => _mustTruncateLog = true;
+
+    /// <summary>Begins the checkpoint that the <see cref="MaintenanceQueue"/> has admitted.</summary>
+    public void Cut(ReplicaApplier applier)
+    {
+        var (store, applied) = (applier.Store, applier.Machine.Applied);
+        // A checkpoint would write the whole backlog at once, so this job writes a part and requeues itself instead.
+        // The parts grow slowly, so that further deletes cannot postpone the checkpoint indefinitely.
+        store.TombstoneBacklog.Write(TombstoneBacklog.StepRecords + CutStepGrowth * _cutSteps++);
+        if (!store.TombstoneBacklog.IsEmpty)
+        {
+            applier.Replica.ApplyWorker.Post(ApplyJob.Cut(applier));
+            return;
+        }
+        var (truncatesUpTo, keptBytes) =
+            _requested == Requested.KeepingLog && !_mustTruncateLog ? (LogIndex.None, _trigger.LogBytes) : (applied, 0);
+        (_requested, _mustTruncateLog, _cutSteps) = (Requested.None, false, 0);
+        // A checkpoint must not include entries that are missing from the local WAL. This happens only while the log
+        // reset after an installed snapshot is still being written.
+        if (applied > applier.Replica.Durable)
+        {
+            services.Maintenance.Finished(null);
+            return;
+        }
+        var state = applier.CaptureState().ToByteArray();
+        _trigger = new CheckpointTrigger(store.WrittenRecords, state.Length) { LogBytes = keptBytes };
+        var begun =
+            store.BeginCheckpoint(state, failure => services.Checkpointed(applier, store, truncatesUpTo, failure));
+        Invariant.That(begun, "one checkpoint of a store runs at a time");
+    }
+}

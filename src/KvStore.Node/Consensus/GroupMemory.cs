@@ -1,0 +1,120 @@
+using KvStore.Node.Disk;
+using KvStore.Node.Memory;
+using KvStore.Node.Peer;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+using Case = KvStore.StateMachine.Protos.Commands.GroupCommand.CommandOneofCase;
+
+namespace KvStore.Node.Consensus;
+
+/// <summary>
+/// Protects the replica of a group that has the least memory left. Every replica applies what the leader admits, so
+/// each message carries its sender's level, and the leader follows the highest level among the voters. The meta group
+/// is exempt, because it is small and administration needs it. Owned by the group's loop.
+/// </summary>
+internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerProgress followers,
+    DriverServices services)
+{
+    /// <summary>A follower that lacks more committed entries than this is catching up.</summary>
+    private const ulong LagEntriesMax = 64;
+
+    /// <summary>The members that report a shortage or a limit, with the time of their last report.</summary>
+    private readonly Dictionary<ReplicaId, (MemoryLevel Level, int DeletableKeys, MonotonicTime At)> _short = [];
+    /// <summary>
+    /// The followers that are behind, each with its log position and the time since which it has been stuck there.
+    /// </summary>
+    private readonly Dictionary<ReplicaId, (Term Term, LogIndex Match, MonotonicTime Since)> _behind = [];
+
+    public void Observe(RaftMessage decoded, GroupMessage message, MonotonicTime now)
+    {
+        if (message.MemoryLevel != 0 || message.DeletableKeys > 0)
+            _short[decoded.From] = (LevelOf(message.MemoryLevel), Math.Max(0, message.DeletableKeys), now);
+        else if (_short.Count > 0) _short.Remove(decoded.From);
+        if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= raft.Term)
+            replica.GroupMemoryLevel = LevelOf(message.GroupMemoryLevel);
+    }
+
+    /// <summary>
+    /// Whether the message's entries may store data that this replica has no memory for. That is possible if the leader
+    /// admitted them long ago, or if it ignores this replica's memory level (as it does for a learner, and as earlier
+    /// releases do). Otherwise the entries must be accepted, because they delete keys, compact history and renew
+    /// leases.
+    /// </summary>
+    public bool HasNoRoomFor(RaftMessage message) =>
+        services.Memory.Level == MemoryLevel.Full && replica.Group != GroupId.Meta
+        && (replica.GroupMemoryLevel < MemoryLevel.NearlyFull
+            || message.Commit.Value > raft.LastIndex.Value + LagEntriesMax);
+
+    /// <summary>On a leader, sets the group's level and rejects the proposals that a voter has no memory for.</summary>
+    public void RefuseGrowth(ProposalQueue proposals, MonotonicTime now)
+    {
+        if (raft.Role != RaftRole.Leader || replica.Group == GroupId.Meta) return;
+        var (node, level, deletable) =
+            (services.Options.Id, services.Memory.Level, LargeDeletions.KeysFor(services.Memory.FreeBytes));
+        foreach (var (member, report) in _short)
+        {
+            // New writes do not reach a voter that is unresponsive.
+            if (now - report.At >= services.Options.ElectionTimeoutMax || !raft.Configuration.IsVoter(member)) continue;
+            if (ObserveLag(member, now) >= services.Options.ElectionTimeoutMax && HasUsableQuorum(now)) continue;
+            deletable = LargeDeletions.Lower(deletable, report.DeletableKeys);
+            if (report.Level > level) (node, level) = (services.Addresses.NodeOf(replica.Group, member), report.Level);
+        }
+        if (replica.DeletableKeys != deletable) replica.DeletableKeys = deletable;
+        if (replica.GroupMemoryLevel != level) replica.GroupMemoryLevel = level;
+        if (level < MemoryLevel.NearlyFull || proposals.IsEmpty) return;
+        proposals.Refuse(
+            MemoryPressure.Error(node, "writes that store data are refused, but reads and deletions are still served; "
+                + "try again later, delete data, or raise the node's memory limit"),
+            static batch => !batch.Commands.StoresValues, StoresNoData);
+    }
+
+    /// <summary>
+    /// Returns how long a follower has been behind without any progress. A slow sync or a new term makes a follower
+    /// appear behind only briefly. A follower that stays behind receives neither writes nor deletions, so refusing
+    /// writes because of it would protect nothing and might never end.
+    /// </summary>
+    private TimeSpan ObserveLag(ReplicaId follower, MonotonicTime now)
+    {
+        var match = followers.Of(follower);
+        if (!IsBehind(follower)) _behind.Remove(follower);
+        else if (_behind.TryGetValue(follower, out var seen) && seen.Term == raft.Term && seen.Match == match)
+            return now - seen.Since;
+        else _behind[follower] = (raft.Term, match, now);
+        return TimeSpan.Zero;
+    }
+
+    /// <summary>Whether a follower appears to need entries or a snapshot that it has no memory for.</summary>
+    private bool IsBehind(ReplicaId follower) => _short.GetValueOrDefault(follower).Level is var level
+        && ((level == MemoryLevel.Full && raft.Commit.Value > followers.Of(follower).Value + LagEntriesMax)
+            || (level >= MemoryLevel.NearlyFull && followers.Of(follower) < raft.FirstIndex.Previous));
+
+    /// <summary>
+    /// Whether the group can commit without the followers that are behind. If it cannot, the leader must respect their
+    /// memory level, because a full follower accepts entries only from a leader that respects it.
+    /// </summary>
+    private bool HasUsableQuorum(MonotonicTime now) => HasUsableMajority(raft.Configuration.Voters, now)
+        && (!raft.Configuration.IsJoint || HasUsableMajority(raft.Configuration.Outgoing, now));
+
+    private bool HasUsableMajority(IReadOnlyList<ReplicaId> voters, MonotonicTime now)
+    {
+        var usable = 0;
+        for (var i = 0; i < voters.Count; i++)
+            if (voters[i] == replica.Id
+                || (followers.HasRespondedWithin(voters[i], now, services.Options.ElectionTimeoutMax)
+                && !IsBehind(voters[i])))
+                usable++;
+        return usable > voters.Count / 2;
+    }
+
+    /// <summary>The commands that a nearly full disk permits, and those of backups and administration.</summary>
+    private static bool StoresNoData(GroupCommand command) => command.CommandCase switch
+    {
+        Case.CreateRange or Case.CompareHash or Case.SetKeyspaceQuota or Case.StartAbove => true,
+        Case.HoldHistory or Case.HoldSnapshot => true,
+        Case.HandOffStep => command.HandOffStep.Stage is null,
+        _ => DiskReserveRules.Permits(DiskLevel.NearlyFull, command),
+    };
+
+    private static MemoryLevel LevelOf(uint number) => (MemoryLevel)Math.Min(number, (uint)MemoryLevel.Full);
+}

@@ -1,0 +1,104 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.HandOffs;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Consensus;
+
+/// <summary>A request that a replica continue without the voters of permanently lost nodes.</summary>
+internal sealed class TakeOver(GroupId group, QuorumRecovery recovery, ClusterMap? currentMap)
+{
+    /// <summary>
+    /// The number of lease ids to skip, because the lost nodes may have issued them. It covers 10,000 leases per second
+    /// for five days.
+    /// </summary>
+    private const ulong LeaseGap = 1UL << 32;
+
+    private readonly TaskCompletionSource<string?> _refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The reason why nothing changed, or null if the replica is campaigning among the survivors.</summary>
+    public Task<string?> Refusal => _refusal.Task;
+
+    /// <summary>The replica with which a group without survivors starts again; null for any other group.</summary>
+    public ReplicaId? OnlyMember { get; init; }
+
+    /// <summary>The command that the meta group must apply, whether it is recovered or has kept its quorum.</summary>
+    public static GroupCommand MarkOf(QuorumRecovery recovery) =>
+        new() { ChangeClusterMap = new() { GiveUpNodes = ClusterMapRecords.ToRecord(recovery) } };
+
+    public void Refuse(string reason) => _refusal.SetResult(reason);
+
+    public void Run(RaftNode raft, Func<ReplicaId, NodeId> nodeOf, ClusterMap? map, ulong groupTime, MonotonicTime now)
+    {
+        map = currentMap ?? map;
+        if (OnlyMember is { } only)
+        {
+            var first = FirstEntry(map, groupTime, hasLog: raft.LastIndex > LogIndex.None);
+            _refusal.SetResult(raft.TakeOver(new Configuration([only]), first, now) ? null : "the group has a leader");
+            return;
+        }
+        var current = raft.Configuration;
+        // A replica that has missed a membership change still lists members that have been deleted since.
+        var newer = map?.Find(group) is { } copy
+            && copy.ConfigurationIndex > raft.ConfigurationIndexAt(raft.LastIndex).Value ? copy.Replicas : null;
+        if (newer is not null ? KeepsQuorum(newer)
+            : HasQuorum(current.Voters) && (!current.IsJoint || HasQuorum(current.Outgoing)))
+        {
+            Refuse("the group still has a quorum of voters");
+            return;
+        }
+        var survivors = current.Members().Where(Survives).ToList();
+        var voters = survivors.FindAll(member => current.IsVoter(member) || WasPromoted(member));
+        var isTaken = voters.Count > 0 && raft.TakeOver(
+            new Configuration(voters, learners: [.. survivors.Except(voters)]),
+            FirstEntry(map, groupTime, hasLog: true), now);
+        _refusal.SetResult(isTaken ? null : "the group has a leader, or this replica is not a voter");
+
+        bool Survives(ReplicaId member) => newer is null ? !recovery.LostNodes.Contains(nodeOf(member))
+            : newer.Any(replica => replica.Id == member && !recovery.LostNodes.Contains(replica.Node));
+        bool WasPromoted(ReplicaId member) =>
+            newer is not null && newer.Any(replica => replica.Id == member && replica.Kind == ReplicaKind.Voter);
+        bool HasQuorum(IReadOnlyList<ReplicaId> all) => all.Count(Survives) > all.Count / 2;
+        bool KeepsQuorum(IReadOnlyList<ReplicaDescriptor> replicas) =>
+            HasQuorum([.. replicas.Where(replica => replica.Kind == ReplicaKind.Voter).Select(replica => replica.Id)]);
+    }
+
+    /// <summary>
+    /// Ensures that no revision, fencing token, lease id or session id from a lost entry is issued again. Otherwise a
+    /// watch would silently miss events, and two holders of a lock could have the same token.
+    /// </summary>
+    private byte[] FirstEntry(ClusterMap? map, ulong groupTime, bool hasLog)
+    {
+        var entry = new EntryPayloadWriter();
+        entry.Begin(groupTime);
+        var microseconds = (ulong)recovery.UnixTimeMilliseconds * 1000;
+        var above = new StartAbove { Number = microseconds, LeaseGap = LeaseGap };
+        if (OnlyMember is not null) above.LeaseNumber = LeaseNumberBound(map!);
+        entry.Add(new GroupCommand { StartAbove = above });
+        // An empty replica must not replay the hand-offs of the lost replicas, because that would briefly open their
+        // ranges.
+        if (!hasLog && map!.EndedHandOffs.Where(each => each.SourceGroup == group || each.TargetGroup == group)
+            .MaxBy(each => each.Id) is { } last)
+            entry.Add(HandOffSteps.Finish(last with { Phase = HandOffPhase.Aborted }));
+        if (map is { ClusterVersion: >= ClusterVersions.Reconciling })
+        {
+            var others = map.Groups.Where(other => other.Id != group).Select(other => other.Id.Value);
+            var begin = new BeginReconciliation { RecoveryId = microseconds, OtherGroups = { others } };
+            entry.Add(new GroupCommand { Reconcile = new() { Begin = begin } });
+        }
+        if (group != GroupId.Meta) return entry.Finish();
+        entry.Add(new GroupCommand { ChangeClusterMap = new() { RaiseClusterVersion = ClusterVersions.ChangingMap } });
+        entry.Add(MarkOf(recovery));
+        return entry.Finish();
+    }
+
+    /// <summary>
+    /// Returns an upper bound for the lost lease counter, which a restore may have raised, and which each recovery may
+    /// have raised by one gap.
+    /// </summary>
+    private static ulong LeaseNumberBound(ClusterMap map) =>
+        map.Floors.LeaseNumber + ((ulong)map.Recoveries.Count + 1) * LeaseGap is var bound
+        && LeaseId.HasRoomFor(bound + LeaseGap) ? bound : map.Floors.LeaseNumber;
+}

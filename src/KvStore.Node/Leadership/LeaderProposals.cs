@@ -1,0 +1,134 @@
+using KvStore.Node.Consensus;
+using KvStore.Node.Keyspaces;
+using KvStore.Node.Membership;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.History;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+
+namespace KvStore.Node.Leadership;
+
+/// <summary>
+/// Makes a leader's own proposals: the first cluster map in the meta group, the creation of the ranges that the map
+/// assigns to the group, and history compaction. Apply makes each of them idempotent.
+/// </summary>
+internal sealed class LeaderProposals(GroupReplica replica, DriverServices services, KnownVersions versions,
+    Func<uint?> foundersVersion)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+    /// <summary>How long a proposal may remain without effect before it is repeated.</summary>
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
+
+    private readonly HistoryCompaction _history = new(services.Options);
+    private readonly SortedDictionary<RangeId, MonotonicTime> _creating = [];
+    /// <summary>The last map and owned ranges for which the group had no range to create.</summary>
+    private (ClusterMap? Map, OwnedRanges? Owned) _complete;
+    private MonotonicTime _next;
+    private MonotonicTime _mapTimeout;
+    /// <summary>
+    /// Until this time, the first map waits for all initial members to report their cluster versions.
+    /// </summary>
+    private MonotonicTime? _foundersTimeout;
+
+    public void Run(RaftNode raft, ProposalQueue proposals, MonotonicTime now)
+    {
+        // A former leader would otherwise keep alive the key indexes of ranges that were moved or replaced by a
+        // snapshot.
+        if (raft.Role != RaftRole.Leader) _complete = default;
+        if (now < _next || raft.Role != RaftRole.Leader || replica.Machine is not { } machine) return;
+        _next = now + Interval;
+        if (replica.Group == GroupId.Meta && machine.Map is null && services.Options.Founders.Count > 0
+            && now >= _mapTimeout)
+            ProposeFirstMap(proposals, now);
+        if (services.Map() is { } map)
+        {
+            if (machine.CommandToReach(map.Floors) is { } raise) Propose(proposals, raise, now);
+            CreateRanges(map, machine.Owned, proposals, now);
+        }
+        var ranges = machine.Owned.All;
+        _history.DivideBudget(ranges);
+        // Apply does not compact the source of a hand-off.
+        var moving = machine.HandOffs.Outgoing?.HandOff.Sources ?? [];
+        foreach (var owned in ranges.Where(owned => !IsAmong(moving, owned)))
+            if ((_history.Next(owned, now, replica.GroupTimeAt(now), replica.GroupMemoryLevel)
+                ?? FreeHiddenKeys(owned) ?? StartEtcd(owned)) is { } compaction)
+                Propose(proposals, new GroupCommand { CompactRange = compaction }, now);
+    }
+
+    private static bool IsAmong(IEnumerable<RangeDescriptor> ranges, OwnedRange owned)
+    {
+        foreach (var range in ranges)
+            if (range.Id == owned.Descriptor.Id) return true;
+        return false;
+    }
+
+    /// <summary>
+    /// After an upgrade, any log entry advances an empty etcd keyspace to revision 1. An idle group has no entries, so
+    /// this method returns a command to propose.
+    /// </summary>
+    private CompactRange? StartEtcd(OwnedRange owned) =>
+        owned is { Descriptor.IsEtcd: true, Store.Revision.Value: 0 } && EtcdRevisions.MaySkipRevision(owned.Held)
+        && services.Map() is { ClusterVersion: >= ClusterVersions.Etcd }
+            ? new CompactRange { RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch } : null;
+
+    /// <summary>
+    /// Returns a compaction that frees some of the keys that a split has moved away, without dropping history.
+    /// </summary>
+    private static CompactRange? FreeHiddenKeys(OwnedRange owned) => owned.Store.HasHiddenKeys
+        ? new CompactRange { RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch } : null;
+
+    /// <summary>
+    /// A new cluster starts at the newest version that all initial members support. An unresponsive member has reported
+    /// its version in its greeting. If a restart has lost that report, the member is assumed to run the first release.
+    /// </summary>
+    private void ProposeFirstMap(ProposalQueue proposals, MonotonicTime now)
+    {
+        var founding = services.Options.Founding;
+        var version = versions.CommonTo(founding.Founders.Select(founder => founder.Id));
+        _foundersTimeout ??= now + services.Options.ElectionTimeoutMax;
+        if (version is null && now < _foundersTimeout) return;
+        _mapTimeout = now + TimeLimit;
+        var first = InitialClusterMap.Build(founding);
+        first.ClusterVersion = version ?? foundersVersion() ?? ClusterVersions.First;
+        first.Balancing = services.Options.BalanceNewCluster && first.ClusterVersion >= ClusterVersions.MovingRanges;
+        // Earlier releases would store the nodes without their regions. The nodes publish them after the upgrade.
+        if (first.ClusterVersion < ClusterVersions.Regions)
+            foreach (var node in first.Nodes) node.Region = "";
+        Propose(proposals, new GroupCommand { InitializeCluster = first }, now);
+    }
+
+    private void CreateRanges(ClusterMap map, OwnedRanges owned, ProposalQueue proposals, MonotonicTime now)
+    {
+        if (_complete == (map, owned)) return;
+        _complete = (map, owned);
+        foreach (var range in map.Ranges)
+        {
+            if (range.Group != replica.Group || range.Epoch != FirstEpoch) continue;
+            if (replica.Machine?.Keyspaces.Dropped.ContainsKey(range.Keyspace) == true) continue;
+            // A range that has left the group stays in this node's map for a moment.
+            if (owned.Find(range.Id) is not null || map.HandOffs.Any(handOff =>
+                handOff.Id <= replica.Machine?.HandOffs.LastEnded && handOff.Source.Id == range.Id))
+            {
+                _creating.Remove(range.Id);
+                continue;
+            }
+            _complete = default;
+            if (_creating.TryGetValue(range.Id, out var until) && now < until) continue;
+            _creating[range.Id] = now + TimeLimit;
+            Propose(proposals, KeyspaceProposals.CreateRange(map, range), now);
+        }
+    }
+
+    /// <summary>
+    /// A range is created once, in the group that the first map assigns. Later epochs are reserved for moves and
+    /// splits.
+    /// </summary>
+    private const ulong FirstEpoch = 1;
+
+    /// <summary>The outcome is ignored, because a proposal that had no effect is repeated.</summary>
+    private static void Propose(ProposalQueue proposals, GroupCommand command, MonotonicTime now) =>
+        proposals.Add(new GroupProposal(command, now + TimeLimit, static (_, _, _) => { }));
+}

@@ -1,0 +1,18 @@
+using KvStore.Node.Balancing;
+using KvStore.Node.Calls;
+using KvStore.Node.Replicas;
+
+namespace KvStore.Node.Leadership;
+
+/// <summary>The services of higher layers that the <see cref="LeaderTasks"/> of all groups share.</summary>
+internal sealed record LeaderServices(GroupCalls Calls, Balancer Balancer)
+{
+    /// <inheritdoc cref="Transactions.NodeTransactions.Sweep"/>
+    public required Action<GroupReplica> SweepTransactions { get; init; }
+
+    /// <inheritdoc cref="HandOffs.HandOffScheduler.Look"/>
+    public required Action<GroupReplica> DriveHandOffs { get; init; }
+
+    /// <inheritdoc cref="Membership.BootstrapHandshake.CommonVersion"/>
+    public required Func<uint?> FoundersVersion { get; init; }
+}

@@ -1,0 +1,111 @@
+using KvStore.Node.Consensus;
+using KvStore.Node.Expiry;
+using KvStore.Node.Keyspaces;
+using KvStore.Node.Leases;
+using KvStore.Node.Locks;
+using KvStore.Node.Membership;
+using KvStore.Node.Reconciliation;
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Node.Transactions;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Leadership;
+
+/// <summary>
+/// The periodic work of a group's leader: history compaction, membership changes, placement, the expiry of leases
+/// and keys, fence removal, reconciliation, open transactions and hand-offs. It runs on the group's loop, and each task
+/// checks the role itself. After a data group's leader has stepped down, its tasks run once more to reset their state.
+/// </summary>
+internal sealed class LeaderTasks : ILeaderTasks
+{
+    /// <summary>
+    /// The polling interval for hand-offs. It delays only a new leader, because a new map triggers a check at once.
+    /// </summary>
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
+
+    private readonly GroupReplica _replica;
+    private readonly RaftNode _raft;
+    private readonly GroupClock _clock;
+    private readonly ProposalQueue _proposals;
+    private readonly DriverServices _services;
+    private readonly Action<GroupReplica> _driveHandOffs;
+    private readonly KnownVersions _versions;
+    private readonly LeaderProposals _duties;
+    private readonly MembershipTasks _members;
+    private readonly PlacementTasks _placement;
+    private readonly LeaseTasks _leases;
+    private readonly ExpiryTasks _expiry;
+    private readonly FenceRemovals _fences;
+    private readonly ReconciliationTasks _reconciliation;
+    private readonly TransactionTasks _transactions;
+    private readonly KeyspaceTasks _keyspaces;
+    private MonotonicTime _nextLook;
+    private bool _ranAsLeader;
+
+    public LeaderTasks(GroupReplica replica, RaftNode raft, GroupClock clock, ProposalQueue proposals,
+        FollowerProgress followers, DriverServices services, LeaderServices leader)
+    {
+        (_replica, _raft, _clock, _proposals, _services) = (replica, raft, clock, proposals, services);
+        _driveHandOffs = leader.DriveHandOffs;
+        _versions = new KnownVersions(services.Options.Id, services.Options.ElectionTimeoutMax);
+        _duties = new LeaderProposals(replica, services, _versions, leader.FoundersVersion);
+        _members = new MembershipTasks(replica, services, followers, leader.Calls);
+        _placement = new PlacementTasks(replica, services, followers, leader.Balancer);
+        _leases = new LeaseTasks(replica, leader.Calls);
+        _expiry = new ExpiryTasks(replica);
+        _fences = new FenceRemovals(replica, leader.Calls);
+        _reconciliation = new ReconciliationTasks(replica, leader.Calls, services.Map);
+        _transactions = new TransactionTasks(replica, leader.SweepTransactions);
+        _keyspaces = new KeyspaceTasks(replica, leader.Calls, services.Map, services.WallClock);
+    }
+
+    public void Run(MonotonicTime now)
+    {
+        // A follower reaches this point twice per entry. It has work only in the meta group, where it keeps the
+        // balancer's history of hand-offs.
+        var isLeader = _raft.Role == RaftRole.Leader;
+        if (isLeader || _ranAsLeader || _replica.Group == GroupId.Meta) RunDuties(now);
+        _ranAsLeader = isLeader;
+        if (now < _nextLook) return;
+        _nextLook = now + LookInterval;
+        _driveHandOffs(_replica);
+        if (_replica.Machine is { Owned: var owned }) _replica.Load.Sample(owned, now);
+    }
+
+    private void RunDuties(MonotonicTime now)
+    {
+        _duties.Run(_raft, _proposals, now);
+        _members.Run(_raft, now);
+        _placement.Run(_raft, _proposals, now);
+        _leases.Run(_raft, _proposals, _clock, now);
+        _expiry.Run(_raft, _proposals, _clock, now);
+        if (_raft.Role == RaftRole.Leader && _replica.Machine is { } machine) _fences.Run(machine.Locks.Removals, now);
+        _reconciliation.Run(_raft, now);
+        _transactions.Run(_raft, now);
+        _keyspaces.Run(_raft, now);
+    }
+
+    public void ObserveVersion(NodeId node, uint version, MonotonicTime now) => _versions.Observe(node, version, now);
+
+    public NodeError? Validate(ChangeClusterMap change, MonotonicTime now)
+    {
+        if (_services.Map() is not { } map)
+            return new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet");
+        return _versions.Refusal(change, map, _raft.Configuration.Members().Select(NodeOf), now) is { } refusal
+            ? new NodeError(NodeErrorCode.FailedPrecondition, refusal) : _placement.Refusal(change, map, now);
+    }
+
+    public NodeError? CheckReplaceable(NodeId node, MonotonicTime now) => _services.Map() switch
+    {
+        null => new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet"),
+        { ClusterVersion: < ClusterVersions.ChangingMap and var version } =>
+            new NodeError(NodeErrorCode.FailedPrecondition, ClusterVersions.UpgradeRequired(version)),
+        var map => _placement.CheckReplaceable(map, node, now),
+    };
+
+    private NodeId NodeOf(ReplicaId member) =>
+        member == _replica.Id ? _services.Options.Id : _services.Addresses.NodeOf(_replica.Group, member);
+}

@@ -1,4 +1,0 @@
-namespace KvStore.Node.Memory;
-
-/// <summary>The deletion budget that an admitted batch reserves until it is applied or fails.</summary>
-internal sealed record DeletionReservation(LargeDeletions Owner, long Keys);

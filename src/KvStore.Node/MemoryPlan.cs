@@ -1,0 +1,77 @@
+namespace KvStore.Node;
+
+/// <summary>
+/// Derives a node's budgets from its memory limit. The budgets keep ordinary load well below the limit, and are seldom
+/// all used at once. Keys with a TTL, leases, connections and garbage have no budget, so
+/// <see cref="Memory.MemoryMonitor"/> enforces the overall limit by measuring the process.
+/// </summary>
+internal sealed record MemoryPlan
+{
+    /// <summary>The smallest limit at which a node with four groups has room for data.</summary>
+    public const int LimitMebibytesMin = 256;
+
+    private const long DefaultRecordBytes = 256L << 20, DefaultGroupBytes = 64L << 20;
+    private const long RecordBytesMin = 16L << 20, IndexBytesMin = 16L << 20, GroupBytesMin = 8L << 20;
+    /// <summary>
+    /// The fixed memory for the program, its threads, the empty stores and the youngest heap generation.
+    /// </summary>
+    private const long ProcessBytes = 160L << 20;
+    /// <summary>The memory of a watch that is catching up, including its cursor but not its events.</summary>
+    private const long BytesPerWatch = 16L << 10;
+
+    /// <summary>The plan for a node without a memory limit. It reduces no setting.</summary>
+    public static MemoryPlan Unlimited { get; } = For(1L << 50);
+
+    public required long LimitBytes { get; init; }
+
+    /// <summary>
+    /// Whether the node shares its process with an application. The limit then applies to the node's estimate of its
+    /// own memory.
+    /// </summary>
+    public bool IsPartOfProcess { get; init; }
+
+    /// <summary>The budget for the recent records of all groups.</summary>
+    public required long RecordBytes { get; init; }
+
+    /// <summary>The budget for the key indexes of all groups.</summary>
+    public long IndexBytes => Math.Max(IndexBytesMin, (LimitBytes - ProcessBytes - RecordBytes) / 2);
+
+    /// <summary>
+    /// The separate budget for each of a group's write queue, client sessions, uncommitted entries and unapplied
+    /// entries.
+    /// </summary>
+    public long GroupBytes => Math.Clamp(LimitBytes / 64, GroupBytesMin, DefaultGroupBytes);
+
+    /// <summary>
+    /// The budget for large etcd responses that are being built or sent. Sending a response doubles its memory use.
+    /// </summary>
+    public long ResponseBytes => LimitBytes / 8;
+
+    /// <summary>
+    /// The maximum number of concurrent calls that may start while the node is <see cref="Memory.MemoryLevel.Full"/>.
+    /// </summary>
+    public int CallsWhenFull => (int)Math.Clamp(LimitBytes >> 27, 4, 1024);
+
+    /// <param name="limitBytes">The memory limit, taken from the container, the machine or the configuration.</param>
+    /// <param name="recordBytes">The configured record memory. It gets at most half of the limit.</param>
+    public static MemoryPlan For(long limitBytes, long recordBytes = DefaultRecordBytes) => new()
+    {
+        LimitBytes = limitBytes,
+        RecordBytes = Math.Max(RecordBytesMin,
+            Math.Min(Reduce(recordBytes, DefaultRecordBytes, limitBytes / 8), limitBytes / 2)),
+    };
+
+    /// <summary>Returns the options with this plan, and with their budgets reduced to it.</summary>
+    public NodeOptions Fit(NodeOptions options) => options with
+    {
+        Memory = this,
+        QueueBytesMax = Reduce(options.QueueBytesMax, DefaultGroupBytes, GroupBytes),
+        SessionBytesMax = Reduce(options.SessionBytesMax, DefaultGroupBytes, GroupBytes),
+        WatchQueueBytesMax = Math.Min(options.WatchQueueBytesMax, LimitBytes / 16),
+        WatchesMax = (int)Math.Min(options.WatchesMax, LimitBytes / BytesPerWatch),
+    };
+
+    /// <summary>A setting that the operator has raised above its default is not reduced.</summary>
+    private static long Reduce(long configured, long byDefault, long share) =>
+        configured > byDefault ? configured : Math.Min(configured, share);
+}

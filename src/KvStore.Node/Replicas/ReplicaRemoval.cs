@@ -1,0 +1,68 @@
+using KvStore.Node.Apply;
+using KvStore.Node.Checkpoints;
+using KvStore.Node.Consensus;
+using KvStore.Node.Disk;
+using KvStore.Node.Snapshots;
+using KvStore.Node.Startup;
+using KvStore.Node.Workers;
+using KvStore.Raft;
+using KvStore.Storage.Wal;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.Replicas;
+
+/// <summary>
+/// Deletes a removed replica from its node. It writes a tombstone, stops the replica, discards its log and votes, and
+/// deletes its files. Each step is durable before the next, so a restart can resume the removal
+/// (<see cref="Runtime.Recovery"/>).
+/// </summary>
+internal sealed class ReplicaRemoval(
+    DataDirectory directory, BackgroundWorker background, MaintenanceQueue maintenance, SnapshotReceiver receiver,
+    WalWriter wal, Func<GroupId, ReplicaApplier?> applierOf, Action<GroupReplica> gone, ILogger logger)
+{
+    /// <summary>Starts the removal. Thread-safe.</summary>
+    public void Begin(GroupReplica replica) => background.Post(() =>
+    {
+        if (directory.Removed.Has(replica.Id)) return;
+        // A restart that cannot read the replica's state needs its id to find the tombstone.
+        if (replica.StoppedReason is not null) directory.Name(replica.Group, replica.Id);
+        directory.Removed.Add(replica.Group, replica.Id);
+        NodeLog.ReplicaRemoved(logger, replica.Group, replica.Id);
+        if (applierOf(replica.Group) is not { } applier)
+        {
+            ForgetUnreadable(replica);
+            return;
+        }
+        // As for the installation of a snapshot, no checkpoint may run and nothing may use the store.
+        maintenance.Install(applier, () => replica.ApplyWorker.Post(
+            ApplyJob.Inspect(applier, Retire)));
+    });
+
+    /// <summary>Removes a replica that never started because its files were corrupted.</summary>
+    private void ForgetUnreadable(GroupReplica replica) => wal.Submit(
+        new WalSubmission(replica.Loop)
+        {
+            Records = { WalRecord.Removed(replica.Group) },
+            Written = () => background.Post(() =>
+            {
+                directory.Delete(replica.Group);
+                gone(replica);
+            }),
+        });
+
+    private static void Retire(ReplicaApplier applier)
+    {
+        applier.Retire();
+        applier.Replica.Loop.Post(LoopInput.ForgetReplica(applier.Replica));
+    }
+
+    /// <summary>Called by the loop when the WAL has discarded the replica's log and votes.</summary>
+    public void Forgotten(GroupReplica replica) => background.Post(() =>
+    {
+        receiver.Forget(replica.Group);
+        applierOf(replica.Group)!.Store.Dispose();
+        directory.Delete(replica.Group);
+        maintenance.Finished(null);
+        gone(replica);
+    });
+}

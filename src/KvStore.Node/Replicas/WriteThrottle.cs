@@ -1,0 +1,26 @@
+using KvStore.StateMachine;
+
+namespace KvStore.Node.Replicas;
+
+/// <summary>
+/// Slows the writers of a range whose copy does not catch up. They may write only a fraction of the bytes that the copy
+/// sends. Thread-safe.
+/// </summary>
+internal sealed class WriteThrottle(RangeId range)
+{
+    private long _allowance;
+
+    public RangeId Range => range;
+
+    public bool HasAllowance => Volatile.Read(ref _allowance) > 0;
+
+    public void Allow(long bytes) => Interlocked.Add(ref _allowance, bytes);
+
+    /// <summary>A write may exceed the allowance. Later writes wait until the deficit is repaid.</summary>
+    public bool TryTake(int bytes)
+    {
+        if (!HasAllowance) return false;
+        Interlocked.Add(ref _allowance, -bytes);
+        return true;
+    }
+}

@@ -1,0 +1,30 @@
+using KvStore.Node.HandOffs;
+using KvStore.Node.Measures;
+using KvStore.Raft;
+
+namespace KvStore.Node.Reports;
+
+/// <summary>The size and load of one range.</summary>
+/// <param name="Keys">The number of keys.</param>
+/// <param name="Bytes">The size of the keys and values.</param>
+/// <param name="OperationsPerSecond">The leader's recent reads and writes, or null if they are not known.</param>
+/// <param name="Leader">The node that leads the range's group, or none.</param>
+/// <param name="Copy">The progress of the hand-off that the range is the source of, or null.</param>
+public sealed record RangeReport(long Keys, long Bytes, double? OperationsPerSecond, NodeId Leader, CopyProgress? Copy)
+{
+    /// <summary>False if the leader did not answer, and the sizes are those of another replica.</summary>
+    internal bool IsFromLeader { get; init; }
+
+    internal ulong Revision { get; init; }
+
+    /// <summary>Whether the range still has history, which a merge would have to drop.</summary>
+    internal bool HasHistory { get; init; }
+
+    /// <summary>Whether the leader has yet to sample the range's keys or enough of its requests.</summary>
+    internal bool IsSampling { get; init; }
+
+    /// <summary>The name of a continuous backup that cannot follow the range to another group, or null.</summary>
+    internal string? BlockingBackup { get; init; }
+
+    internal RangeProfile Profile { get; init; } = RangeProfile.Empty;
+}

@@ -1,0 +1,99 @@
+using Google.Protobuf;
+using KvStore.Node.Calls;
+using KvStore.Node.Keyspaces;
+using KvStore.Node.Peer;
+using KvStore.Node.Reads;
+using KvStore.Node.Reports;
+using KvStore.Node.Transactions;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Runtime;
+
+/// <summary>Answers the <see cref="GroupQueries"/>, except for copy counts, which the replica's loop answers.</summary>
+internal sealed class QueryServer(ReadPath reads, RangeReports reports, NodeKeyspaces keyspaces, TimeSpan lockTimeout)
+    : IQueryServer
+{
+    public void Serve(RangeCheck query, Action<CommandResult, NodeError?> completed) =>
+        _ = ServeAsync(query, completed);
+
+    private async Task ServeAsync(RangeCheck query, Action<CommandResult, NodeError?> completed)
+    {
+        CommandResult result;
+        try
+        {
+            result = await AnswerAsync(query);
+        }
+        catch (Exception e)
+        {
+            completed(default, (e as NodeException)?.Error ?? new NodeError(NodeErrorCode.Internal, e.Message));
+            return;
+        }
+        completed(result, null);
+    }
+
+    private ValueTask<CommandResult> AnswerAsync(RangeCheck query) => query switch
+    {
+        { HasStatisticsOfGroup: true } => ValueTask.FromResult(reports.Answer(new GroupId(query.StatisticsOfGroup))),
+        { HasAwaitedMapRevision: true } => keyspaces.ConfirmMapAsync(query.AwaitedMapRevision),
+        { MapRevisionOfLeader: true } => ReadMapRevisionAsync(),
+        { HasInheritedHoldsOfGroup: true } => reads.InspectAsync(new GroupId(query.InheritedHoldsOfGroup),
+            ReadConsistency.Linearizable, static (machine, _) => ListInheritedHolds(machine), CancellationToken.None),
+        { HasRangesOfGroup: true } => ListRangesAsync(new GroupId(query.RangesOfGroup)),
+        _ => CheckRangeAsync(query),
+    };
+
+    private ValueTask<CommandResult> ReadMapRevisionAsync() =>
+        reads.InspectAsync(GroupId.Meta, ReadConsistency.Linearizable, static (machine, _) =>
+            new CommandResult(CommandStatus.Ok, new Revision(machine.Map?.Revision ?? 0)), CancellationToken.None);
+
+    /// <summary>
+    /// Lists the retention holds that a new keyspace inherits. They are read from the range of <c>system</c>, which
+    /// never moves and has a hold from every backup of all keyspaces.
+    /// </summary>
+    private static CommandResult ListInheritedHolds(GroupStateMachine machine)
+    {
+        var holds = machine.Owned.All.Where(range => range.Descriptor.Keyspace == KeyspaceId.System)
+            .SelectMany(range => range.Held.Holds).Where(hold => hold is { FollowsKeyspaces: true, IsLost: false })
+            .Select(hold =>
+                new InheritedHold { Name = hold.Name, Log = hold.Log, Run = hold.Run, SavedSecond = hold.SavedSecond });
+        return new CommandResult(CommandStatus.Ok, default)
+        {
+            Response = new KeyspaceOrigin { Holds = { holds } }.ToByteArray(),
+        };
+    }
+
+    private ValueTask<CommandResult> CheckRangeAsync(RangeCheck check)
+    {
+        var keys = check.Intervals.Select(interval => new KeySpan(interval.Start.Memory, interval.End.Memory));
+        return reads.ReadRangeAsync(new RangeRoute(new RangeId(check.Route.RangeId), check.Route.Epoch),
+            ReadConsistency.Linearizable, TimeSpan.Zero, check,
+            static (owned, check) => ValueTask.FromResult(Evaluate(owned, check)),
+            new AwaitedKeys(keys, lockTimeout), CancellationToken.None);
+    }
+
+    private ValueTask<CommandResult> ListRangesAsync(GroupId group) =>
+        reads.InspectAsync(group, ReadConsistency.Linearizable, static (machine, _) =>
+        {
+            var owned = new RangeList
+            {
+                Ranges = { machine.Owned.All.Select(range => range.Descriptor.ToRecord()) },
+                LastEndedHandOff = machine.HandOffs.LastEnded,
+            };
+            return new CommandResult(CommandStatus.Ok, default) { Response = owned.ToByteArray() };
+        }, CancellationToken.None);
+
+    private static CommandResult Evaluate(OwnedRange owned, RangeCheck check)
+    {
+        var (since, revision) = (new Revision(check.Since), owned.Store.Revision);
+        var isUnchanged = check.HasSince && check.Intervals
+            .Select(interval => new KeyBounds(interval.Start.Memory, interval.End.Memory))
+            .All(keys => owned.Store.IsUnchanged(keys.Start, keys.End, owned.StoredRevision(keys, since), revision));
+        return new CommandResult(CommandStatus.Ok, revision) { Succeeded = isUnchanged };
+    }
+}

@@ -1,0 +1,23 @@
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.SnapshotReads;
+
+/// <summary>The keys that a snapshot covers.</summary>
+/// <param name="Keyspaces">The keyspaces. The snapshot covers the same intervals in each of them.</param>
+/// <param name="Intervals">The intervals, which may overlap. If there are none, the snapshot covers all keys.</param>
+internal sealed record SnapshotScope(IReadOnlyList<KeyspaceId> Keyspaces, IReadOnlyList<KeyBounds> Intervals)
+{
+    /// <summary>The non-empty intervals, or a single interval of all keys if the scope lists no intervals.</summary>
+    public IEnumerable<KeyBounds> Bounds => Intervals.Count > 0 ? Intervals.Where(keys => !keys.IsEmpty) : [default];
+
+    /// <summary>Returns a part for each range that has keys of the scope, in the order of the map.</summary>
+    public List<SnapshotPart> Cut(ClusterMap map) =>
+    [
+        .. map.Ranges.Where(range => Keyspaces.Contains(range.Keyspace))
+            .Select(range => new SnapshotPart(range,
+                [.. Bounds.Select(keys => keys.Within(range.Keys)).Where(keys => !keys.IsEmpty)]))
+            .Where(part => part.Intervals.Count > 0),
+    ];
+}
