@@ -41,6 +41,29 @@ public sealed class TransactionTests
     }
 
     [Theory]
+    [InlineData("# comment\n\n\nput a/1 x\n")]
+    [InlineData("\nput a/1 x\n\nput a/2 x\n")]
+    [InlineData("", "--else", "put a/1 x")]
+    public async Task An_else_branch_without_a_comparison_is_refused(string script, params string[] options)
+    {
+        await using var cluster = await FakeCluster.StartAsync(nodes: 1);
+        var run = await CliRun.OfAsync(["txn", .. options], cluster.Addresses[1], script);
+        Assert.Equal((2, ""), (run.ExitCode, run.Output));
+        Assert.Contains("the else branch can never run", run.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("missing(a/1)\n\n\nput a/1 x\n", 0, "then")]
+    [InlineData("exists(a/1)\n\nput a/1 x\n", 4, "else")]
+    public async Task A_run_that_executes_nothing_says_so(string script, int exitCode, string branch)
+    {
+        await using var cluster = await FakeCluster.StartAsync(nodes: 1);
+        var run = await CliRun.OfAsync(["txn"], cluster.Addresses[1], script);
+        Assert.Equal(exitCode, run.ExitCode);
+        Assert.Contains($"no operation was executed, because the {branch} branch", run.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("put k 'v'", "v")]
     [InlineData("put 'k' 'two words'", "two words")]
     [InlineData("put k ''", "")]

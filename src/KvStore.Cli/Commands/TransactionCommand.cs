@@ -60,11 +60,18 @@ internal static class TransactionCommand
         CancellationToken cancellationToken)
     {
         var script = await ReadAsync(options, context, cancellationToken);
+        if (script is { Compares.Count: 0, Else.Count: > 0 })
+            throw new CommandException(ExitCode.Usage, "txn: the else branch can never run, because there is no "
+                + "comparison. Add one, or move the operations to the then branch. In standard input, every empty "
+                + "line starts the next part: the comparisons, the then branch, the else branch");
         await using var client = await context.ConnectAsync(cancellationToken);
         var transaction = client.Transaction().When(script.Compares).Then(script.Then).Else(script.Else);
         if (options.AcrossRanges) transaction.AcrossRanges();
         var result = await transaction.CommitAsync(options.Write, cancellationToken);
         context.Print(Describe(result, context.Keys, new TerminalText(context.Console)));
+        if ((result.Succeeded ? script.Then : script.Else).Count == 0)
+            context.Console.Error.WriteLine("kvctl: no operation was executed, because the "
+                + $"{(result.Succeeded ? "then" : "else")} branch is empty");
         return result.Succeeded ? ExitCode.Ok : ExitCode.CompareFailed;
     }
 
