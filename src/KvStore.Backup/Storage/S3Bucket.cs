@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Amazon.Runtime;
+using Amazon.Runtime.Internal;
 using Amazon.S3;
 using Amazon.S3.Model;
 
@@ -69,20 +70,11 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         {
             try
             {
-                var response =
-                    await _client.GetObjectMetadataAsync(settings.Bucket, KeyOf(name), token).ConfigureAwait(false);
-                return Describe(name, response.ContentLength, response.LastModified);
+                return await DescribeAsync(name, token).ConfigureAwait(false);
             }
             catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.NotFound)
             {
                 return null;
-            }
-            catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.BadRequest)
-            {
-                // The response to HEAD has no body. The same request as a GET names the cause, such as ExpiredToken.
-                using var response =
-                    await _client.GetObjectAsync(settings.Bucket, KeyOf(name), token).ConfigureAwait(false);
-                return Describe(name, response.ContentLength, response.LastModified);
             }
         }, cancellationToken);
 
@@ -193,6 +185,23 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
             }
         }, cancellationToken);
 
+    private async Task<StoredFile?> DescribeAsync(string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var response = await _client.GetObjectMetadataAsync(settings.Bucket, KeyOf(name), cancellationToken)
+                .ConfigureAwait(false);
+            return Describe(name, response.ContentLength, response.LastModified);
+        }
+        catch (AmazonS3Exception e) when (e.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden)
+        {
+            // The response to HEAD has no body. The same request as a GET names the cause, such as ExpiredToken.
+            using var response =
+                await _client.GetObjectAsync(settings.Bucket, KeyOf(name), cancellationToken).ConfigureAwait(false);
+            return Describe(name, response.ContentLength, response.LastModified);
+        }
+    }
+
     private static StoredFile Describe(string key, long? bytes, DateTime? written) =>
         new(Path.GetFileName(key), bytes ?? 0, written?.ToUniversalTime() ?? DateTime.UnixEpoch);
 
@@ -228,7 +237,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         };
     }
 
-    /// <exception cref="KvBackupException">The credentials are rejected, or the bucket does not exist.</exception>
+    /// <exception cref="KvBackupException">The credentials, the clock, the region or the bucket is wrong.</exception>
     /// <exception cref="IOException">Any other failure.</exception>
     private async Task<T> CallAsync<T>(string name, TimeSpan timeMax, Func<CancellationToken, Task<T>> call,
         CancellationToken cancellationToken)
@@ -248,6 +257,20 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         catch (AmazonServiceException e) when (e.ErrorCode == "NoSuchBucket")
         {
             throw new KvBackupException(KvBackupError.NotFound, $"there is no bucket '{settings.Bucket}'");
+        }
+        catch (AmazonServiceException e) when (e.ErrorCode == "RequestTimeTooSkewed")
+        {
+            throw new KvBackupException(KvBackupError.PermissionDenied,
+                $"{PathOf(name)}: the store rejected the time of the request. Synchronize this machine's clock with "
+                + $"that of the store, which is at {HeaderOf(e, "Date") ?? "an unknown time"}.", e);
+        }
+        catch (AmazonServiceException e) when (e.StatusCode == HttpStatusCode.MovedPermanently
+            || e.ErrorCode is "AuthorizationHeaderMalformed" or "IllegalLocationConstraintException")
+        {
+            throw new KvBackupException(KvBackupError.InvalidArgument,
+                $"{PathOf(name)}: the store does not serve the bucket in region {settings.Region} at this address. "
+                + (HeaderOf(e, "x-amz-bucket-region") is { } region && region != settings.Region
+                    ? $"Set AWS_REGION={region}." : $"Check AWS_REGION and AWS_ENDPOINT_URL: {e.Message}"), e);
         }
         catch (AmazonServiceException e) when (e.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized)
         {
@@ -297,6 +320,10 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
             }
         }
     }
+
+    private static string? HeaderOf(AmazonServiceException e, string name) =>
+        e.InnerException is HttpErrorResponseException { Response: var response } && response.IsHeaderPresent(name)
+            ? response.GetHeaderValue(name) : null;
 
     private static bool IsExpiry(AmazonServiceException e) =>
         e.ErrorCode is "ExpiredToken" or "TokenRefreshRequired" or "InvalidToken";

@@ -65,6 +65,9 @@ internal sealed class FakeBucket : IAsyncDisposable
     /// </summary>
     public string? ValidToken { get; set; }
 
+    /// <summary>The error with which the store, whose region is eu-west-1, answers every request.</summary>
+    public (int Status, string Code)? Refusal { get; set; }
+
     /// <summary>Selects the keys that cannot be written.</summary>
     public Func<string, bool> RejectsWritesTo { get; set; } = _ => false;
 
@@ -102,6 +105,11 @@ internal sealed class FakeBucket : IAsyncDisposable
     private (int, byte[]) Answer(HttpContext call, byte[] sent)
     {
         if (call.Request.Method == "POST") return AssumeRole(Encoding.UTF8.GetString(sent));
+        if (Refusal is var (status, code))
+        {
+            call.Response.Headers["x-amz-bucket-region"] = "eu-west-1";
+            return Error(status, code);
+        }
         if (ValidToken is not null && call.Request.Headers["x-amz-security-token"] != ValidToken)
             return Error(400, "ExpiredToken");
         var (key, headers) = (call.Request.Path.Value!["/bucket".Length..].TrimStart('/'), call.Request.Headers);

@@ -89,6 +89,20 @@ public sealed class ObjectStoreTests : IAsyncLifetime
             + $"{_bucket.ValidToken = token}\n");
     }
 
+    [Theory]
+    [InlineData(403, "RequestTimeTooSkewed", "this machine's clock")]
+    [InlineData(301, "PermanentRedirect", "AWS_REGION=eu-west-1")]
+    [InlineData(400, "AuthorizationHeaderMalformed", "AWS_REGION=eu-west-1")]
+    public async Task A_wrong_clock_or_region_is_named(int status, string code, string remedy)
+    {
+        _bucket.Refusal = (status, code);
+        using var storage = _bucket.Open(_time);
+        // The response to the HEAD request of FindAsync has no body, and so no error code.
+        Func<Task>[] calls = [() => storage.FindAsync("file", default), () => storage.ReadAsync("file", default)];
+        await Task.WhenAll(calls.Select(async call => Assert.Contains(remedy,
+            (await Assert.ThrowsAsync<KvBackupException>(call)).Message, StringComparison.Ordinal)));
+    }
+
     [Fact]
     public async Task Credentials_that_stay_expired_are_exit_code_8()
     {
