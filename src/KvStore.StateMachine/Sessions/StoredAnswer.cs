@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
@@ -20,11 +21,10 @@ internal readonly struct StoredAnswer(ulong sequence, RangeId range, in CommandR
             Sequence = Sequence, RangeId = Range.Value, Status = (uint)Result.Status, Revision = Result.Revision.Value,
             Number = Result.Number, Flag = Result.Flag,
         };
-        if (Result.Response is { } response)
-            record.Response = Google.Protobuf.UnsafeByteOperations.UnsafeWrap(response);
+        if (Result.Response is { } response) record.Response = UnsafeByteOperations.UnsafeWrap(response);
         if (Result.Current is not { } value) return record;
-        record.CurrentKey = Google.Protobuf.ByteString.CopyFrom(value.Key.Span);
-        record.CurrentValue = Google.Protobuf.ByteString.CopyFrom(value.Value.Span);
+        record.CurrentKey = UnsafeByteOperations.UnsafeWrap(value.Key);
+        record.CurrentValue = UnsafeByteOperations.UnsafeWrap(value.Value);
         record.CurrentModRevision = value.Modified.Value;
         record.CurrentCreateRevision = value.Create.Value;
         record.CurrentVersion = value.Version;

@@ -34,9 +34,9 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
             }
         }
 
-        Write(writer, NodeState);
-        writer.Write(Catalog.Span);
-        return stream.ToArray();
+        // The node's state can have hundreds of mebibytes, so it is copied only once.
+        writer.Write(NodeState.Length);
+        return [.. stream.GetBuffer().AsSpan(0, (int)stream.Length), .. NodeState.Span, .. Catalog.Span];
     }
 
     /// <exception cref="InvalidDataException">The format is unknown although the checksum was correct, so a newer
@@ -67,17 +67,18 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
                 liveBytes));
         }
 
-        return new GroupStoreState(ranges, ReadBytes(reader))
-        {
-            Catalog = bytes.AsMemory((int)reader.BaseStream.Position),
-        };
+        var stateBytes = ReadLength(reader);
+        var rest = bytes.AsMemory((int)reader.BaseStream.Position);
+        return new GroupStoreState(ranges, rest[..stateBytes]) { Catalog = rest[stateBytes..] };
     }
 
-    private static byte[] ReadBytes(BinaryReader reader)
+    private static byte[] ReadBytes(BinaryReader reader) => reader.ReadBytes(ReadLength(reader));
+
+    private static int ReadLength(BinaryReader reader)
     {
         var length = reader.ReadInt32();
         return length >= 0 && length <= reader.BaseStream.Length - reader.BaseStream.Position
-            ? reader.ReadBytes(length) : throw new EndOfStreamException();
+            ? length : throw new EndOfStreamException();
     }
 
     private static void Write(BinaryWriter writer, ReadOnlyMemory<byte> bytes)

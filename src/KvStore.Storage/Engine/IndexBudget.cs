@@ -14,6 +14,7 @@ public sealed class IndexBudget(long limitBytes)
     internal const int PagedKeyBytesMax = 1024;
 
     private const int HistoryShare = 4, CacheShareMin = 16, SettledShare = 16;
+    private const int SortShare = 4, SortShareMin = 64;
     private const long SettledBytesPerRangeMax = 8 << 20;
 
     /// <summary>The consumers of the budget. The list is also the lock that guards it.</summary>
@@ -68,6 +69,21 @@ public sealed class IndexBudget(long limitBytes)
 
     /// <summary>How much memory the keys without history may take in one range before they are paged.</summary>
     internal long SettledBytesMax => Volatile.Read(ref _settledBytesMax);
+
+    /// <summary>The part of <see cref="UsedBytes"/> that is needed only temporarily.</summary>
+    internal long ReservedBytes
+    {
+        get
+        {
+            lock (_users) return _users.OfType<ReservedMemory>().Sum(user => user.ResidentBytes);
+        }
+    }
+
+    /// <summary>
+    /// How much memory a further copy of a range may use to sort its record ids. All copies share a quarter of the
+    /// budget, and each leaves half of the remainder to later ones.
+    /// </summary>
+    internal long SortBytesMax => Math.Max(limitBytes / SortShareMin, (limitBytes / SortShare - ReservedBytes) / 2);
 
     /// <summary>A budget under which no page is ever evicted.</summary>
     public static IndexBudget Unlimited() => new(long.MaxValue);

@@ -190,8 +190,8 @@ public sealed class RangeSnapshot : IDisposable
     /// <summary>
     /// Returns every record from revision <paramref name="from"/> up to the snapshot's revision, including tombstones,
     /// ordered by revision and sub-revision. Raft snapshots and watches use it. Up to the compaction revision, only
-    /// each key's newest record at that revision is returned, and sorting these takes about 10 bytes of memory per key.
-    /// The snapshot must have been taken with <see cref="SnapshotHistory.All"/>.
+    /// each key's newest record at that revision is returned. The snapshot must have been taken with
+    /// <see cref="SnapshotHistory.All"/>.
     /// </summary>
     public IEnumerable<(RecordId Id, byte[] Record)> Records(Revision from) => RecordsIn(from, default, default);
 
@@ -243,21 +243,45 @@ public sealed class RangeSnapshot : IDisposable
         return record;
     }
 
+    /// <summary>
+    /// The index is ordered by key, so the ids must be sorted. Each pass over the index yields the lowest remaining
+    /// ids, as many as <see cref="IndexBudget.SortBytesMax"/> allows.
+    /// </summary>
     private IEnumerable<RecordId[]> RecordsUpTo(Revision compacted, Revision from, ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end)
     {
-        var page = new IndexPage();
-        var ids = new RecordIdSet();
+        for ((ulong Revision, uint Sub)? position = (from.Value, 0); position is { } first;)
+        {
+            (var ids, position) = CollectIds(compacted, first, start, end);
+            using var reserved = new ReservedMemory(_index.Budget);
+            reserved.Add(ids.Count * sizeof(ulong));
+            foreach (var batch in ids.InOrder(Description).Chunk(Leaf.Capacity)) yield return batch;
+        }
+    }
+
+    /// <returns>The sorted ids from a position on, and the first position that did not fit, or null.</returns>
+    private (RecordIdSet Ids, (ulong Revision, uint Sub)? Next) CollectIds(Revision compacted,
+        (ulong Revision, uint Sub) first, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
+    {
+        var idsMax = Math.Max(Leaf.Capacity, _index.Budget.SortBytesMax / RecordIdSet.BytesPerIdMax);
+        var (page, ids) = (new IndexPage(), new RecordIdSet());
+        (ulong Revision, uint Sub)? rest = null;
         byte[]? next = start.ToArray();
         do
         {
             next = _index.ReadAscending(next, end.Span, compacted, page);
-            for (int i = 0; i < page.Count; i++) if (page[i].Modified >= from.Value) ids.Add(page[i]);
+            for (int i = 0; i < page.Count; i++)
+            {
+                var position = (page[i].Modified, page[i].Sub);
+                if (position.CompareTo(first) >= 0 && (rest is null || position.CompareTo(rest.Value) < 0))
+                    ids.Add(page[i]);
+            }
+            if (ids.Count > idsMax) rest = ids.KeepLowest(idsMax / 4 * 3);
         }
         while (next is not null);
         ThrowIfEnded();
         ids.Sort();
-        foreach (var batch in ids.InOrder(Description).Chunk(Leaf.Capacity)) yield return batch;
+        return (ids, rest);
     }
 
     private IEnumerable<(RecordId Id, byte[] Record)> ReadJournal(Revision after, ReadOnlyMemory<byte> start,

@@ -13,20 +13,29 @@ internal static class SealedFile
 {
     private const ulong Magic = 0x31304C41_4553564BUL; // "KVSEAL01" read as little-endian
     private const int HeaderBytes = 16, TrailerBytes = 4;
+    /// <summary>Larger content is not copied merely to save two writes.</summary>
+    private const int JoinedBytesMax = 1 << 20;
 
     public static void Write(IFileSystem fileSystem, string directory, string name, ReadOnlySpan<byte> content)
     {
-        var bytes = new byte[HeaderBytes + content.Length + TrailerBytes];
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes, Magic);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(8), content.Length);
-        content.CopyTo(bytes.AsSpan(HeaderBytes));
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(bytes.Length - TrailerBytes),
-            Crc32C.Of(bytes.AsSpan(0, bytes.Length - TrailerBytes)));
+        Span<byte> header = stackalloc byte[HeaderBytes], trailer = stackalloc byte[TrailerBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(header, Magic);
+        BinaryPrimitives.WriteInt64LittleEndian(header[8..], content.Length);
+        BinaryPrimitives.WriteUInt32LittleEndian(trailer, Crc32C.Append(Crc32C.Of(header), content));
         var temporary = $"{directory}/{name}.new";
         using (var file = fileSystem.Open(temporary, FileOpen.OpenOrCreate))
         {
             file.Truncate(0);
-            file.WriteAt(bytes, 0);
+            if (content.Length <= JoinedBytesMax)
+            {
+                file.WriteAt([.. header, .. content, .. trailer], 0);
+            }
+            else
+            {
+                file.WriteAt(header, 0);
+                file.WriteAt(content, HeaderBytes);
+                file.WriteAt(trailer, HeaderBytes + content.Length);
+            }
             file.Sync();
         }
 
@@ -41,11 +50,14 @@ internal static class SealedFile
         var path = $"{directory}/{name}";
         if (!fileSystem.FileExists(path)) return null;
         using var file = fileSystem.Open(path, FileOpen.ReadOnly);
-        var bytes = new byte[file.Length];
-        if (file.ReadAt(bytes, 0) != bytes.Length)
+        if (LengthProblemOf(file.Length) is { } length) throw new StoreCorruptException(path, length);
+        Span<byte> header = stackalloc byte[HeaderBytes], trailer = stackalloc byte[TrailerBytes];
+        var content = new byte[file.Length - HeaderBytes - TrailerBytes];
+        if (file.ReadAt(header, 0) + file.ReadAt(content, HeaderBytes)
+            + file.ReadAt(trailer, HeaderBytes + content.Length) != file.Length)
             throw new StoreCorruptException(path, "the file cannot be read completely");
-        return ProblemOf(bytes) is { } problem
-            ? throw new StoreCorruptException(path, problem) : bytes[HeaderBytes..^TrailerBytes];
+        return ProblemOf(header, content, trailer) is { } problem
+            ? throw new StoreCorruptException(path, problem) : content;
     }
 
     /// <summary>Reads and verifies the content, bypassing the page cache.</summary>
@@ -53,18 +65,21 @@ internal static class SealedFile
     public static byte[] Verify(IFileSystem fileSystem, string path)
     {
         var bytes = UncachedReads.ReadAll(fileSystem, path);
-        return ProblemOf(bytes) is { } problem
-            ? throw new CorruptFileException(path, problem) : bytes[HeaderBytes..^TrailerBytes];
+        var problem = LengthProblemOf(bytes.Length) ?? ProblemOf(
+            bytes.AsSpan(..HeaderBytes), bytes.AsSpan(HeaderBytes..^TrailerBytes), bytes.AsSpan(^TrailerBytes..));
+        return problem is null ? bytes[HeaderBytes..^TrailerBytes] : throw new CorruptFileException(path, problem);
     }
 
-    private static string? ProblemOf(ReadOnlySpan<byte> bytes)
+    private static string? LengthProblemOf(long bytes) =>
+        bytes < HeaderBytes + TrailerBytes ? $"the file is only {bytes} bytes long" : null;
+
+    private static string? ProblemOf(ReadOnlySpan<byte> header, ReadOnlySpan<byte> content, ReadOnlySpan<byte> trailer)
     {
-        if (bytes.Length < HeaderBytes + TrailerBytes) return $"the file is only {bytes.Length} bytes long";
-        if (BinaryPrimitives.ReadUInt64LittleEndian(bytes) != Magic)
+        if (BinaryPrimitives.ReadUInt64LittleEndian(header) != Magic)
             return "the file does not begin with the magic number";
-        if (BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]) != bytes.Length - HeaderBytes - TrailerBytes)
+        if (BinaryPrimitives.ReadInt64LittleEndian(header[8..]) != content.Length)
             return "the length of the file does not match its header";
-        return BinaryPrimitives.ReadUInt32LittleEndian(bytes[^TrailerBytes..]) == Crc32C.Of(bytes[..^TrailerBytes])
+        return BinaryPrimitives.ReadUInt32LittleEndian(trailer) == Crc32C.Append(Crc32C.Of(header), content)
             ? null : "the checksum does not match";
     }
 }

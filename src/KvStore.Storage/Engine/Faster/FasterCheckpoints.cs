@@ -68,7 +68,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
         var manifest = new FasterManifest(logToken, HashBuckets, Records, MetadataChecksum(logToken));
         manifest.Write(fileSystem, directory);
         VerifyRead(manifest);
-        Current = manifest;
+        (Current, State) = (manifest, default);
         DeleteOutdated(extent.Begin);
         _isCommitting = false;
         return extent.Begin;

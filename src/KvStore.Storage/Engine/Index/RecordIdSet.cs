@@ -16,9 +16,31 @@ internal sealed class RecordIdSet
     /// </summary>
     private readonly Dictionary<ulong, List<ulong>> _chunks = [];
 
-    public void Add(in VersionSlot version) =>
+    public long Count { get; private set; }
+
+    public void Add(in VersionSlot version)
+    {
         (CollectionsMarshal.GetValueRefOrAddDefault(_chunks, version.Modified >> RevisionBits, out _) ??= [])
             .Add(Pack(version.Modified, version.Sub, version.Lineage));
+        Count++;
+    }
+
+    /// <summary>Removes all ids but the lowest ones, and returns the position of the lowest removed id.</summary>
+    /// <param name="count">The number of ids that stay, which must be less than <see cref="Count"/>.</param>
+    public (ulong Revision, uint Sub) KeepLowest(long count)
+    {
+        var lowest = default(VersionSlot);
+        foreach (var (upper, chunk) in _chunks.OrderByDescending(pair => pair.Key).TakeWhile(_ => Count > count))
+        {
+            chunk.Sort();
+            var kept = (int)Math.Max(0, chunk.Count - (Count - count));
+            lowest = Unpack(upper, chunk[kept]);
+            Count -= chunk.Count - kept;
+            if (kept == 0) _chunks.Remove(upper);
+            else chunk.RemoveRange(kept, chunk.Count - kept);
+        }
+        return (lowest.Modified, lowest.Sub);
+    }
 
     public void Sort()
     {
@@ -37,11 +59,13 @@ internal sealed class RecordIdSet
     public IEnumerable<RecordId> InOrder(RangeDescription range) =>
         from chunk in _chunks.OrderBy(pair => pair.Key)
         from id in chunk.Value
-        select range.IdOf(new VersionSlot
-        {
-            Modified = chunk.Key << RevisionBits | id >> RevisionShift, Sub = (uint)(id >> SubShift),
-            Lineage = (int)(id & ((1UL << SubShift) - 1)),
-        });
+        select range.IdOf(Unpack(chunk.Key, id));
+
+    private static VersionSlot Unpack(ulong upperRevision, ulong id) => new()
+    {
+        Modified = upperRevision << RevisionBits | id >> RevisionShift, Sub = (uint)(id >> SubShift),
+        Lineage = (int)(id & ((1UL << SubShift) - 1)),
+    };
 
     private static ulong Pack(ulong revision, uint sub, int lineage) =>
         revision << RevisionShift | (ulong)sub << SubShift | (uint)lineage;
