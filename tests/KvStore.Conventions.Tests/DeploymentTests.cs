@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Xml.Linq;
 
 namespace KvStore.Conventions.Tests;
@@ -49,6 +50,23 @@ public sealed class DeploymentTests
     [InlineData(".dockerignore", "**/certs")]
     public void Private_keys_reach_neither_a_commit_nor_an_image(string file, string pattern) =>
         Assert.Contains(pattern, Lines(file));
+
+    [Theory]
+    [InlineData("KvStore.Server")]
+    [InlineData("KvStore.Cli")]
+    public void The_notices_list_every_package_of_a_program(string project)
+    {
+        var notices = File.ReadAllText(Path.Combine(Repository.Root, "THIRD-PARTY-NOTICES.md")).Split('`');
+        var names = notices.Where((_, index) => index % 2 == 1).ToList();
+        var assets = JsonNode.Parse(string.Concat(Lines($"src/{project}/obj/project.assets.json")))!;
+        var packages = assets["targets"]!["net10.0"]!.AsObject()
+            .Where(library => (string?)library.Value!["type"] == "package"
+                && library.Value["runtime"]?.AsObject().Any(file => Path.GetExtension(file.Key) == ".dll") == true)
+            .Select(library => library.Key).ToList();
+        Assert.NotEmpty(packages);
+        Assert.All(packages, id => Assert.Contains(names, name => id.StartsWith(name, StringComparison.Ordinal)));
+        Assert.Contains(Lines("Dockerfile"), line => line.Contains("THIRD-PARTY-NOTICES.md", StringComparison.Ordinal));
+    }
 
     private static string[] Lines(string file) => File.ReadAllLines(Path.Combine(Repository.Root, file));
 }

@@ -15,4 +15,4 @@ mkdir installed
 tar xzf kvstore-*.tar.gz -C installed --strip-components=1
 [ "$(installed/KvStore.Server --version)" = "$("$server" --version)" ] || fail "the server in the archive does not run"
 [ "$(installed/kvctl --version)" = "$("$kvctl" --version)" ] || fail "kvctl in the archive does not run"
-for file in LICENSE config/systemd/kvstore.{service,sysusers}; do [ -s "installed/$file" ] || fail "the archive lacks $file"; done
+for file in LICENSE THIRD-PARTY-NOTICES.md dotnet/{LICENSE,ThirdPartyNotices}.txt config/systemd/kvstore.{service,sysusers}; do [ -s "installed/$file" ] || fail "the archive lacks $file"; done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Fetches the programs that the machine lacks and that read config/, show its alerts or stand in for S3. Into artifacts/monitoring, where nothing starts by itself: Prometheus with its promtool from Debian's package,
-# docker-compose and SeaweedFS from conda-forge, where micromamba is installed. Run as root, it installs strace too, and fetches apt's lists if there are none.
+# Fetches the programs that the machine lacks and that check config/ and the workflows, show the alerts or serve S3. Into artifacts/monitoring, where nothing starts by itself: Prometheus with its promtool from Debian's package,
+# docker-compose, actionlint and SeaweedFS from conda-forge, where micromamba is installed. Run as root, it installs strace too, and fetches apt's lists if there are none.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 bin=$root/artifacts/monitoring/bin
@@ -21,6 +21,11 @@ fi
 if missing docker-compose && ! docker compose version >/dev/null 2>&1 && command -v micromamba >/dev/null; then
   micromamba create -y -q -p "$PWD/conda" -c conda-forge docker-compose
   mv conda/bin/docker-compose "$bin"
+  rm -r conda
+fi
+if missing actionlint && command -v micromamba >/dev/null; then
+  micromamba create -y -q -p "$PWD/conda" -c conda-forge --no-deps actionlint
+  mv conda/bin/actionlint "$bin"
   rm -r conda
 fi
 if missing weed && command -v micromamba >/dev/null; then

@@ -1,0 +1,39 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+env:
+  DOTNET_CLI_TELEMETRY_OPTOUT: 1
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # The compatibility tests build earlier releases from the history.
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v4
+        with:
+          global-json-file: global.json
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # The fault tests need root for network namespaces and loop devices.
+      - run: sudo --preserve-env=CI,DOTNET_ROOT,DOTNET_CLI_TELEMETRY_OPTOUT env "PATH=$PATH" .ci/run
+      - if: failure()
+        run: sudo chmod -R a+rX .
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: failed-fault-runs
+          path: jepsen/results
+          if-no-files-found: ignore
