@@ -130,15 +130,15 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     [InlineData("""{"key":"b","value":1}""", "line 2: value is not a string")]
     [InlineData("""{"key":"b","value_base64":"?"}""", "line 2: value_base64 is not base64")]
     [InlineData("""{"key":"b","value":"\ud800"}""", "line 2: the text contains half of a surrogate pair")]
-    [InlineData("""{"key":"","value":"1"}""", "line 2: ")]
-    [InlineData("""{"keyspace":"none","key":"b","value":"1"}""", "line 2: ")]
+    [InlineData("""{"key":"","value":"1"}""", "line 2: ", 2)]
+    [InlineData("""{"keyspace":"none","key":"b","value":"1"}""", "line 2: ", 3)]
     [InlineData("""{"header":{},"kvs":[{"key":"Yg=="},{"key":"?"}]}""", "line 2: key 2 of the etcd dump: key is no")]
     [InlineData("""{"header":{},"kvs":[{"key":"Yg==""", "line 2: key 1 of the etcd dump: the JSON is invalid")]
-    public async Task A_bad_line_is_named_and_those_before_it_are_written(string line, string message)
+    public async Task A_bad_line_is_named_and_those_before_it_are_written(string line, string message, int code = 1)
     {
         await CliRun.OfAsync(["del", "--all"], node.Endpoint);
         var run = await ImportAsync("""{"key":"a","value":"1"}""" + "\n" + line);
-        Assert.NotEqual(0, run.ExitCode);
+        Assert.Equal(code, run.ExitCode);
         Assert.Contains(message, run.Error, StringComparison.Ordinal);
         Assert.StartsWith("""{"key":"a","value":"1"}""" + "\n", await ExportAsync(), StringComparison.Ordinal);
     }

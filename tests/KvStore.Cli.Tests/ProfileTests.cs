@@ -16,7 +16,7 @@ public sealed class ProfileTests : IDisposable
         await Refuses(["get", "a", "--profile", File], $"{Path.Combine(_directory, "ca.crt")} cannot be read");
         await Refuses(["get", "a", "--profile", File, "--ca", "other.crt"], "other.crt cannot be read");
         await Refuses(["get", "a", "--profile", File, "--endpoints", "http://127.0.0.1:1", "--timeout", "1s"],
-            "kvctl: No node ");
+            "kvctl: No node ", ExitCode.Unavailable);
     }
 
     [Theory]
@@ -46,10 +46,10 @@ public sealed class ProfileTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    private static async Task Refuses(string[] command, string mention)
+    private static async Task Refuses(string[] command, string mention, ExitCode code = ExitCode.Usage)
     {
         var run = await CliRun.OfAsync(command);
-        Assert.NotEqual(0, run.ExitCode);
+        Assert.Equal((int)code, run.ExitCode);
         Assert.Contains(mention, run.Error, StringComparison.Ordinal);
         Assert.Single(run.Error.TrimEnd('\n').Split('\n'));
     }

@@ -46,24 +46,24 @@ public sealed class RangeCommandTests(SingleNode node) : IClassFixture<SingleNod
     }
 
     [Theory]
-    [InlineData("spread user", "must end with '/'")]
+    [InlineData("spread user", "must end with '/'", 2)]
     [InlineData("spread user/17/", "inside the colocation unit 'user/'")]
     [InlineData("spread user/ --keyspace etcd", "never split")]
     [InlineData("spread lock/ --keyspace system", "never split")]
-    [InlineData("spread user/ --keyspace missing", "does not exist")]
+    [InlineData("spread user/ --keyspace missing", "does not exist", 3)]
     [InlineData("split user/17", "inside a colocation unit")]
     [InlineData("split h/ --range 4", "outside range 4")]
-    [InlineData("split u/ --to 99", "there is no group 99")]
-    [InlineData("move 999 1", "there is no range 999")]
-    [InlineData("move 4 99", "there is no group 99")]
+    [InlineData("split u/ --to 99", "there is no group 99", 3)]
+    [InlineData("move 999 1", "there is no range 999", 3)]
+    [InlineData("move 4 99", "there is no group 99", 3)]
     [InlineData("split u/ --keyspace system", "never move")]
     [InlineData("merge 2 4", "not neighbours")]
-    public async Task Bad_input_gets_a_definite_error_and_changes_nothing(string command, string reason)
+    public async Task Bad_input_gets_a_definite_error_and_changes_nothing(string command, string reason, int code = 1)
     {
         var before = await BoundsAsync();
         var run = await RunAsync(["range", .. command.Split(' ')]);
 
-        Assert.NotEqual(0, run.ExitCode);
+        Assert.Equal(code, run.ExitCode);
         Assert.Contains(reason, run.Error, StringComparison.Ordinal);
         Assert.Equal(before, await BoundsAsync());
     }

@@ -36,7 +36,7 @@ public sealed class Bank(KvClient client)
         });
         await output.WriteLineAsync($"opened {Accounts} accounts with a total of {Accounts * OpeningBalance}");
 
-        var callers = Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => TransferUntilAsync(stop)));
+        var callers = Task.WhenAll(Enumerable.Range(0, Callers).Select(n => TransferUntilAsync(new Random(n), stop)));
         var audits = 0;
         using var pace = new PeriodicTimer(AuditPause);
         for (; !callers.IsCompleted; audits++)
@@ -52,12 +52,12 @@ public sealed class Bank(KvClient client)
         await output.WriteLineAsync($"{transfers} transfers applied exactly once, {audits} snapshots audited");
     }
 
-    private async Task<int> TransferUntilAsync(Task stop)
+    private async Task<int> TransferUntilAsync(Random random, Task stop)
     {
         var transfers = 0;
         while (!stop.IsCompleted)
         {
-            var (from, to) = (Random.Shared.Next(Accounts), Random.Shared.Next(Accounts));
+            var (from, to) = (random.Next(Accounts), random.Next(Accounts));
             try
             {
                 await TransferAsync(Keys[from], Keys[to]);

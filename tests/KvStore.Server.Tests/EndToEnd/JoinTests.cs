@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Client;
 using KvStore.Node;
 using KvStore.Server.Configuration;
+using KvStore.Server.Tests.Tls;
 using KvStore.StateMachine.Placement;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -172,9 +173,13 @@ public sealed class JoinTests : IAsyncLifetime
     public async Task A_node_that_waits_for_its_cluster_can_be_stopped()
     {
         await _first.StopAsync();
-        using var stop = new CancellationTokenSource(TimeSpan.FromMilliseconds(100));
-        await using var server = new KvStoreServer(Joining(_second.Options), NullLoggerFactory.Instance);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => server.StartAsync(stop.Token));
+        using var stop = new CancellationTokenSource();
+        using var log = new LineLog();
+        await using var server = new KvStoreServer(Joining(_second.Options), log);
+        var starting = server.StartAsync(stop.Token);
+        log.Await("Waiting to join the cluster");
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting);
     }
 
     private KvStoreServerOptions Joining(KvStoreServerOptions options) => options with { Join = _first.Endpoint };
