@@ -168,6 +168,7 @@ build_jepsen() {
 simulation_dll=$root/tests/KvStore.Simulation/bin/$configuration/net10.0/KvStore.Simulation.dll
 planted=$root/artifacts/planted
 planted_simulation=$planted/tests/KvStore.Simulation/bin/Release/net10.0/KvStore.Simulation.dll
+planted_server=$planted/src/KvStore.Server/bin/Release/net10.0/KvStore.Server.dll
 metamorphic_dll=$root/tests/KvStore.Metamorphic/bin/$configuration/net10.0/KvStore.Metamorphic.dll
 planted_metamorphic=$planted/tests/KvStore.Metamorphic/bin/Release/net10.0/KvStore.Metamorphic.dll
 
@@ -182,11 +183,8 @@ build_planted() {
   touch "$1"
 }
 
-# planted_server: nodes are started from the build with planted bugs.
-planted_server() {
-  export KVSTORE_SERVER=$planted/src/KvStore.Server/bin/Release/net10.0/KvStore.Server.dll
-  build_planted "$KVSTORE_SERVER" src/KvStore.Server
-}
+# commit_seed: prints a seed that derives from the commit, so that a test run can be repeated. Outside Git it is 1.
+commit_seed() { echo $((16#$(git -C "$root" rev-parse HEAD 2>/dev/null | cut -c 1-7 | grep . || echo 1))); }
 
 # run_jepsen ARGUMENT...: as root in a mount namespace of its own, so that no mount outlives the run; and in a network namespace of its own when packets are to be dropped.
 run_jepsen() {
@@ -194,7 +192,7 @@ run_jepsen() {
   [ ! -f "$server.dll" ] || export KV_BUSY_MACHINE=yes
   export KVSTORE_KVCTL=$kvctl KVSTORE_JEPSEN_RESULTS=${KVSTORE_JEPSEN_RESULTS:-$root/jepsen/results}
   if [ "$(id -u)" -eq 0 ] && command -v unshare >/dev/null && unshare --mount --propagation private true 2>/dev/null; then
-    case " $1 $* " in *packets*|" soak "*)
+    case " $1 $* " in *packets*|" soak "*|" suite "*)
       PATH=$PATH:/usr/sbin:/sbin
       # shellcheck disable=SC2016
       if command -v ip >/dev/null && unshare --net true 2>/dev/null; then exec unshare --mount --net --propagation private sh -c 'ip link set lo up; exec "$@"' sh dotnet "$jepsen_dll" "$@"; fi;;

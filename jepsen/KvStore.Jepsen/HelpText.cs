@@ -15,6 +15,7 @@ internal static class HelpText
           check                 checks a history that was recorded earlier
           soak                  runs every workload under every nemesis
           soak kill|power       repeats kills or power cuts, and reads back every acknowledged write
+          suite                 executes the fault runs of CI, which jepsen/suite.txt lists
 
         workloads:
         {Rows(WorkloadList.All.Concat(WorkloadList.Demonstrations).Select(each => (each.Name, each.Summary)))}

@@ -49,7 +49,8 @@ elsewhere() {
     *prometheus*|tools/dev/dashboard*) ! { command -v prometheus && python3 --version; } >/dev/null 2>&1 ;; # where they are installed
     grpcurl*) ! command -v grpcurl >/dev/null ;;               # where it is installed; what it asks for, KvStore.Grpc.Tests do
     etcdctl*|*"--keyspace etcd config/"*) ! command -v etcdctl >/dev/null ;; # where it is installed
-    *"--plant"*) ;;                                            # planted-bugs.sh, jepsen-plant.sh
+    *"--plant"*) ;;                                            # planted-bugs.sh, and the group "planted" of the next line
+    "tools/jepsen suite"*) ;;                                  # tools/test --all
     *) return 1 ;;
   esac
 }

@@ -135,7 +135,7 @@ mkdir -p other/kvstore
 tar c -C "$root" --exclude=./.git --exclude=bin --exclude=obj --exclude=./artifacts --exclude=./.kvstore --exclude='./.bench.*' --exclude=./jepsen/results . | tar x -C other/kvstore
 cat >other/Directory.Build.targets <<END
 <Project>
-  <Target Name="Leaked" BeforeTargets="CoreCompile" Condition="'\$(MSBuildProjectName)' != 'app'"><Error Text="this repository's rules reach into the checkout" /></Target>
+  <Target Name="Leaked" />
 </Project>
 END
 cat >other/Directory.Packages.props <<END
@@ -144,15 +144,21 @@ cat >other/Directory.Packages.props <<END
   <ItemGroup><PackageVersion Include="Grpc.AspNetCore" Version="2.85.0" /></ItemGroup>
 </Project>
 END
-references() { for name in Client Server; do echo "<ProjectReference Include=\"$directory/other/kvstore/src/KvStore.$name/KvStore.$name.csproj\" />"; done; }
-project other/central "$(references)" '<PackageReference Include="Grpc.AspNetCore" />'
-project plain "$(references)" '<PackageReference Include="Grpc.AspNetCore" Version="2.85.0" />'
+# references CHECKOUT
+references() { for name in Client Server; do echo "<ProjectReference Include=\"$1/src/KvStore.$name/KvStore.$name.csproj\" />"; done; }
+# The copy is only restored, and the programs use the checkout's own build, which saves compiling the server again.
+project other/copied "$(references "$directory/other/kvstore")" '<PackageReference Include="Grpc.AspNetCore" />'
+quietly dotnet restore other/copied
+quietly dotnet msbuild other/kvstore/src/KvStore.Server -targets
+! grep -qx Leaked "$directory/log" || { echo "the outer repository's rules reach into the checkout"; exit 1; }
+project other/central "$(references "$root")" '<PackageReference Include="Grpc.AspNetCore" />'
+project plain "$(references "$root")" '<PackageReference Include="Grpc.AspNetCore" Version="2.85.0" />'
 for app in other/central plain; do
   service_program >$app/Program.cs
-  quietly dotnet build $app -c Release -o $app/out
+  quietly dotnet build $app -c Release -p:BuildProjectReferences=false
 done
-with_node "project references" other/central/out/app
-tour "project references, three nodes" "$KVCTL_ENDPOINTS" plain/out/app
+with_node "project references" other/central/bin/Release/net10.0/app
+tour "project references, three nodes" "$KVCTL_ENDPOINTS" plain/bin/Release/net10.0/app
 
 # Each has what it needs of KvStore.Protocol in its own version.
 quietly dotnet pack other/kvstore/src/KvStore.Client -c Release -p:Version=$newer -o feed

@@ -1,0 +1,65 @@
+using System.Globalization;
+using KvStore.Jepsen.Runs;
+
+namespace KvStore.Jepsen.Suite;
+
+/// <summary>
+/// The <c>suite</c> command, which executes a table of fault runs. A failed run keeps its history, logs and data, and
+/// the remaining runs still take place.
+/// </summary>
+internal static class SuiteCommand
+{
+    public const string Usage = "suite [GROUP] [--seed N]";
+    private const int SeedMax = 1_000_000_000;
+
+    /// <returns>The exit code: 0 if every run had its expected outcome, otherwise 1.</returns>
+    /// <exception cref="UsageException">An option or a line of the table is invalid.</exception>
+    public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
+    {
+        var group = rest is [[not '-', ..] first, ..] ? first : null;
+        var arguments = new Arguments(rest[(group is null ? 0 : 1)..], "seed", "table", "previous", "planted");
+        var table = SuiteRun.Parse(File.ReadLines(arguments.Text("table")
+            ?? throw new UsageException("--table is missing; expected the path of jepsen/suite.txt")));
+        if (group is not null && !table.Exists(run => run.Group == group))
+            throw new UsageException($"{group}: there is no such group; expected one of "
+                + string.Join(", ", table.Select(run => run.Group).Distinct()));
+        var seed = arguments.Integer("seed", 1, 0, SeedMax);
+        var failed = 0;
+        // A run's seed depends on its position in the whole table, so it is the same when its group runs alone.
+        foreach (var (index, run) in table.Index().Where(row => group is null || row.Item.Group == group))
+        {
+            var line = string.Join(' ', run.Command);
+            var command = run.Command.Select(word => word is ['{', .. var name, '}'] ? arguments.Text(name) : word);
+            if (run.Condition == SuiteCondition.Root && !Environment.IsPrivilegedProcess)
+                output.WriteLine($"skipped {line}: it needs root");
+            else if (command.Contains(null))
+                output.WriteLine($"skipped {line}: its server has not been built");
+            else if (!await PassesAsync(run, [.. command.OfType<string>()], seed + index, output, cancellationToken))
+                failed++;
+        }
+        return failed == 0 ? 0 : 1;
+    }
+
+    private static async Task<bool> PassesAsync(SuiteRun run, string[] command, int seed, TextWriter output,
+        CancellationToken cancellationToken)
+    {
+        if (!command.Contains("--seed")) command = [.. command, "--seed", seed.ToString(CultureInfo.InvariantCulture)];
+        var directory = Path.GetFullPath(Path.Combine(RunCommand.ResultsDirectory(),
+            FormattableString.Invariant($"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{run.Group}-{seed}")));
+        using var log = new StringWriter(CultureInfo.InvariantCulture);
+        var writer = TextWriter.Synchronized(log);
+        var exitCode = await Commands.RunAsync(
+            [.. command, command[0] == "soak" ? "--directory" : "--out", directory], writer, writer, cancellationToken);
+        cancellationToken.ThrowIfCancellationRequested();
+        var lines = log.ToString().TrimEnd().Split('\n');
+        if (!run.Accepts(exitCode, lines[^1]))
+        {
+            output.WriteLine(log);
+            output.WriteLine($"FAILED: tools/jepsen {string.Join(' ', command)}. The evidence is in {directory}.");
+            return false;
+        }
+        Directory.Delete(directory, recursive: true);
+        output.WriteLine($"= {string.Join(' ', command)}: {lines.Last(line => !line.Contains(directory))}");
+        return true;
+    }
+}
