@@ -1,0 +1,28 @@
+using KvStore.Node.Measures;
+using KvStore.Server.Configuration;
+using KvStore.Server.Diagnostics;
+using KvStore.Server.Metrics;
+using KvStore.Server.Telemetry;
+using KvStore.Server.Telemetry.Stalls;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Server.Stages;
+
+/// <summary>The counters and records that describe a node. They exist before any startup stage.</summary>
+internal sealed class NodeInstruments
+{
+    public NodeInstruments(KvStoreServerOptions options, EventJournal journal, ILogger logger)
+    {
+        (Journal, Events, Settings) = (journal, new NodeEvents(journal), new RedactedSettings(options));
+        Slow = new SlowCalls(logger);
+        Stalls = new StallMonitor(TimeProvider.System, logger) { Counted = Events.Stalled };
+    }
+
+    public EventJournal Journal { get; }
+    public NodeEvents Events { get; }
+    public RedactedSettings Settings { get; }
+    public SlowCalls Slow { get; }
+    public StallMonitor Stalls { get; }
+    public OperationCounts Operations { get; } = new();
+    public NodeWorkerMetrics Workers { get; } = new();
+}

@@ -1,0 +1,10 @@
+using KvStore.Node.Time;
+using KvStore.Server.Configuration;
+using KvStore.Storage.FileSystem;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Server.Stages;
+
+/// <summary>The settings, files, clocks and loggers that every startup stage uses.</summary>
+internal sealed record ServerEnvironment(KvStoreServerOptions Options, IFileSystem Files, ITimeSource Time,
+    TimeProvider WallClock, ILoggerFactory Loggers, ILogger Logger);
