@@ -7,6 +7,7 @@ using KvStore.Backup.Progress;
 using KvStore.Backup.Restores;
 using KvStore.Backup.Storage;
 using KvStore.Client;
+using KvStore.Shared.Versions;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Backup;
@@ -102,7 +103,7 @@ public sealed class KvBackupStore : IDisposable
     {
         ArgumentNullException.ThrowIfNull(client);
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        RequiredClusterVersion.Require(map, "continuous backup");
+        map.Require(ClusterFeature.HoldingHistory);
         if (!await client.Cluster.History.ReleaseAsync(name, cancellationToken).ConfigureAwait(false))
             throw new KvBackupException(KvBackupError.NotFound,
                 $"the cluster has no retention hold for a continuous backup named '{name}'");

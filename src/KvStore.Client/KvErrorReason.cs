@@ -30,4 +30,8 @@ public enum KvErrorReason
     NodeRemoved = 11,
     /// <summary>A node is close to its memory limit.</summary>
     MemoryFull = 12,
+    /// <summary>
+    /// The call needs a higher cluster version. Upgrade all nodes, then run <c>kvctl cluster upgrade</c>.
+    /// </summary>
+    ClusterVersionTooLow = 13,
 }

@@ -21,6 +21,7 @@ using KvStore.Node.Watches;
 using KvStore.Node.Workers;
 using KvStore.Node.Writes;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Wal;
@@ -161,7 +162,7 @@ public sealed class KvNode : IDisposable
     public NodeDescriptor WithAddresses(NodeDescriptor node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        var configured = Map is { ClusterVersion: >= ClusterVersions.ChangingMap }
+        var configured = Map.Supports(ClusterFeature.ChangingMap)
             ? (node.Id == Id ? _options.Own : null)
             : _options.Founders.FirstOrDefault(founder => founder.Id == node.Id);
         return configured is { } known

@@ -29,4 +29,6 @@ public enum NodeErrorReason
     NodeRemoved = 11,
     /// <summary>A node is close to its memory limit.</summary>
     MemoryFull = 12,
+    /// <summary>The request needs a higher cluster version.</summary>
+    ClusterVersionTooLow = 13,
 }

@@ -25,6 +25,7 @@ using KvStore.Node.Watches;
 using KvStore.Node.Workers;
 using KvStore.Node.Writes;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
@@ -252,7 +253,7 @@ internal sealed class NodeRuntime
     /// </summary>
     private IReadOnlyList<string> PeerAddressesOf(NodeDescriptor node, ClusterMap map) =>
         _options.Founders.FirstOrDefault(founder => founder.Id == node.Id) is not { } configured ? [node.PeerAddress]
-        : map.ClusterVersion < ClusterVersions.ChangingMap ? [configured.PeerAddress]
+        : !map.Supports(ClusterFeature.ChangingMap) ? [configured.PeerAddress]
         : [node.PeerAddress, configured.PeerAddress];
 
     /// <summary>The map may already assign a new replica of the same group to this node.</summary>

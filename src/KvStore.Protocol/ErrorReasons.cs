@@ -33,9 +33,15 @@ internal static class ErrorReasons
         ("was removed from the cluster", ErrorReason.NodeRemoved),
     ];
 
-    public static ErrorReason Of(Error error) => error.Reason != ErrorReason.Unspecified ? error.Reason
-        : Array.Find(ReleasedErrors,
-            known => known.Code == error.Code && error.Message.Contains(known.Text, StringComparison.Ordinal)).Reason;
+    public static ErrorReason Of(Error error) => error switch
+    {
+        // Nodes of release 0.4.0 and earlier mark this refusal only with a retry delay.
+        { Code: ErrorCode.FailedPrecondition, RetryAfterMs: > 0, Reason: <= ErrorReason.Other } =>
+            ErrorReason.ClusterVersionTooLow,
+        { Reason: ErrorReason.Unspecified } => Array.Find(ReleasedErrors,
+            known => known.Code == error.Code && error.Message.Contains(known.Text, StringComparison.Ordinal)).Reason,
+        _ => error.Reason,
+    };
 
     /// <summary>Returns why the node is not ready.</summary>
     public static ErrorReason Of(StatusResponse status) => status.NotReadyCause != ErrorReason.Unspecified

@@ -1,6 +1,7 @@
 using System.Text;
 using Google.Protobuf;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Expiry;
@@ -238,7 +239,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
             ranges.StartAbove(new Revision(command.Number));
             HandOffs.Interrupt();
             // Only a restore records floors in the map. A recovery, which sets LeaseGap, affects only its own group.
-            if (command.LeaseGap == 0 && _map is { ClusterVersion: >= ClusterVersions.MovingRanges })
+            if (command.LeaseGap == 0 && _map.Supports(ClusterFeature.MovingRanges))
                 Volatile.Write(ref _map, ClusterMapRecords.WithFloors(_map, command));
         }
         leases.StartAbove(command.LeaseNumber, command.LeaseGap);

@@ -1,15 +1,15 @@
 using KvStore.Backup.Files;
 using KvStore.Client;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Clusters;
 
 /// <summary>Finds the leases that belong to etcd keyspaces, which are not among the ordinary leases.</summary>
 internal static class KeyspaceLeases
 {
-    private const int ClusterVersion = 3;
-
     /// <summary>The names of the keyspaces that can have leases of their own.</summary>
-    public static IEnumerable<string> Keyspaces(KvClusterMap map) => map.ClusterVersion < ClusterVersion ? []
+    public static IEnumerable<string> Keyspaces(KvClusterMap map) =>
+        !ClusterFeature.KeyspaceLeases.IsEnabledAt(map.ClusterVersion) ? []
         : map.Keyspaces.Where(keyspace => keyspace.IsEtcd).Select(keyspace => keyspace.Name);
 
     /// <summary>Returns null if the keyspace has no such lease, or has been dropped.</summary>

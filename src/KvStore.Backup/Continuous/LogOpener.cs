@@ -6,6 +6,7 @@ using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.History;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Continuous;
 
@@ -27,7 +28,7 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
     private async Task<OpenedLog> OpenAsync(KvClusterMap map, SegmentManifest? abandoned,
         CancellationToken cancellationToken)
     {
-        RequiredClusterVersion.Require(map, "continuous backup");
+        map.Require(ClusterFeature.HoldingHistory);
         var ranges = RangeSelection.Of(RangeSelection.WithoutDropping(map), keyspaces);
         var logs = await CheckLocationAsync(map, ranges, cancellationToken).ConfigureAwait(false);
         var run = (ulong)(time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds;

@@ -7,6 +7,7 @@ using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.History;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Full;
 
@@ -18,7 +19,6 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     KvBackupOptions options, TimeProvider time, Notices notices)
 {
     private const int LeasesPerBatch = 64;
-    private const int SnapshotsClusterVersion = 3;
     private const int SnapshotsMax = 3;
     private const int DropsMax = 10;
 
@@ -124,7 +124,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         if (backup.Manifest.Files.Count > 0) notices.Inform($"resuming {backup.Folder.Path}");
         try
         {
-            var isOneSnapshot = map.ClusterVersion >= SnapshotsClusterVersion
+            var isOneSnapshot = ClusterFeature.Snapshots.IsEnabledAt(map.ClusterVersion)
                 || (await cluster.SurveyVersionAsync(map, cancellationToken).ConfigureAwait(false)).HasSnapshots;
             await (isOneSnapshot ? WriteSnapshotAsync(backup, ranges, survey, cancellationToken)
                 : WriteRangesAsync(backup, ranges, survey, cancellationToken)).ConfigureAwait(false);

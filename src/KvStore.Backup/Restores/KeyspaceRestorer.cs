@@ -1,5 +1,7 @@
+using KvStore.Backup.Clusters;
 using KvStore.Backup.Progress;
 using KvStore.Client;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Restores;
 
@@ -10,7 +12,6 @@ namespace KvStore.Backup.Restores;
 /// </summary>
 internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, TimeProvider time, Notices notices)
 {
-    private const int ClusterVersion = 3;
     private const int SplitAttemptsMax = 10;
 
     private static readonly TimeSpan SplitPause = TimeSpan.FromMilliseconds(200);
@@ -24,10 +25,7 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
             .. Selected(source, target).Select(keyspace => keyspace.Definition.Name)
                 .Except(map.Ranges.Select(range => range.Keyspace)),
         ];
-        if (missing.Count > 0 && map.ClusterVersion < ClusterVersion)
-            throw new KvBackupException(KvBackupError.Failed,
-                $"restoring the keyspace '{missing[0]}' requires cluster version {ClusterVersion}, but the cluster has "
-                + $"version {map.ClusterVersion}. Run kvctl cluster upgrade.");
+        if (missing.Count > 0) map.Require(ClusterFeature.Keyspaces);
         return missing;
     }
 
@@ -35,7 +33,7 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
     public async Task PrepareAsync(RestoreSource source, CancellationToken cancellationToken)
     {
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        if (map.ClusterVersion < ClusterVersion) return;
+        if (!ClusterFeature.Keyspaces.IsEnabledAt(map.ClusterVersion)) return;
         foreach (var keyspace in Selected(source, target))
         {
             var (name, options) = (keyspace.Definition.Name, keyspace.Definition.ToOptions());
@@ -69,8 +67,9 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         foreach (var keyspace in keyspaces.Where(each => each.QuotaBytes > 0))
         {
-            if (map.ClusterVersion < ClusterVersion)
-                notices.Warn($"the quota of '{keyspace.Name}' is not restored below cluster version {ClusterVersion}");
+            if (!ClusterFeature.Keyspaces.IsEnabledAt(map.ClusterVersion))
+                notices.Warn($"the quota of '{keyspace.Name}' is not restored: "
+                    + ClusterFeature.Keyspaces.UpgradeMessage(map.ClusterVersion));
             else
                 await client.Keyspaces.SetQuotaAsync(keyspace.Name, keyspace.QuotaBytes, cancellationToken)
                     .ConfigureAwait(false);

@@ -3,6 +3,7 @@ using KvStore.Backup.Catalog;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Progress;
 using KvStore.Client;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Backup.Restores;
 
@@ -65,7 +66,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
 
     private void RequireSuitable(RestoreSource source, KvClusterMap map)
     {
-        RequiredClusterVersion.Require(map, "a restore");
+        map.Require(ClusterFeature.Restoring);
         if (target.IsWholeCluster && map.ClusterId == source.Full.ClusterId)
             throw new KvBackupException(KvBackupError.Failed,
                 "the backup comes from this cluster or from one with the same id, whose nodes could join this one. "

@@ -11,9 +11,6 @@ namespace KvStore.Cli.Commands;
 /// <param name="time">Measures how long an obstacle has lasted.</param>
 internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimeProvider time)
 {
-    /// <summary>The first cluster version in which groups reconcile.</summary>
-    public const int ClusterVersion = 3;
-
     /// <summary>
     /// The number of consecutive polls that must show no work. One poll is not enough, because a group can finish
     /// notifying another group between two status calls of that poll.

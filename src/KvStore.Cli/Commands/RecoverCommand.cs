@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using KvStore.Client;
 using KvStore.Protocol.Text;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Cli.Commands;
 
@@ -83,7 +84,7 @@ internal static class RecoverCommand
             + "cannot count them: the actual loss can be larger than the estimates");
         var losses = new RangeLosses(map, plan, held).Describe(key => Show(key, context.Keys));
         foreach (var loss in losses) error.WriteLine($"kvctl: {loss}");
-        if (map.ClusterVersion < ReconciliationWait.ClusterVersion)
+        if (!ClusterFeature.Reconciling.IsEnabledAt(map.ClusterVersion))
             error.WriteLine("kvctl: below cluster version 3, old fencing tokens can be accepted again and keys of "
                 + "expired leases can remain. Stop all lock holders first, and run kvctl cluster upgrade afterwards");
         if (!options.Yes && !await context.Console.ConfirmsAsync("Continue without the lost nodes?", cancellationToken))
@@ -102,7 +103,7 @@ internal static class RecoverCommand
             error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} has a leader"));
         }
         if (plan.Obstacle is { } obstacle)
-            throw new CommandException(ExitCode.Error, map.ClusterVersion < ReconciliationWait.ClusterVersion
+            throw new CommandException(ExitCode.Error, !ClusterFeature.Reconciling.IsEnabledAt(map.ClusterVersion)
                 ? obstacle : $"{obstacle}. The recovered groups grant no locks until every group has a quorum");
         await reconciliation.RunAsync(client, error, cancellationToken);
         foreach (var step in plan.TakeOvers)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using KvStore.Cli.Output;
 using KvStore.Client;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Cli.Commands;
 
@@ -13,8 +14,6 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     private const string GiveUpNode =
         "once that node's other groups have replicas elsewhere, stop it and add it to --lost";
     private const ulong MetaGroup = 0;
-    /// <summary>A node that supports this cluster version can start a lost group again.</summary>
-    private const int RestartingVersion = 4;
 
     /// <summary>The planned action for one group.</summary>
     /// <param name="Group">The group's id.</param>
@@ -114,14 +113,15 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
         var members = group.Replicas.Concat(group.Wanted).Where(replica => !lost.Contains(replica.Node)).ToList();
         if (group.Replicas.Intersect(members).FirstOrDefault(each => each.Kind == KvReplicaKind.Voter) is { } voter)
             return Stuck($"has no quorum without node {voter.Node}, whose replica is damaged or gone", GiveUpNode);
-        if (map.ClusterVersion < ReconciliationWait.ClusterVersion)
+        if (!ClusterFeature.Reconciling.IsEnabledAt(map.ClusterVersion))
             return Stuck("has no replica left", "it had no ranges, but cannot start again below cluster version 3");
         // An interrupted recovery or replica move may have left a replica, and only the newest one can take over.
         var candidates = members.MaxBy(replica => replica.Id) is { } newest ? [newest.Node]
             : map.Nodes.Where(node => node.State == KvNodeState.Active && !lost.Contains(node.Id))
                 .Select(node => node.Id).ToList();
         var host = survivors.Where(status => candidates.Contains(status.NodeId) && status.Replicas.Count > 0
-            && status.NewestClusterVersion >= RestartingVersion).MinBy(status => status.Replicas.Count);
+            && ClusterFeature.RestartingGroups.IsEnabledAt(status.NewestClusterVersion))
+            .MinBy(status => status.Replicas.Count);
         return host is null
             ? Stuck("has no replica left", "it had no ranges, and starts again if you repeat this command when the "
                 + "survivors run release 0.4.0 or later and are not draining")

@@ -1,4 +1,5 @@
 using KvStore.Client;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Cli.Commands;
 
@@ -45,7 +46,7 @@ internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeSta
     private static void Validate(NodeState state, IReadOnlyCollection<ulong> lost)
     {
         var (node, status) = state;
-        if (status is { NewestClusterVersion: < 2 })
+        if (status is not null && !ClusterFeature.Recovery.IsEnabledAt(status.NewestClusterVersion))
             throw new CommandException(ExitCode.Error,
                 $"node {node.Id} runs an earlier release that does not support recovery; upgrade it first. Nothing "
                 + "has changed");

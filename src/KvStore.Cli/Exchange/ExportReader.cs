@@ -1,14 +1,13 @@
 using System.Security.Cryptography;
 using KvStore.Client;
 using KvStore.Client.History;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Cli.Exchange;
 
 /// <summary>Reads the keys of an export, from one snapshot if the cluster version permits it.</summary>
 internal sealed class ExportReader(IKvClient client, TextWriter warnings)
 {
-    private const int SnapshotsClusterVersion = 3;
-
     /// <summary>The time for which the cluster retains history for an export that was killed.</summary>
     private static readonly TimeSpan HoldTimeToLive = TimeSpan.FromMinutes(1);
 
@@ -23,7 +22,7 @@ internal sealed class ExportReader(IKvClient client, TextWriter warnings)
     public async Task ReadAsync(KvSnapshotScope scope, KvClusterMap map, Action<string, KvEntry> write,
         CancellationToken cancellationToken)
     {
-        if (map.ClusterVersion >= SnapshotsClusterVersion
+        if (ClusterFeature.Snapshots.IsEnabledAt(map.ClusterVersion)
             || (await SurveyVersion(map, cancellationToken)).HasSnapshots)
         {
             await ReadSnapshotAsync(scope, write, cancellationToken);

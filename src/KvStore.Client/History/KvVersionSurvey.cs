@@ -2,6 +2,7 @@ using System.ComponentModel;
 using Grpc.Core;
 using KvStore.Client.Internal;
 using KvStore.Protocol.V1;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.History;
 
@@ -18,7 +19,7 @@ public sealed record KvVersionSurvey(int Version, bool IsComplete)
     private static readonly TimeSpan AnswerTimeMax = TimeSpan.FromSeconds(3);
 
     /// <summary>Whether the cluster has snapshots and transactions across ranges.</summary>
-    public bool HasSnapshots => Version >= ClusterVersionCheck.Required;
+    public bool HasSnapshots => ClusterFeature.Snapshots.IsEnabledAt(Version);
 
     /// <summary>The newest map that a node has returned, or null if none is newer than the given map.</summary>
     public KvClusterMap? NewerMap { get; init; }

@@ -4,6 +4,7 @@ using KvStore.Client.Internal.Sessions;
 using KvStore.Client.Internal.Transport;
 using KvStore.Client.Internal.Wire;
 using KvStore.Protocol.V1;
+using KvStore.Shared.Versions;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Internal;
@@ -187,10 +188,7 @@ internal sealed class Dispatcher
                 _ = Topology.RefreshAsync();
                 Retry(operation, Pause(operation.Attempts, failure));
                 break;
-            // The refusing node has a stale map. The cluster is known to support TTLs, no write needs a higher cluster
-            // version, and the version never decreases.
-            case ErrorCode.FailedPrecondition
-                when failure.IsVersionRefusal && Topology.ClusterVersion >= KeyTtl.ClusterVersion:
+            case ErrorCode.FailedPrecondition when Topology.IsFromOutdatedMap(failure):
             case var _ when failure.IsTransient && !_disposed:
                 Retry(operation, Pause(operation.Attempts, failure));
                 break;
@@ -242,7 +240,7 @@ internal sealed class Dispatcher
             WaitForMap(operation);
             return;
         }
-        if (operation.UsesTtl && Topology.ClusterVersion < KeyTtl.ClusterVersion)
+        if (operation.UsesTtl && !Topology.Supports(ClusterFeature.KeyTtl))
         {
             AwaitTtlSupport(operation);
             return;
@@ -274,10 +272,7 @@ internal sealed class Dispatcher
     private void AwaitTtlSupport(Operation operation)
     {
         if (!MayRefuseAfter(operation.MapsAwaited)) WaitForMap(operation);
-        else
-            Fail(operation, new Failure(ErrorCode.FailedPrecondition,
-                $"a key TTL requires cluster version {KeyTtl.ClusterVersion}, but the cluster has version "
-                + $"{Topology.ClusterVersion}. Upgrade all nodes, then run kvctl cluster upgrade"));
+        else Fail(operation, Failure.VersionTooLow(ClusterFeature.KeyTtl, Topology.ClusterVersion));
     }
 
     private void Send(Operation operation, RangeRoute? route)

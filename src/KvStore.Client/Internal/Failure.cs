@@ -1,5 +1,6 @@
 using KvStore.Protocol;
 using KvStore.Protocol.V1;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal;
 
@@ -24,10 +25,8 @@ internal sealed record Failure(ErrorCode Code, string Message)
     /// Whether all endpoints lead to another cluster, and no node of the client's own cluster answers.
     /// </summary>
     public bool IsClusterReplaced { get; init; }
-    /// <summary>
-    /// Whether the node refused to propose the batch because the cluster version in its map is too low.
-    /// </summary>
-    public bool IsVersionRefusal => Code == ErrorCode.FailedPrecondition && RetryAfter > TimeSpan.Zero;
+    /// <summary>Whether the request was refused before it was proposed, because of the cluster version.</summary>
+    public bool IsVersionRefusal => Reason == KvErrorReason.ClusterVersionTooLow;
     /// <summary>Whether another attempt may succeed. Every retry loop of the SDK uses this decision.</summary>
     public bool IsTransient => !IsFinal && Code is ErrorCode.Unavailable or ErrorCode.NotLeader
         or ErrorCode.EpochNotMatch or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
@@ -52,6 +51,12 @@ internal sealed record Failure(ErrorCode Code, string Message)
         Key = error.Key.Memory,
         OtherKey = error.OtherKey.Memory,
     };
+
+    public static Failure VersionTooLow(ClusterFeature feature, uint clusterVersion) =>
+        new(ErrorCode.FailedPrecondition, feature.UpgradeMessage(clusterVersion))
+        {
+            Reason = KvErrorReason.ClusterVersionTooLow,
+        };
 
     public static KvErrorReason ToPublic(ErrorReason reason) =>
         Enum.IsDefined((KvErrorReason)reason) ? (KvErrorReason)reason : KvErrorReason.None;

@@ -5,9 +5,6 @@ namespace KvStore.Client.Internal;
 /// <summary>Converts a key's TTL between the public API and the protocol, in which 0 ms means no TTL.</summary>
 internal static class KeyTtl
 {
-    /// <summary>The first cluster version with key TTLs. Nodes of earlier releases may ignore the fields.</summary>
-    public const uint ClusterVersion = 3;
-
     /// <summary>Rounds up, so that a key never expires early.</summary>
     /// <exception cref="KvInvalidArgumentException">The TTL is not positive or is too long.</exception>
     public static ulong ToMilliseconds(TimeSpan timeToLive) =>

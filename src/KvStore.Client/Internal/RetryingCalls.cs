@@ -75,7 +75,8 @@ internal sealed class RetryingCalls(KvClient client)
                 unknown?.Invoke();
             }
             var pause = _dispatcher.Pause(attempt, failure);
-            if (!(failure.IsTransient || IsFromOutdatedMap(failure)) || _time.GetElapsedTime(started) + pause >= limit)
+            if (!(failure.IsTransient || _dispatcher.Topology.IsFromOutdatedMap(failure))
+                || _time.GetElapsedTime(started) + pause >= limit)
                 throw FailureTranslation.ToException(failure, $"{what}: {failure.Message}", outcome);
             var refresh = _dispatcher.Topology.RefreshAsync();
             if ((_dispatcher.Topology.Current.ClusterId.Length == 0 || failure.IsOtherCluster)
@@ -101,11 +102,4 @@ internal sealed class RetryingCalls(KvClient client)
     }
 
     public CallInvoker InvokerTo(string address) => _dispatcher.Connections.To(address).Invoker;
-
-    /// <summary>
-    /// Whether the node refused the call only because it has not yet seen a cluster upgrade that another node has
-    /// reported.
-    /// </summary>
-    private bool IsFromOutdatedMap(Failure failure) =>
-        failure.IsVersionRefusal && _dispatcher.Topology.ClusterVersion >= ClusterVersionCheck.Required;
 }

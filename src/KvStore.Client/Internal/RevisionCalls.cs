@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Client.Internal.Keys;
 using KvStore.Protocol.V1;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal;
 
@@ -13,7 +14,8 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
         CancellationToken cancellationToken)
     {
         var scan = KvKeyspace.Checked(options.Scan);
-        var timeout = await RequireVersionAsync("A query", scan.Timeout, cancellationToken).ConfigureAwait(false);
+        var timeout = await RequireVersionAsync(ClusterFeature.Queries, scan.Timeout, cancellationToken)
+            .ConfigureAwait(false);
         var request = RequestOf(prefix.Add(range), options);
         var (entries, left) = (new List<KvEntry>(), scan.Limit > 0 ? scan.Limit : long.MaxValue);
         var pageSize = scan.PageSize > 0 ? scan.PageSize : int.MaxValue;
@@ -38,7 +40,8 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
 
     public async Task CompactAsync(ulong revision, KvBytes key, CancellationToken cancellationToken)
     {
-        var timeout = await RequireVersionAsync("A compaction", null, cancellationToken).ConfigureAwait(false);
+        var timeout = await RequireVersionAsync(ClusterFeature.ExplicitCompaction, null, cancellationToken)
+            .ConfigureAwait(false);
         var request = new CompactRequest { Keyspace = keyspace, Key = StoredKey(key), Revision = revision };
         var mayHaveCompacted = false;
         try
@@ -56,7 +59,7 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
 
     public async Task<KvRevisionBounds> GetBoundsAsync(KvBytes key, CancellationToken cancellationToken)
     {
-        var timeout = await RequireVersionAsync("Reading the revision bounds", null, cancellationToken)
+        var timeout = await RequireVersionAsync(ClusterFeature.ExplicitCompaction, null, cancellationToken)
             .ConfigureAwait(false);
         var request = new DescribeHistoryRequest { Keyspace = keyspace, Key = StoredKey(key) };
         var history = await _calls.CallForKeyAsync("describe_history", keyspace, request.Key.Memory, timeout,
@@ -65,12 +68,12 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
         return new KvRevisionBounds(history.OldestRevision, history.Header.Revision);
     }
 
-    private async Task<TimeSpan> RequireVersionAsync(string feature, TimeSpan? wanted,
+    private async Task<TimeSpan> RequireVersionAsync(ClusterFeature feature, TimeSpan? wanted,
         CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(client.IsDisposed, client);
         var timeout = client.TimeoutOf(wanted);
-        await new ClusterVersionCheck(client).RequireAsync(feature, timeout, cancellationToken).ConfigureAwait(false);
+        await client.RequireAsync(feature, timeout, cancellationToken).ConfigureAwait(false);
         return timeout;
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using KvStore.Protocol.V1;
+using KvStore.Shared.Versions;
 using OperationKind = KvStore.Protocol.Wire.OperationKind;
 
 namespace KvStore.Client.Internal;
@@ -13,7 +14,6 @@ internal sealed record SizeLimits(int KeyBytesMax, int ValueBytesMax, int Reques
     /// <summary>The bytes that are reserved in a message for everything except the operation.</summary>
     private const int FramingBytes = 8 << 10;
     private const int EtcdBytesMax = 10 << 20;
-    private const uint EtcdClusterVersion = 4;
 
     public static readonly SizeLimits Ordinary = new(4096, 3 << 20, (4 << 20) - FramingBytes);
 
@@ -32,7 +32,7 @@ internal sealed record SizeLimits(int KeyBytesMax, int ValueBytesMax, int Reques
     public static FrozenDictionary<string, SizeLimits> Of(ClusterMap map)
     {
         var requestBytesMax = Math.Max(Ordinary.RequestBytesMax, (int)map.RequestBytesMax - FramingBytes);
-        var etcd = map.ClusterVersion < EtcdClusterVersion
+        var etcd = !ClusterFeature.LargeEtcdRecords.IsEnabledAt(map.ClusterVersion)
             ? Ordinary with { IsEtcd = true, Advice = " Run kvctl cluster upgrade to raise the limit." }
             : requestBytesMax >= Highest.RequestBytesMax ? Highest
             : Highest with { RequestBytesMax = requestBytesMax, Advice = " Raise the nodes' setting ValueBytesMax." };

@@ -1,14 +1,12 @@
 using KvStore.Client.Internal.Keys;
 using KvStore.Protocol.Wire;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal;
 
 /// <summary>Cuts sorted entries into load commands of one range each, and sends several of them at a time.</summary>
 internal static class SortedLoad
 {
-    /// <summary>Below this version, every entry is sent as a put.</summary>
-    private const uint ClusterVersion = 4;
-
     /// <summary>
     /// The size limit of a command. It is small, because other clients' writes may have to wait behind a command.
     /// </summary>
@@ -88,7 +86,7 @@ internal static class SortedLoad
     {
         var topology = keyspace.Client.Dispatcher.Topology;
         var (map, end, bytes) = (topology.Current, start + 1, SizeOf(entries[start]));
-        if (topology.ClusterVersion < ClusterVersion) return (end, bytes);
+        if (!topology.Supports(ClusterFeature.Loads)) return (end, bytes);
         var range = map.Find(keyspace.Name, entries[start].Key.Span);
         for (; end < entries.Length; end++)
         {

@@ -190,7 +190,7 @@ public sealed class KvWorkItem : IAsyncDisposable
 
         async Task<KvTransactionResult?> CommitAsync(KvFence? commitFence, params KvCompare[] conditions) =>
             await _table.CommitAsync(_table.Client.Transaction().When(conditions).Then(operations), commitFence,
-                $"end job {Id}", cancellationToken).ConfigureAwait(false) is { Succeeded: true } done ? done : null;
+                cancellationToken).ConfigureAwait(false) is { Succeeded: true } done ? done : null;
     }
 
     private KvNotFoundException Deleted(string verb) => new($"{verb} job {Id}: the job was deleted from the queue");

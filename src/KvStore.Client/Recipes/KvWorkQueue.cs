@@ -169,8 +169,7 @@ public sealed class KvWorkQueue
         if (await _client.GetAsync(key, null, cancellationToken).ConfigureAwait(false) is not { } letter) return false;
         var move = _client.Transaction().When(KvCompare.ModRevision(key).EqualTo(letter.ModRevision))
             .Then(KvOperation.Delete(_table.DeadLetterKeys(id)), KvOperation.Put(_table.ReadyKey(id), letter.Value));
-        return (await _table.CommitAsync(move, null, $"retry job {id}", cancellationToken).ConfigureAwait(false))
-            .Succeeded;
+        return (await _table.CommitAsync(move, null, cancellationToken).ConfigureAwait(false)).Succeeded;
     }
 
     /// <summary>Deletes a dead letter.</summary>
@@ -178,8 +177,8 @@ public sealed class KvWorkQueue
     public async Task<bool> DeleteDeadLetterAsync(string id, CancellationToken cancellationToken = default)
     {
         var delete = KvOperation.Delete(_table.DeadLetterKeys(RecipeNames.Part(id, "job id")));
-        return (await _table.CommitAsync(_client.Transaction().Then(delete), null, $"delete job {id}",
-            cancellationToken).ConfigureAwait(false)).Delete(0).Deleted > 0;
+        return (await _table.CommitAsync(_client.Transaction().Then(delete), null, cancellationToken)
+            .ConfigureAwait(false)).Delete(0).Deleted > 0;
     }
 
     private async Task<(string Id, string Key)> NewJobAsync(TimeSpan delay, CancellationToken cancellationToken)

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using KvStore.Client.Internal;
+using KvStore.Shared.Versions;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Transactions;
@@ -123,19 +124,17 @@ public sealed class KvTransaction
             && keyspace.Limits.RequestRefusal("The transaction", bytes.Length) is { } refusal)
             throw new KvInvalidArgumentException(refusal);
         var usesTtl = UsesTtl(_request);
-        var feature = _request.AcrossRanges ? "a transaction across ranges"
-            : UsesUnchangedSince(_request) ? $"the condition {nameof(KvCompare.UnchangedSince)}" : null;
-        return feature is null
+        return !_request.AcrossRanges && !UsesUnchangedSince(_request)
             ? keyspace.CommitAsync(key, bytes, usesTtl, options, cancellationToken)
-            : SendIfSupportedAsync(feature, keyspace, (key, bytes, usesTtl), options, cancellationToken);
+            : SendIfSupportedAsync(keyspace, (key, bytes, usesTtl), options, cancellationToken);
     }
 
-    private static async ValueTask<KvTransactionResult> SendIfSupportedAsync(string feature, KvKeyspace keyspace,
+    private static async ValueTask<KvTransactionResult> SendIfSupportedAsync(KvKeyspace keyspace,
         (ByteString Key, byte[] Bytes, bool UsesTtl) request, KvWriteOptions? options,
         CancellationToken cancellationToken)
     {
-        await new ClusterVersionCheck(keyspace.Client)
-            .RequireAsync(feature, keyspace.Client.TimeoutOf(options?.Timeout), cancellationToken)
+        await keyspace.Client
+            .RequireAsync(ClusterFeature.CrossRange, keyspace.Client.TimeoutOf(options?.Timeout), cancellationToken)
             .ConfigureAwait(false);
         return await keyspace.CommitAsync(request.Key, request.Bytes, request.UsesTtl, options, cancellationToken)
             .ConfigureAwait(false);

@@ -5,6 +5,7 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Transactions;
 using KvStore.Node.Writes;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.History;
@@ -34,7 +35,7 @@ internal sealed class NodeBackups(ReplicaRegistry replicas, ReadPath reads, Writ
     public async Task<HoldPosition> HoldAsync(GroupId group, HoldHistory hold, MonotonicTime deadline)
     {
         RequireName(hold.Name);
-        MapOf(ClusterVersions.HoldingHistory, "continuous backup");
+        Require(ClusterFeature.HoldingHistory);
         var result = await ProposeAsync(group, new GroupCommand { HoldHistory = hold }, deadline);
         return result.Status switch
         {
@@ -59,7 +60,7 @@ internal sealed class NodeBackups(ReplicaRegistry replicas, ReadPath reads, Writ
     {
         RequireName(name);
         var command = new GroupCommand { ReleaseHistory = new ReleaseHistory { Name = name } };
-        var map = MapOf(ClusterVersions.HoldingHistory, "continuous backup");
+        var map = Require(ClusterFeature.HoldingHistory);
         var results = await ProposeToAllAsync(map, command, deadline);
         var isRefused = results.Exists(IsRefused);
         // A range that was closed before the command reached it takes the hold to its new group.
@@ -91,7 +92,7 @@ internal sealed class NodeBackups(ReplicaRegistry replicas, ReadPath reads, Writ
     {
         RequireAtMost("number", number, CounterLimits.StartAboveMax);
         RequireAtMost("lease_number", leaseNumber, CounterLimits.LeaseNumberMax);
-        var map = MapOf(ClusterVersions.Restoring, "restoring a backup");
+        var map = Require(ClusterFeature.Restoring);
         var command = new GroupCommand { StartAbove = new StartAbove { Number = number, LeaseNumber = leaseNumber } };
         var results = await ProposeToAllAsync(map, command, deadline);
         // A range may have moved from a group that had not applied the command yet to a group that already had.
@@ -105,7 +106,7 @@ internal sealed class NodeBackups(ReplicaRegistry replicas, ReadPath reads, Writ
     /// <summary>Records the completion of a full backup in the cluster map, for monitoring.</summary>
     public Task RecordAsync(DateTimeOffset completed, MonotonicTime deadline)
     {
-        MapOf(ClusterVersions.MovingRanges, "recording a backup");
+        Require(ClusterFeature.RecordedBackups);
         var change = new ChangeClusterMap { RecordBackup = (ulong)completed.ToUnixTimeSeconds() };
         return ProposeAsync(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline);
     }
@@ -113,12 +114,8 @@ internal sealed class NodeBackups(ReplicaRegistry replicas, ReadPath reads, Writ
     private bool HasRangeMoved(ClusterMap before) =>
         Map is { } now && before.Ranges.Any(range => now.Find(range.Id)?.Epoch != range.Epoch);
 
-    private ClusterMap MapOf(uint version, string what) =>
-        Map is not { } map ? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet")
-        : map.ClusterVersion >= version ? map
-        : throw Error(NodeErrorCode.FailedPrecondition,
-            $"the cluster version is {map.ClusterVersion}, but {what} requires version {version}: "
-            + "run kvctl cluster upgrade");
+    private ClusterMap Require(ClusterFeature feature) =>
+        Map?.Require(feature) ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
 
     private async Task<List<CommandResult>> ProposeToAllAsync(ClusterMap map, GroupCommand command,
         MonotonicTime deadline)

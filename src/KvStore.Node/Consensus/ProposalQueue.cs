@@ -1,6 +1,7 @@
 using KvStore.Node.Disk;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -80,8 +81,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         BatchGroupCommands(commands, now);
         if (batches.Count == 0 && commands.Count == 0) return false;
         if (replica.Machine is { Owned.IsHeld: true }) writer.Date((ulong)wallClock().ToUnixTimeSeconds());
-        if (map() is { ClusterVersion: >= ClusterVersions.SaturatingVersions and var version })
-            writer.AddClusterVersion(version);
+        if (map() is var known && known.Supports(ClusterFeature.SaturatingVersions))
+            writer.AddClusterVersion(known.ClusterVersion);
 
         var result = raft.Propose(writer.Finish(), now);
         foreach (var batch in batches) replica.ReleaseQueueSpace(batch);

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.Leases;
@@ -82,14 +83,15 @@ internal sealed class TakeOver(GroupId group, QuorumRecovery recovery, ClusterMa
         if (!hasLog && map!.EndedHandOffs.Where(each => each.SourceGroup == group || each.TargetGroup == group)
             .MaxBy(each => each.Id) is { } last)
             entry.Add(HandOffSteps.Finish(last with { Phase = HandOffPhase.Aborted }));
-        if (map is { ClusterVersion: >= ClusterVersions.Reconciling })
+        if (map.Supports(ClusterFeature.Reconciling))
         {
             var others = map.Groups.Where(other => other.Id != group).Select(other => other.Id.Value);
             var begin = new BeginReconciliation { RecoveryId = microseconds, OtherGroups = { others } };
             entry.Add(new GroupCommand { Reconcile = new() { Begin = begin } });
         }
         if (group != GroupId.Meta) return entry.Finish();
-        entry.Add(new GroupCommand { ChangeClusterMap = new() { RaiseClusterVersion = ClusterVersions.ChangingMap } });
+        var raise = new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.Recovery.Version };
+        entry.Add(new GroupCommand { ChangeClusterMap = raise });
         entry.Add(MarkOf(recovery));
         return entry.Finish();
     }

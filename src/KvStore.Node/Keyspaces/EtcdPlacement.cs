@@ -1,5 +1,6 @@
 using KvStore.Node.Calls;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Keyspaces;
@@ -12,7 +13,7 @@ internal static class EtcdPlacement
     /// <summary>Prefers the nodes that respond, unless they are too few for all replicas of a group.</summary>
     public static async Task<IReadOnlyList<ulong>> ChooseNodesAsync(GroupCalls calls, ClusterMap map, MonotonicTime now)
     {
-        if (map.ClusterVersion < ClusterVersions.Etcd) return [];
+        if (!map.Supports(ClusterFeature.Etcd)) return [];
         var responding = await Task.WhenAll(map.Nodes.Where(GroupChanges.CanHost).Select(asked =>
         {
             var done = new TaskCompletionSource<NodeId>(TaskCreationOptions.RunContinuationsAsynchronously);

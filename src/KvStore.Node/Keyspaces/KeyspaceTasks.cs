@@ -1,6 +1,7 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -34,7 +35,7 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
     public void Run(RaftNode raft, MonotonicTime now)
     {
         if (now < _next || raft.Role != RaftRole.Leader || replica.Machine is not { } machine
-            || currentMap() is not { ClusterVersion: >= ClusterVersions.MovingRanges } map)
+            || currentMap() is not { } map || !map.Supports(ClusterFeature.Keyspaces))
             return;
         _next = now + Interval;
         foreach (var (step, until) in _sent)

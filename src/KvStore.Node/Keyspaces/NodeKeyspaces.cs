@@ -4,6 +4,7 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -39,7 +40,7 @@ public sealed class NodeKeyspaces
     {
         ArgumentNullException.ThrowIfNull(wanted);
         if (KeyspaceRules.NameRefusal(wanted.Name) is { } reason) throw Error(NodeErrorCode.InvalidArgument, reason);
-        var system = RequireVersion().Resolve(KeyspaceId.System, default)!.Group;
+        var system = Map.Require(ClusterFeature.Keyspaces).Resolve(KeyspaceId.System, default)!.Group;
         var holds = await AskAsync(completed => _calls.ReadInheritedHolds(system, deadline, completed));
         wanted = wanted.Clone();
         (wanted.Origin ??= new()).Holds.Add(KeyspaceOrigin.Parser.ParseFrom(holds.Response ?? []).Holds);
@@ -84,7 +85,7 @@ public sealed class NodeKeyspaces
         ArgumentNullException.ThrowIfNull(policy);
         if (PolicyRules.FormatProblem(policy) is { } problem) throw Error(NodeErrorCode.InvalidArgument, problem);
         // A leader of an earlier release would not know that it must refuse the change.
-        if (PolicyRules.VersionRefusal(Map) is { } tooOld) throw Error(NodeErrorCode.FailedPrecondition, tooOld);
+        Map.Require(ClusterFeature.Regions);
         await ChangeAsync(new() { PlaceKeyspace = new() { Id = id.Value, Placement = policy.ToRecord() } }, deadline);
         var (map, keyspace) = FindLive(id);
         await AnnounceAsync(map);
@@ -95,9 +96,7 @@ public sealed class NodeKeyspaces
     /// <exception cref="NodeException">The cluster version is too old, or the meta group did not answer.</exception>
     public async Task SetAlarmAsync(SetSpaceAlarm alarm, MonotonicTime deadline)
     {
-        if (Map.ClusterVersion is < ClusterVersions.SpaceAlarms and var version)
-            throw Error(NodeErrorCode.FailedPrecondition, $"the cluster version is {version}, but raising an alarm "
-                + $"requires version {ClusterVersions.SpaceAlarms}: run kvctl cluster upgrade");
+        Map.Require(ClusterFeature.SpaceAlarms);
         await ChangeAsync(new() { SetSpaceAlarm = alarm }, deadline);
         await AnnounceAsync(Map);
     }
@@ -132,7 +131,7 @@ public sealed class NodeKeyspaces
     /// <summary>Returns when this node's map has the change.</summary>
     private async Task<KeyspaceId> ChangeAsync(ChangeClusterMap change, MonotonicTime deadline)
     {
-        RequireVersion();
+        Map.Require(ClusterFeature.Keyspaces);
         var result = await CallAsync(GroupId.Meta, KeyspaceProposals.ForMap(change), deadline);
         if (result.Status != CommandStatus.Ok)
             throw Error(NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []));
@@ -145,9 +144,6 @@ public sealed class NodeKeyspaces
                     OutcomeUnknown = true,
                 });
     }
-
-    private ClusterMap RequireVersion() => Map is { ClusterVersion: >= ClusterVersions.MovingRanges } map ? map
-        : throw Error(NodeErrorCode.FailedPrecondition, KeyspaceRules.UpgradeRequired(Map.ClusterVersion));
 
     private (ClusterMap, KeyspaceDescriptor) FindLive(KeyspaceId id) =>
         Map is var map && map.Find(id) is { Drop: null } keyspace ? (map, keyspace)

@@ -3,6 +3,7 @@ using KvStore.Node.Keyspaces;
 using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Placement;
@@ -71,7 +72,7 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
     /// </summary>
     private CompactRange? StartEtcd(OwnedRange owned) =>
         owned is { Descriptor.IsEtcd: true, Store.Revision.Value: 0 } && EtcdRevisions.MaySkipRevision(owned.Held)
-        && services.Map() is { ClusterVersion: >= ClusterVersions.Etcd }
+        && services.Map().Supports(ClusterFeature.Etcd)
             ? new CompactRange { RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch } : null;
 
     /// <summary>
@@ -93,9 +94,10 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
         _mapTimeout = now + TimeLimit;
         var first = InitialClusterMap.Build(founding);
         first.ClusterVersion = version ?? foundersVersion() ?? ClusterVersions.First;
-        first.Balancing = services.Options.BalanceNewCluster && first.ClusterVersion >= ClusterVersions.MovingRanges;
+        first.Balancing = services.Options.BalanceNewCluster
+            && ClusterFeature.Balancing.IsEnabledAt(first.ClusterVersion);
         // Earlier releases would store the nodes without their regions. The nodes publish them after the upgrade.
-        if (first.ClusterVersion < ClusterVersions.Regions)
+        if (!ClusterFeature.Regions.IsEnabledAt(first.ClusterVersion))
             foreach (var node in first.Nodes) node.Region = "";
         Propose(proposals, new GroupCommand { InitializeCluster = first }, now);
     }

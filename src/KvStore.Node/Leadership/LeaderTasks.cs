@@ -9,7 +9,7 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
 using KvStore.Raft;
-using KvStore.StateMachine.Placement;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Leadership;
@@ -94,16 +94,23 @@ internal sealed class LeaderTasks : ILeaderTasks
     {
         if (_services.Map() is not { } map)
             return new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet");
+        if (change.ChangeCase != ChangeClusterMap.ChangeOneofCase.RaiseClusterVersion)
+            return map.Check(FeatureOf(change)) ?? _placement.Refusal(change, map, now);
         return _versions.Refusal(change, map, _raft.Configuration.Members().Select(NodeOf), now) is { } refusal
-            ? new NodeError(NodeErrorCode.FailedPrecondition, refusal) : _placement.Refusal(change, map, now);
+            ? new NodeError(NodeErrorCode.FailedPrecondition, refusal) : null;
     }
 
     public NodeError? CheckReplaceable(NodeId node, MonotonicTime now) => _services.Map() switch
     {
         null => new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet"),
-        { ClusterVersion: < ClusterVersions.ChangingMap and var version } =>
-            new NodeError(NodeErrorCode.FailedPrecondition, ClusterVersions.UpgradeRequired(version)),
-        var map => _placement.CheckReplaceable(map, node, now),
+        var map => map.Check(ClusterFeature.ChangingMap) ?? _placement.CheckReplaceable(map, node, now),
+    };
+
+    private static ClusterFeature FeatureOf(ChangeClusterMap change) => change switch
+    {
+        { PlaceKeyspace: not null } => ClusterFeature.Regions,
+        { BeginHandOff: not null } or { BeginMerge: not null } => ClusterFeature.MovingRanges,
+        _ => ClusterFeature.ChangingMap,
     };
 
     private NodeId NodeOf(ReplicaId member) =>

@@ -2,6 +2,7 @@ using System.Text;
 using KvStore.Node.Calls;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -22,7 +23,7 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
     /// <summary>Called on any thread for the first map and for each change.</summary>
     public void Compare(ClusterMap map)
     {
-        if (options.Own is not { } own || map.ClusterVersion < ClusterVersions.ChangingMap
+        if (options.Own is not { } own || !map.Supports(ClusterFeature.ChangingMap)
             || map.Find(own.Id) is not { } known
             || (NewLocation(map, own, known) ?? NewAddresses(map, own, known)) is not { } change
             || Interlocked.Exchange(ref _isTelling, 1) != 0)
@@ -36,13 +37,13 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
     {
         var region = own.Region.Length > 0 ? own.Region : known.Region;
         var zone = own.Zone.Length > 0 ? own.Zone : known.Zone;
-        return map.ClusterVersion < ClusterVersions.Regions || (region, zone) == (known.Region, known.Zone) ? null
+        return !map.Supports(ClusterFeature.Regions) || (region, zone) == (known.Region, known.Zone) ? null
             : new() { SetNodeLocation = new() { NodeId = own.Id.Value, Region = region, Zone = zone } };
     }
 
     private ChangeClusterMap? NewAddresses(ClusterMap map, InitialNode own, NodeDescriptor known)
     {
-        var etcdPorts = map.ClusterVersion >= ClusterVersions.Etcd ? options.EtcdPorts : "";
+        var etcdPorts = map.Supports(ClusterFeature.Etcd) ? options.EtcdPorts : "";
         if ((known.ClientAddress, known.PeerAddress, known.EtcdPorts)
             == (own.ClientAddress, own.PeerAddress, etcdPorts))
             return null;

@@ -2,6 +2,7 @@ using KvStore.Node.Calls;
 using KvStore.Node.Replicas;
 using KvStore.Node.Startup;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.FileSystem;
@@ -29,7 +30,7 @@ internal sealed class CorruptReplicas(
     public MonotonicTime? Look(MonotonicTime now)
     {
         var known = view();
-        if (known.Map is not { ClusterVersion: >= ClusterVersions.ChangingMap } map) return null;
+        if (known.Map is not { } map || !map.Supports(ClusterFeature.ChangingMap)) return null;
         foreach (var group in map.Groups)
         {
             var held = known.Find(group.Id);

@@ -28,18 +28,13 @@ internal sealed class KnownVersions(NodeId self, TimeSpan silenceMax)
         return common;
     }
 
-    /// <summary>Returns why the change must not be proposed, or null if it may be.</summary>
+    /// <summary>Returns why the cluster version must not be raised, or null if it may be.</summary>
     /// <param name="change">The proposed change.</param>
     /// <param name="map">The current cluster map.</param>
     /// <param name="members">The nodes that have a replica of the meta group.</param>
     /// <param name="now">The current time.</param>
     public string? Refusal(ChangeClusterMap change, ClusterMap map, IEnumerable<NodeId> members, MonotonicTime now)
     {
-        if (change.ChangeCase != ChangeClusterMap.ChangeOneofCase.RaiseClusterVersion)
-        {
-            return map.ClusterVersion >= ClusterVersions.ChangingMap ? null
-                : ClusterVersions.UpgradeRequired(map.ClusterVersion);
-        }
         if (change.RaiseClusterVersion > ClusterVersions.Newest)
             return $"cluster version {change.RaiseClusterVersion} is not supported; the newest supported version is "
                 + $"{ClusterVersions.Newest}";

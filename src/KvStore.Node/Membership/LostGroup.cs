@@ -3,6 +3,7 @@ using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Writes;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -17,7 +18,7 @@ namespace KvStore.Node.Membership;
 internal static class LostGroup
 {
     public static bool CanRestart(ClusterMap map, GroupId id, QuorumRecovery recovery) =>
-        map.ClusterVersion >= ClusterVersions.Reconciling && id != GroupId.Meta && map.Find(id) is { } group
+        map.Supports(ClusterFeature.Reconciling) && id != GroupId.Meta && map.Find(id) is { } group
         && group.Replicas.All(replica => replica.Kind == ReplicaKind.Learner || IsLost(replica, map, recovery))
         && map.Ranges.All(range => range.Group != id);
 

@@ -2,6 +2,7 @@ using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using StepKind = KvStore.Raft.ConfigurationChange.StepKind;
@@ -38,7 +39,7 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
         _marks.Note(raft.LastIndex, now);
         _reports.Run(raft, now);
         if (replica.Corruption is not null && TryResign(raft, now)) return;
-        if (services.Map() is not { ClusterVersion: >= ClusterVersions.ChangingMap } map
+        if (services.Map() is not { } map || !map.Supports(ClusterFeature.ChangingMap)
             || map.Find(replica.Group) is not { } group)
             return;
         var (committed, index) = (raft.ConfigurationAt(raft.Commit), raft.ConfigurationIndexAt(raft.Commit).Value);

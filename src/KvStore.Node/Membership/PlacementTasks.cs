@@ -2,6 +2,7 @@ using KvStore.Node.Balancing;
 using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -28,7 +29,7 @@ internal sealed class PlacementTasks(GroupReplica replica, DriverServices servic
         _balancing.Run(raft, now);
         if (replica.Group != GroupId.Meta || now < _next || raft.Role != RaftRole.Leader) return;
         _next = now + Interval;
-        if (replica.Machine?.Map is not { ClusterVersion: >= ClusterVersions.ChangingMap } map
+        if (replica.Machine?.Map is not { } map || !map.Supports(ClusterFeature.ChangingMap)
             || map.Revision == _proposedAt
             // During the first election timeout of a new leader, every node appears to be alive.
             || followers.LeadsFor(now) < services.Options.ElectionTimeoutMax)

@@ -1,6 +1,7 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -45,7 +46,7 @@ internal sealed class ReconciliationTasks(GroupReplica replica, GroupCalls calls
             && (agenda.Unverified.Count == 0 || now - _progressAt >= OwnerTimeout))
             Call(replica.Group, new() { ResumeRequests = new() { RecoveryId = agenda.RecoveryId } }, deadline);
         // This covers recoveries that took place before the cluster version allowed reconciliation.
-        if (map() is { ClusterVersion: >= ClusterVersions.Reconciling, Recoveries.Count: var recoveries }
+        if (map() is { Recoveries.Count: var recoveries } current && current.Supports(ClusterFeature.Reconciling)
             && recoveries > agenda.Recoveries)
             Call(replica.Group, new() { Recheck = new() { Recoveries = (uint)recoveries } }, deadline);
     }

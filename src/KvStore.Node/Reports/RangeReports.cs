@@ -6,6 +6,7 @@ using KvStore.Node.Measures;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -44,7 +45,7 @@ public sealed class RangeReports
         foreach (var (index, group) in map.Groups.Index())
         {
             // A node of an earlier release would misread the statistics request as a range check.
-            if (map.ClusterVersion < ClusterVersions.MovingRanges) Answered(index, null);
+            if (!map.Supports(ClusterFeature.MovingRanges)) Answered(index, null);
             else _calls.ReadStatistics(group.Id, deadline,
                 (_, result, error) => Answered(index, error is null ? result.Response : null));
         }

@@ -4,6 +4,7 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.FileSystem;
@@ -103,7 +104,7 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
     {
         if (replica.View.Configuration.Voters.All(voter => voter == replica.Id))
             return "The group has no other replica. Do not restart the node. Take a backup, or restore an earlier one.";
-        if (view().Map is not { ClusterVersion: >= ClusterVersions.ChangingMap })
+        if (!view().Map.Supports(ClusterFeature.ChangingMap))
             return "Run `kvctl cluster upgrade`, after which the cluster rebuilds the replica.";
         var reseed = new ReseedReplica { GroupId = replica.Group.Value, ReplicaId = replica.Id.Value };
         calls.Call(

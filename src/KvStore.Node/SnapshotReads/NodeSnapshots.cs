@@ -6,6 +6,7 @@ using KvStore.Node.Routing;
 using KvStore.Node.Transactions;
 using KvStore.Node.Writes;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -168,13 +169,9 @@ internal sealed class NodeSnapshots(ReplicaRegistry replicas, GroupCalls calls, 
 
     private static Route RouteOf(RangeDescriptor range) => new() { RangeId = range.Id.Value, Epoch = range.Epoch };
 
-    /// <summary>The retry delay tells the caller that this node's map may lag behind an upgrade.</summary>
     private ClusterMap RequireMap() =>
         replicas.View.Map is not { } map ? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet")
-        : map.ClusterVersion >= ClusterVersions.Snapshots ? map
-        : throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-            $"a snapshot requires cluster version {ClusterVersions.Snapshots}, but the cluster has version "
-            + $"{map.ClusterVersion}. Run kvctl cluster upgrade") { RetryAfter = TimeSpan.FromMilliseconds(100) });
+        : map.Require(ClusterFeature.Snapshots, FeatureChecks.OutdatedMapDelay);
 
     private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

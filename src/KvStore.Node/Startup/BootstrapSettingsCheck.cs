@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -50,7 +51,7 @@ internal static class BootstrapSettingsCheck
 
         // Nodes may have joined or left since the first start, so the map lists the members and the initial list no
         // longer applies.
-        if (identity.Admission != AdmissionState.InitialMember || map.ClusterVersion >= ClusterVersions.ChangingMap)
+        if (identity.Admission != AdmissionState.InitialMember || map.Supports(ClusterFeature.ChangingMap))
             return options with { DataGroups = map.Groups.Count(group => group.Id != GroupId.Meta) };
         var first =
             map.Nodes.Select(node => new InitialNode(node.Id, node.ClientAddress, node.PeerAddress, node.Zone))

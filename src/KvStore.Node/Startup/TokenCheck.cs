@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
@@ -67,7 +68,7 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
         if (GivesClusterId(options.Founders) || (mapped is not null && GivesClusterId(mapped))) return Token.Same;
         if (stored is not null) return stored.Token == Current.Token ? Token.Same : Token.Changed;
         // A map that cannot change still has the first addresses.
-        return IsFounder && map is { ClusterVersion: < ClusterVersions.ChangingMap } ? Token.Changed : Token.Unknown;
+        return IsFounder && map?.Supports(ClusterFeature.ChangingMap) == false ? Token.Changed : Token.Unknown;
     }
 
     private bool GivesClusterId(IReadOnlyList<InitialNode> founders) =>

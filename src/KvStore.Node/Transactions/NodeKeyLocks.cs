@@ -4,6 +4,7 @@ using KvStore.Node.Measures;
 using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
@@ -153,8 +154,7 @@ public sealed class NodeKeyLocks
     private TransactionPlan Plan(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys)
     {
         var map = _map() ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
-        if (map.ClusterVersion < ClusterVersions.CrossRange)
-            throw Error(NodeErrorCode.FailedPrecondition, ClusterVersions.CrossRangeRequired(map.ClusterVersion));
+        map.Require(ClusterFeature.CrossRange);
         if (keys.Count == 0) throw Error(NodeErrorCode.InvalidArgument, "intervals: at least one is required");
         try
         {

@@ -11,11 +11,11 @@ using KvStore.Node.Transactions;
 using KvStore.Node.Transactions.Turns;
 using KvStore.Node.Workers;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Writes;
@@ -168,31 +168,9 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             };
         if (map.Find(route.Range) is not { } range) return Ownership.Unknown(map, route);
         if (Ownership.HasMoved(range, route)) return Ownership.Replaced(map, route, range);
-        if (batch.Commands.SetsVersions && map.ClusterVersion < ClusterVersions.Restoring)
-            return VersionTooLow(
-                $"the cluster version is {map.ClusterVersion}, but a put with an explicit version requires cluster "
-                + $"version {ClusterVersions.Restoring}: run kvctl cluster upgrade");
-        if (batch.Commands.UsesTtl && map.ClusterVersion < ClusterVersions.KeyTtl)
-            return VersionTooLow(
-                $"a key TTL requires cluster version {ClusterVersions.KeyTtl}, but the cluster has version "
-                + $"{map.ClusterVersion}. Run kvctl cluster upgrade");
-        if (batch.Commands.UsesCrossRangeFeatures && map.ClusterVersion < ClusterVersions.CrossRange)
-            return VersionTooLow(ClusterVersions.CrossRangeRequired(map.ClusterVersion));
-        if (batch.Commands.UsesSelectedGets && map.ClusterVersion < ClusterVersions.Etcd)
-            return VersionTooLow(ClusterVersions.EtcdRequired(map.ClusterVersion,
-                "a get with a revision, a total count, a sort order or a filter"));
-        if (batch.Commands.UsesIncrementingPuts && map.ClusterVersion < ClusterVersions.IncrementingPuts)
-            return VersionTooLow(
-                $"the cluster version is {map.ClusterVersion}, but an increment in a transaction requires version "
-                + $"{ClusterVersions.IncrementingPuts}: run kvctl cluster upgrade");
-        if (batch.Commands.UsesTurn && map.ClusterVersion < ClusterVersions.Turns)
-            return VersionTooLow(
-                $"the cluster version is {map.ClusterVersion}, but a transaction with a turn requires version "
-                + $"{ClusterVersions.Turns}: run kvctl cluster upgrade");
-        if (batch.Commands.UsesLoad && map.ClusterVersion < ClusterVersions.Loads)
-            return VersionTooLow(
-                $"the cluster version is {map.ClusterVersion}, but a load requires version {ClusterVersions.Loads}: "
-                + "run kvctl cluster upgrade");
+        if (NewestFeatureOf(batch.Commands) is { } feature
+            && map.Check(feature, FeatureChecks.OutdatedMapDelay) is { } tooOld)
+            return tooOld;
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
         if (wal.Disk is var disk && !DiskReserveRules.Permits(disk, batch.Commands))
             return FullDisk.Error(options.Id, disk);
@@ -216,11 +194,19 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     }
 
     /// <summary>
-    /// Returns a retryable error, because this node's map may lag behind an upgrade. The retry delay distinguishes it
-    /// from a precondition that fails during apply, which is final and has no retry delay.
+    /// Returns the feature with the highest cluster version that the commands use, or null if they use none.
     /// </summary>
-    private static NodeError VersionTooLow(string message) =>
-        new(NodeErrorCode.FailedPrecondition, message) { RetryAfter = TimeSpan.FromMilliseconds(100) };
+    private static ClusterFeature? NewestFeatureOf(ValidatedCommands commands) => commands switch
+    {
+        { UsesLoad: true } => ClusterFeature.Loads,
+        { UsesTurn: true } => ClusterFeature.Turns,
+        { UsesIncrementingPuts: true } => ClusterFeature.IncrementingPuts,
+        { UsesTtl: true } => ClusterFeature.KeyTtl,
+        { UsesCrossRangeFeatures: true } => ClusterFeature.CrossRange,
+        { UsesSelectedGets: true } => ClusterFeature.Queries,
+        { SetsVersions: true } => ClusterFeature.ExplicitVersions,
+        _ => null,
+    };
 
     /// <summary>Returns why this node cannot propose to the group now, or null if it can.</summary>
     private NodeError? ValidateLeader(GroupId group, out GroupReplica? replica)

@@ -5,7 +5,7 @@ using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Routes;
-using KvStore.StateMachine.Placement;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Users;
 
@@ -76,10 +76,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
 
     private ulong IdOf(string keyspace)
     {
-        var map = ranges.Map;
-        if (map.ClusterVersion < ClusterVersions.EtcdAuth)
-            throw UserRules.Impossible($"the cluster version is {map.ClusterVersion}, but the users of etcd keyspaces "
-                + $"require version {ClusterVersions.EtcdAuth}: run kvctl cluster upgrade");
+        var map = ranges.Map.Require(ClusterFeature.EtcdAuth);
         var found = map.FindKeyspace(keyspace) ?? throw UserRules.Missing("keyspace", keyspace);
         return found.IsEtcd ? found.Id.Value
             : throw UserRules.Impossible($"the keyspace '{keyspace}' was not created with --etcd");

@@ -12,8 +12,8 @@ using KvStore.Server.Configuration;
 using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Server.Accounts;
@@ -77,10 +77,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     /// </summary>
     private async Task RequireClosedClusterAsync(ServerCallContext context)
     {
-        var map = ranges.Map;
-        if (map.ClusterVersion < ClusterVersions.Users)
-            throw UserRules.Impossible(
-                $"users require cluster version {ClusterVersions.Users}; run kvctl cluster upgrade");
+        var map = ranges.Map.Require(ClusterFeature.Users);
         const string Rule = "users can be created only when all nodes have Tls = required";
         if (tls != TlsMode.Required) throw TakesPlainText(Rule, node.Id);
         await RequireOfOthersAsync(static status => status.RequiresTls, Rule, context).ConfigureAwait(false);

@@ -6,6 +6,8 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
@@ -84,7 +86,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         AnswerAsync(async () =>
     {
         var range = Find(request.Route);
-        var canMove = ranges.Map.ClusterVersion >= ClusterVersions.MovingRanges;
+        var canMove = ranges.Map.Supports(ClusterFeature.MovingRanges);
         var hold = new HoldHistory
         {
             Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Name = request.Name, Log = request.Log,

@@ -3,6 +3,7 @@ using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Server.Etcd;
 
@@ -17,18 +18,13 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
     public const string RelayHeader = "kvstore-etcd-keyspace";
 
     private const string Default = "etcd";
-    private const uint ClusterVersionMin = 3;
 
     /// <exception cref="NodeException">
     /// The node has no cluster map yet, the cluster version is too old, or the keyspace does not exist.
     /// </exception>
     public EtcdKeyspace Of(ServerCallContext context)
     {
-        var version = ranges.Map.ClusterVersion;
-        if (version < ClusterVersionMin)
-            throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-                $"the cluster version is {version}, but the etcd API requires version {ClusterVersionMin}: "
-                + "run kvctl cluster upgrade"));
+        ranges.Map.Require(ClusterFeature.Etcd);
         var caller = Caller.Of(context);
         var name = NameOf(context, caller);
         var range = ranges.Resolve(name, default, null);

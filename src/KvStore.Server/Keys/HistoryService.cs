@@ -5,6 +5,7 @@ using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -22,9 +23,7 @@ internal sealed class HistoryService(KvNode node, RangeResolver ranges, ITimeSou
         {
             if (request.Revision == 0)
                 throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, "revision: must be at least 1"));
-            if (ranges.Map.ClusterVersion is < ClusterVersions.Etcd and var version)
-                throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-                    ClusterVersions.EtcdRequired(version, "an explicit compaction")));
+            ranges.Map.Require(ClusterFeature.ExplicitCompaction);
             var range = ranges.Resolve(request.Keyspace, request.Key.Span, null);
             var command = new CompactRange
             {

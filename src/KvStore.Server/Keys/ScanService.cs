@@ -4,6 +4,7 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
@@ -93,9 +94,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     {
         if ((SortTarget)request.SortBy is < SortTarget.Key or > SortTarget.Value)
             throw Bad($"sort_by: {(int)request.SortBy} is not known to this node");
-        if (ranges.Map.ClusterVersion is < ClusterVersions.Etcd and var version)
-            throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-                ClusterVersions.EtcdRequired(version, "a scan with a total count, a sort order or a filter")));
+        ranges.Map.Require(ClusterFeature.Queries);
     }
 
     private static bool Covers(RangeDescriptor range, ScanRequest request) =>

@@ -1,8 +1,8 @@
 using KvStore.Node;
 using KvStore.Raft;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
-using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Leases;
 
@@ -16,9 +16,7 @@ internal sealed record LeaseKeyspace(KeyspaceId Id, string Name, GroupId Group)
     public static LeaseKeyspace? Find(RangeResolver ranges, string name)
     {
         if (name.Length == 0) return null;
-        if (ranges.Map.ClusterVersion is < ClusterVersions.Etcd and var version)
-            throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-                ClusterVersions.EtcdRequired(version, "a lease that belongs to a keyspace")));
+        ranges.Map.Require(ClusterFeature.KeyspaceLeases);
         var range = ranges.Resolve(name, default, null);
         return range.IsEtcd ? new LeaseKeyspace(range.Keyspace, name, range.Group)
             : throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,

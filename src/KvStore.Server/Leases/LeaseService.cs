@@ -8,6 +8,7 @@ using KvStore.Server.Access;
 using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
@@ -50,7 +51,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
                     TimeToLiveUs = request.TtlMs * 1000,
                     TableBytesMax = (ulong)node.Budgets.LimitOf(group, limits.LeaseBytesMax),
                     Granter = access.UserOf(context), Lease = request.Lease, KeyspaceId = keyspace?.Id.Value ?? 0,
-                    EndsWithKeys = request.EndsWithKeys && ranges.Map.ClusterVersion >= ClusterVersions.KeyTtl,
+                    EndsWithKeys = request.EndsWithKeys && ranges.Map.Supports(ClusterFeature.KeyTtl),
                 },
             };
             var result = await CallAsync(group, command, context).ConfigureAwait(false);

@@ -7,6 +7,7 @@ using KvStore.Raft;
 using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -183,7 +184,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             await ChangeAsync(new ChangeClusterMap { SetNodeState = change }, context).ConfigureAwait(false);
         }
         catch (NodeException e) when (e.Error.Code == NodeErrorCode.FailedPrecondition
-            && node.Map is { ClusterVersion: >= ClusterVersions.ChangingMap } map && map.Find(id) is null)
+            && node.Map is { } map && map.Supports(ClusterFeature.ChangingMap) && map.Find(id) is null)
         {
             throw new NodeException(e.Error with { Code = NodeErrorCode.NotFound });
         }

@@ -5,6 +5,7 @@ using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Requests;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Membership;
@@ -25,7 +26,7 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
         if (await TakeOverAsync(group, recovery).ConfigureAwait(false) is { } reason)
             throw Errors.ToRpc(
                 new NodeError(NodeErrorCode.FailedPrecondition, $"recovery of group {group} was refused: {reason}"));
-        if (group != GroupId.Meta && node.Map?.ClusterVersion >= ClusterVersions.ChangingMap
+        if (group != GroupId.Meta && node.Map.Supports(ClusterFeature.ChangingMap)
             && await MarkAsync(recovery, context).ConfigureAwait(false) is { } error)
             throw Errors.ToRpc(
                 error with { Message =

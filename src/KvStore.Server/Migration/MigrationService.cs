@@ -6,8 +6,10 @@ using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 using KeyValue = KvStore.Protocol.V1.KeyValue;
@@ -59,7 +61,7 @@ internal sealed class MigrationService(KvNode node, RangeResolver ranges, Reques
         ProposeAsync(request.Keyspace, () => new Migrate { Migration = request.Id, Abandon = new() }, context);
 
     /// <summary>The end of an error message about a record that is too large.</summary>
-    private string Advice => ranges.Map.ClusterVersion < ClusterVersions.LargeEtcdRecords
+    private string Advice => !ranges.Map.Supports(ClusterFeature.LargeEtcdRecords)
         ? $"; the setting ValueBytesMax is capped{RequestLimits.UpgradeAdvice}" : "; raise the setting ValueBytesMax";
 
     private LoadedRecord ToRecord(KeyValue record, CommandLimits sizes)
@@ -111,9 +113,7 @@ internal sealed class MigrationService(KvNode node, RangeResolver ranges, Reques
 
     private RangeDescriptor RangeOf(string keyspace)
     {
-        if (ranges.Map.ClusterVersion is < ClusterVersions.Migrating and var version)
-            throw Error(NodeErrorCode.FailedPrecondition, $"the cluster version is {version}, but a migration "
-                + $"requires version {ClusterVersions.Migrating}: run kvctl cluster upgrade");
+        ranges.Map.Require(ClusterFeature.Migrating);
         var range = ranges.Resolve(keyspace, [], route: null);
         return range.IsEtcd ? range
             : throw Error(NodeErrorCode.FailedPrecondition, $"keyspace '{ranges.KeyspaceOf(range)}' is not an etcd "

@@ -4,6 +4,7 @@ using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using V1 = KvStore.Protocol.V1;
 
@@ -29,8 +30,8 @@ internal sealed class BalanceCalls(KvNode node, RangeResolver ranges, Router rou
 
     private async Task<V1.GetBalanceResponse> GetHereAsync(ClusterMap map, ServerCallContext context)
     {
-        if (map.ClusterVersion < ClusterVersions.MovingRanges)
-            return new() { Mode = V1.BalancingMode.Off, State = V1.BalanceState.Waiting, Summary = TooOld(map) };
+        if (map.Check(ClusterFeature.Balancing) is { } tooOld)
+            return new() { Mode = V1.BalancingMode.Off, State = V1.BalanceState.Waiting, Summary = tooOld.Message };
         var report = await node.Balancer.ReadAsync().WaitAsync(context.CancellationToken).ConfigureAwait(false)
             ?? throw Error(NodeErrorCode.Unavailable, "this node no longer leads the meta group; try again");
         return new V1.GetBalanceResponse
@@ -67,15 +68,11 @@ internal sealed class BalanceCalls(KvNode node, RangeResolver ranges, Router rou
             throw Error(NodeErrorCode.FailedPrecondition,
                 "balancing cannot be resumed, because it has never been enabled; run kvctl cluster balance --enable");
         var mode = action == V1.BalancingAction.Pause ? BalancingMode.Paused : BalancingMode.On;
-        if (map.ClusterVersion >= ClusterVersions.MovingRanges)
+        if (action == V1.BalancingAction.Enable) map.Require(ClusterFeature.Balancing);
+        if (map.Supports(ClusterFeature.Balancing))
             await node.Balancer.SetModeAsync(mode, CallTime.Deadline(context, time)).ConfigureAwait(false);
-        else if (action == V1.BalancingAction.Enable) throw Error(NodeErrorCode.FailedPrecondition, TooOld(map));
         return new V1.SetBalancingResponse();
     }
-
-    private static string TooOld(ClusterMap map) =>
-        $"the cluster version is {map.ClusterVersion}, but balancing requires version {ClusterVersions.MovingRanges}: "
-        + "run kvctl cluster upgrade";
 
     private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 }

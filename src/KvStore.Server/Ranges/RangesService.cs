@@ -5,6 +5,7 @@ using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
@@ -96,8 +97,7 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
         var keyspace = ranges.Resolve(request.Keyspace, request.Prefix.Span, null).Keyspace;
         var spread = new Commands.SpreadPrefix { KeyspaceId = keyspace.Value, Prefix = request.Prefix };
         // Nodes of an earlier release must not receive the command, so the version is checked before the proposal.
-        if (ranges.Map.ClusterVersion < ClusterVersions.MovingRanges)
-            throw Error(NodeErrorCode.FailedPrecondition, SpreadChanges.Refusal(ranges.Map, spread)!);
+        ranges.Map.Require(ClusterFeature.SpreadPrefixes);
         await node.HandOffs.SpreadAsync(spread, CallTime.Deadline(context, time)).ConfigureAwait(false);
         return new SpreadPrefixResponse();
     }

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Server.Configuration;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -23,7 +24,7 @@ internal sealed class RequestLimits(KvStoreServerOptions options, KvNode node)
     /// <summary>The size limit for a group's leases and their keys. A group adopts it with the next grant.</summary>
     public long LeaseBytesMax { get; } = (long)options.LeaseMebibytesMax << 20;
 
-    private bool HasLargeRecords => node.Map is { ClusterVersion: >= ClusterVersions.LargeEtcdRecords };
+    private bool HasLargeRecords => node.Map.Supports(ClusterFeature.LargeEtcdRecords);
 
     /// <summary>The size limit of every gRPC message that a node receives.</summary>
     public static int MessageBytesMax(KvStoreServerOptions options) =>
@@ -37,7 +38,7 @@ internal sealed class RequestLimits(KvStoreServerOptions options, KvNode node)
 
     /// <summary>The end of an error message about a write that the next cluster version would accept.</summary>
     public static string UpgradeAdvice =>
-        $" below cluster version {ClusterVersions.LargeEtcdRecords}: run kvctl cluster upgrade";
+        $" below cluster version {ClusterFeature.LargeEtcdRecords.Version}: run kvctl cluster upgrade";
 
     /// <summary>Checks a batch of writes.</summary>
     /// <param name="batch">The serialized commands.</param>

@@ -1,4 +1,4 @@
-using KvStore.StateMachine.Placement;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.Commands;
@@ -58,5 +58,5 @@ public sealed record CommandLimits
 
     /// <summary>Returns the limits that apply checks. They do not depend on any setting.</summary>
     public static CommandLimits Frozen(bool isEtcd, uint clusterVersion) =>
-        isEtcd && clusterVersion >= ClusterVersions.LargeEtcdRecords ? Highest : HighestOrdinary;
+        isEtcd && ClusterFeature.LargeEtcdRecords.IsEnabledAt(clusterVersion) ? Highest : HighestOrdinary;
 }

@@ -1,5 +1,5 @@
 using KvStore.Raft;
-using KvStore.StateMachine.Placement;
+using KvStore.Shared.Versions;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Entries;
@@ -30,7 +30,7 @@ internal sealed class EntryContext
     {
         (Index, Term, Now) = (entry.Index, entry.Term, groupTime);
         ClusterVersion = clusterVersion;
-        VersionOverflow = clusterVersion >= ClusterVersions.SaturatingVersions
+        VersionOverflow = ClusterFeature.SaturatingVersions.IsEnabledAt(clusterVersion)
             ? VersionOverflow.Saturate : VersionOverflow.Wrap;
     }
 }

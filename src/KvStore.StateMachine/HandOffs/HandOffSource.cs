@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
@@ -114,7 +115,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         state.Sessions.AddRange(sessions.Export(range));
         state.Interrupted = outgoing.IsInterrupted;
         // The target's leader also copies the quota from the cluster map, but the range may open before it does.
-        if (entry.ClusterVersion >= ClusterVersions.CompleteHandOffs)
+        if (ClusterFeature.CompleteHandOffs.IsEnabledAt(entry.ClusterVersion))
             state.Quota = entry.Keyspaces.Quotas.GetValueOrDefault(range.Descriptor.Keyspace);
         if (outgoing.HandOff.Kept is null) (state.Keys, state.Bytes) = (range.Store.Keys, range.Store.Bytes);
         return state;

@@ -1,3 +1,4 @@
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.History;
@@ -23,7 +24,7 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
     /// </summary>
     public bool IsCheckedBeforeDraining => RecordsSkips;
 
-    private bool RecordsSkips => entry.ClusterVersion >= ClusterVersions.CompleteHandOffs;
+    private bool RecordsSkips => ClusterFeature.CompleteHandOffs.IsEnabledAt(entry.ClusterVersion);
 
     private RangeIncarnation NewIncarnation => new(entry.Index.Value);
 

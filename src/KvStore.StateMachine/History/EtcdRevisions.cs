@@ -1,3 +1,4 @@
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Ranges;
@@ -12,7 +13,7 @@ namespace KvStore.StateMachine.History;
 /// </summary>
 internal sealed class EtcdRevisions(RangeTable ranges, StateHasher hash, EntryContext entry)
 {
-    private bool IsEnabled => entry.ClusterVersion >= ClusterVersions.Etcd;
+    private bool IsEnabled => ClusterFeature.Etcd.IsEnabledAt(entry.ClusterVersion);
 
     /// <summary>Returns the initial revision of a range that the current entry creates.</summary>
     public Revision FirstOf(RangeDescriptor range) => range.IsEtcd && IsEnabled ? Revision.Zero.Next : Revision.Zero;

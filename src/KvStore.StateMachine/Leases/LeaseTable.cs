@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 
@@ -87,7 +88,8 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     public void BeginEntry(ulong groupTime, Term term = default, uint clusterVersion = 0)
     {
         // A new leader's entries may carry an older cluster version until its cluster map has caught up.
-        if (term.Value > _extendedTerm && (_extendedTerm > 0 || clusterVersion >= ClusterVersions.ExtendedEtcdLeases))
+        if (term.Value > _extendedTerm
+            && (_extendedTerm > 0 || ClusterFeature.ExtendedEtcdLeases.IsEnabledAt(clusterVersion)))
         {
             if (_keyspaceLeases > 0)
             {

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -75,7 +76,7 @@ public sealed class ClusterMap
             ReplicasPerGroup = ReplicasPerGroup, Recoveries = [.. Recoveries, recovery],
             HandOffs = HandOffs, EndedHandOffs = EndedHandOffs, Floors = Floors, Balancing = Balancing,
             Dropped = Dropped, LastBackupSecond = LastBackupSecond,
-            StoredLastRange = ClusterVersion < ClusterVersions.MovingRanges
+            StoredLastRange = !ClusterFeature.MovingRanges.IsEnabledAt(ClusterVersion)
                 ? StoredLastRange : new RangeId(LastRange.Value + RangeIdsSkipped),
         };
 

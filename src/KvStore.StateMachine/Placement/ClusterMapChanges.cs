@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -15,8 +16,9 @@ internal static class ClusterMapChanges
     {
         if (command.ChangeCase == ChangeClusterMap.ChangeOneofCase.RaiseClusterVersion)
             return RaiseVersion(map, command.RaiseClusterVersion);
-        if (map.ClusterVersion < ClusterVersions.ChangingMap)
-            return MapChange.Refused(ClusterVersions.TooOld(map.ClusterVersion));
+        if (!map.Supports(ClusterFeature.ChangingMap))
+            return MapChange.Refused($"the cluster version is {map.ClusterVersion}; nodes and replicas change from "
+                + "version 2 on: kvctl cluster upgrade");
         return command.ChangeCase switch
         {
             ChangeClusterMap.ChangeOneofCase.AddNode => NodeChanges.Add(map, command.AddNode),
@@ -36,19 +38,19 @@ internal static class ClusterMapChanges
             >= ChangeClusterMap.ChangeOneofCase.BeginHandOff and <= ChangeClusterMap.ChangeOneofCase.EndHandOff =>
                 HandOffChanges.Apply(map, command),
             ChangeClusterMap.ChangeOneofCase.AdoptRanges => RangeAdoption.Apply(map, command.AdoptRanges),
-            ChangeClusterMap.ChangeOneofCase.SetBalancing when map.ClusterVersion >= ClusterVersions.MovingRanges =>
+            ChangeClusterMap.ChangeOneofCase.SetBalancing when map.Supports(ClusterFeature.Balancing) =>
                 SetBalancing(map, (BalancingMode)command.SetBalancing),
-            ChangeClusterMap.ChangeOneofCase.AddGroup when map.ClusterVersion >= ClusterVersions.MovingRanges =>
+            ChangeClusterMap.ChangeOneofCase.AddGroup when map.Supports(ClusterFeature.MovingRanges) =>
                 GroupChanges.Add(map, command.AddGroup),
-            ChangeClusterMap.ChangeOneofCase.RecordBackup when map.ClusterVersion >= ClusterVersions.MovingRanges =>
+            ChangeClusterMap.ChangeOneofCase.RecordBackup when map.Supports(ClusterFeature.RecordedBackups) =>
                 MapChange.To(map.Next(lastBackupSecond: command.RecordBackup)),
-            ChangeClusterMap.ChangeOneofCase.SetNodeLocation when map.ClusterVersion >= ClusterVersions.Regions =>
+            ChangeClusterMap.ChangeOneofCase.SetNodeLocation when map.Supports(ClusterFeature.Regions) =>
                 NodeChanges.SetLocation(map, command.SetNodeLocation),
-            ChangeClusterMap.ChangeOneofCase.PlaceKeyspace when map.ClusterVersion >= ClusterVersions.Regions =>
+            ChangeClusterMap.ChangeOneofCase.PlaceKeyspace when map.Supports(ClusterFeature.Regions) =>
                 PolicyChanges.PlaceKeyspace(map, command.PlaceKeyspace),
-            ChangeClusterMap.ChangeOneofCase.PlaceGroup when map.ClusterVersion >= ClusterVersions.Regions =>
+            ChangeClusterMap.ChangeOneofCase.PlaceGroup when map.Supports(ClusterFeature.Regions) =>
                 PolicyChanges.PlaceGroup(map, command.PlaceGroup),
-            ChangeClusterMap.ChangeOneofCase.SetSpaceAlarm when map.ClusterVersion >= ClusterVersions.SpaceAlarms =>
+            ChangeClusterMap.ChangeOneofCase.SetSpaceAlarm when map.Supports(ClusterFeature.SpaceAlarms) =>
                 KeyspaceChanges.SetAlarm(map, command.SetSpaceAlarm),
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>

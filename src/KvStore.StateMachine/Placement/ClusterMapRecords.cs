@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 
@@ -24,7 +25,7 @@ internal static class ClusterMapRecords
         return new ClusterMap(command.ClusterId.Memory, FirstRevision, command.ClusterVersion, nodes, groups, ranges,
             keyspaces)
         {
-            Balancing = command is { Balancing: true, ClusterVersion: >= ClusterVersions.MovingRanges }
+            Balancing = command.Balancing && ClusterFeature.Balancing.IsEnabledAt(command.ClusterVersion)
                 ? BalancingMode.On : BalancingMode.Off,
         };
     }

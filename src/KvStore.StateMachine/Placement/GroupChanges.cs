@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -23,12 +24,12 @@ internal static class GroupChanges
 
     /// <summary>Whether a newer map could add this group, even after one more recovery.</summary>
     public static bool MayBeAddedLater(ClusterMap map, GroupId group) =>
-        map.ClusterVersion >= ClusterVersions.MovingRanges && group >= NextId(map)
+        map.Supports(ClusterFeature.MovingRanges) && group >= NextId(map)
         && group.Value < NextId(map).Value + IdsPerRecovery + DataGroupsMax;
 
     /// <summary>
     /// Adds the group with replica ids that were never used. <see cref="MapChange.Number"/> is the id of the group.
-    /// The caller has checked that the cluster version is at least <see cref="ClusterVersions.MovingRanges"/>.
+    /// The caller has checked that the cluster supports <see cref="ClusterFeature.MovingRanges"/>.
     /// </summary>
     public static MapChange Add(ClusterMap map, AddGroup command)
     {

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -19,10 +20,10 @@ internal static class HandOffChanges
 
     public static MapChange Apply(ClusterMap map, ChangeClusterMap command)
     {
-        if (map.ClusterVersion < ClusterVersions.MovingRanges)
+        if (!map.Supports(ClusterFeature.MovingRanges))
             return MapChange.Refused(
                 $"the cluster version is {map.ClusterVersion}, but splitting, moving and merging ranges require "
-                + $"version {ClusterVersions.MovingRanges}: run kvctl cluster upgrade");
+                + $"version {ClusterFeature.MovingRanges.Version}: run kvctl cluster upgrade");
         return command.ChangeCase switch
         {
             ChangeClusterMap.ChangeOneofCase.BeginHandOff => Begin(map, command.BeginHandOff),

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -21,7 +22,7 @@ internal static class KeyspaceChanges
 
     public static MapChange Apply(ClusterMap map, ChangeClusterMap command)
     {
-        if (map.ClusterVersion < ClusterVersions.MovingRanges) return MapChange.Refused("the change is not known");
+        if (!map.Supports(ClusterFeature.Keyspaces)) return MapChange.Refused("the change is not known");
         return command.ChangeCase switch
         {
             ChangeClusterMap.ChangeOneofCase.CreateKeyspace => Create(map, command.CreateKeyspace),

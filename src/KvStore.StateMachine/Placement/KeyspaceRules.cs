@@ -47,8 +47,4 @@ internal static class KeyspaceRules
                 $"the cluster has reached its limit of {HandOffRules.RangesMax} ranges; merge ranges first",
             _ => null,
         };
-
-    public static string UpgradeRequired(uint version) =>
-        $"the cluster version is {version}, but creating and dropping keyspaces and setting quotas require version "
-        + $"{ClusterVersions.MovingRanges}: run kvctl cluster upgrade";
 }

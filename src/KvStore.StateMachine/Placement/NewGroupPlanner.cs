@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -20,7 +21,7 @@ internal static class NewGroupPlanner
     /// <param name="isLive">Whether a node responds.</param>
     public static AddGroup? Next(ClusterMap map, Func<NodeId, bool> isLive)
     {
-        if (map.ClusterVersion < ClusterVersions.MovingRanges) return null;
+        if (!map.Supports(ClusterFeature.MovingRanges)) return null;
         var data = DataGroups(map);
         var hosts = Hosts(map, isLive).Select(node => node.Id).ToHashSet();
         var isHealthy = data.All(group => group.Voters.Count() >= VotersOf(map, group.Placement)

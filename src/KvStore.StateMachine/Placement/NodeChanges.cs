@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -57,7 +58,7 @@ internal static class NodeChanges
     }
 
     private static string RegionOf(ClusterMap map, NodeRecord record) =>
-        map.ClusterVersion >= ClusterVersions.Regions ? record.Region : "";
+        map.Supports(ClusterFeature.Regions) ? record.Region : "";
 
     /// <summary>Removes a node. All its replicas must already have been moved to other nodes.</summary>
     public static MapChange Remove(ClusterMap map, NodeId id)

@@ -28,10 +28,6 @@ internal static class PolicyRules
             ? "the survival goal 'zone' keeps all voters in one region, so it allows only one leader region" : null;
     }
 
-    public static string? VersionRefusal(ClusterMap map) => map.ClusterVersion >= ClusterVersions.Regions ? null
-        : $"the cluster version is {map.ClusterVersion}, but placement policies require version "
-            + $"{ClusterVersions.Regions}: run kvctl cluster upgrade";
-
     /// <summary>Why the change must not be proposed because of a placement policy, or null.</summary>
     public static string? Refusal(ClusterMap map, ChangeClusterMap change) =>
         change.PlaceKeyspace is { } place
@@ -67,7 +63,6 @@ internal static class PolicyRules
 
     private static string? Refusal(ClusterMap map, KeyspaceId id, PlacementPolicy policy)
     {
-        if (VersionRefusal(map) is { } tooOld) return tooOld;
         if (policy.IsNone || map.Find(id) is not { } keyspace || keyspace.Placement == policy) return null;
         if (FormatProblem(policy) is { } invalid) return invalid;
         if (Shortage(map, policy, Hosts(map)) is { } shortage)

@@ -1,3 +1,4 @@
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -23,7 +24,7 @@ internal static class RangeAdoption
     /// <summary>The result's number is the count of adopted ranges.</summary>
     public static MapChange Apply(ClusterMap map, RangeList owned)
     {
-        if (map.ClusterVersion < ClusterVersions.MovingRanges) return MapChange.Refused("the change is not known");
+        if (!map.Supports(ClusterFeature.MovingRanges)) return MapChange.Refused("the change is not known");
         var newer = FindNewer(map, [.. owned.Ranges.Select(RangeRecords.FromRecord)]);
         if (newer.Count == 0) return MapChange.None(0);
         List<RangeDescriptor> ranges = [.. map.Ranges.Where(range => !IsReplaced(range)), .. newer];

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -147,7 +148,7 @@ internal static class ReplicaChanges
     /// </summary>
     public static bool IsRecovered(ClusterMap map, GroupDescriptor group, IEnumerable<ReplicaId> members)
     {
-        if (map.ClusterVersion < ClusterVersions.Reconciling || map.Recoveries.Count == 0) return false;
+        if (!map.Supports(ClusterFeature.Reconciling) || map.Recoveries.Count == 0) return false;
         var voters = group.Replicas.Where(replica => replica.Kind == ReplicaKind.Voter).ToList();
         return voters.Count(voter => !map.IsLost(voter)) <= voters.Count / 2
             && members.All(member => group.Replicas.Any(replica => replica.Id == member && !map.IsLost(replica)));

@@ -1,3 +1,4 @@
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Transactions;
 
@@ -31,9 +32,9 @@ internal static class SpreadChanges
     /// <summary>Returns why the prefix cannot become a spread prefix, or null if it can or already is one.</summary>
     public static string? Refusal(ClusterMap map, SpreadPrefix command)
     {
-        if (map.ClusterVersion < ClusterVersions.MovingRanges)
+        if (!map.Supports(ClusterFeature.SpreadPrefixes))
             return $"the cluster version is {map.ClusterVersion}, but spreading a prefix requires version "
-                + $"{ClusterVersions.MovingRanges}: run kvctl cluster upgrade";
+                + $"{ClusterFeature.SpreadPrefixes.Version}: run kvctl cluster upgrade";
         if (map.Find(new KeyspaceId(command.KeyspaceId)) is not { } keyspace)
             return $"keyspace {command.KeyspaceId} does not exist";
         if (keyspace.SplitNever || keyspace.Id == KeyspaceId.System)

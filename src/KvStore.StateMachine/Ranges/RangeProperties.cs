@@ -1,6 +1,6 @@
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Migration;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
 
@@ -49,7 +49,7 @@ internal sealed record RangeProperties(RetainedHistory Held, SnapshotHolds Snaps
         RetainedHistory.Merge(lower.Held, upper.Held, revision),
         // No snapshot hold remains, because a merge is refused until all of them have expired.
         SnapshotHolds.None,
-        RequestedCompaction: clusterVersion < ClusterVersions.CompleteHandOffs ? Revision.Zero
+        RequestedCompaction: !ClusterFeature.CompleteHandOffs.IsEnabledAt(clusterVersion) ? Revision.Zero
             : Greater(lower.RequestedCompaction, upper.RequestedCompaction),
         SkippedRevisions.Merge(lower.Skipped, upper.Skipped, revision),
         SessionFloor: Math.Max(lower.SessionFloor, upper.SessionFloor), Migration: null,
@@ -66,7 +66,8 @@ internal sealed record RangeProperties(RetainedHistory Held, SnapshotHolds Snaps
         {
             Held = held.Capture(), SnapshotHolds = { snapshotHolds.Capture() }, Skipped = skipped.Capture(),
         };
-        if (clusterVersion >= ClusterVersions.CompleteHandOffs) state.RequestedCompaction = requestedCompaction.Value;
+        if (ClusterFeature.CompleteHandOffs.IsEnabledAt(clusterVersion))
+            state.RequestedCompaction = requestedCompaction.Value;
         return state;
     }
 

@@ -1,11 +1,11 @@
 using Google.Protobuf;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
-using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 
 namespace KvStore.StateMachine.Transactions;
 
@@ -58,7 +58,8 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
         CommandLimits.Frozen(range.Descriptor.IsEtcd, entry.ClusterVersion);
 
     private int ResponseBytesMaxOf(HostedRange range, scoped in CommandView command) =>
-        range.Descriptor.IsEtcd && command.Sequence == 0 && entry.ClusterVersion >= ClusterVersions.LargeEtcdResults
+        range.Descriptor.IsEtcd && command.Sequence == 0
+        && ClusterFeature.LargeEtcdResults.IsEnabledAt(entry.ClusterVersion)
             ? TransactionLimits.EtcdResponseBytesMax : TransactionLimits.ResponseBytesMax;
 
     private TransactionResponse ExecuteInRange(HostedRange range, Transaction transaction, int bytesMax)

@@ -147,7 +147,8 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         {
             var puts = entries.Skip(done).Take(3).Select(entry =>
                 PutOf(entry.Key, entry.Value, new() { Version = entry.Version, TimeToLive = entry.TimeToLive }));
-            var command = world.Map.ClusterVersion < ClusterVersions.Loads
+            const uint LoadsVersion = 4;
+            var command = world.Map.ClusterVersion < LoadsVersion
                 ? new Command { Put = puts.First() } : new Command { Load = new() { Puts = { puts } } };
             var result = await WriteAsync(RangeOf(keyspace, entries[done].Key), command);
             done += command.Load is null ? 1 : (int)result.Number;

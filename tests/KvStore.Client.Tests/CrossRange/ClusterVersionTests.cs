@@ -26,7 +26,7 @@ public sealed class ClusterVersionTests(SingleNode node) : CrossRangeTest(node)
         {
             var refusal = await Assert.ThrowsAsync<KvPreconditionFailedException>(call);
             Assert.Contains("kvctl cluster upgrade", refusal.Message, StringComparison.Ordinal);
-            Assert.Equal(KvOutcome.NotApplied, refusal.Outcome);
+            Assert.Equal((KvOutcome.NotApplied, KvErrorReason.ClusterVersionTooLow), (refusal.Outcome, refusal.Reason));
         }
         Assert.Equal("", await StoredAsync());
         _calls.ClusterVersion = null;

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using KvStore.Node.Calls;
 using KvStore.Node.Startup;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -204,7 +205,7 @@ public class JoinTests
     {
         var cluster = VirtualCluster.Started(seed, configure: options => options with { DataGroups = 1 });
         cluster.RunFor(TimeSpan.FromSeconds(1));
-        Change(cluster, new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.ChangingMap });
+        Change(cluster, new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.ChangingMap.Version });
         return cluster;
     }
 

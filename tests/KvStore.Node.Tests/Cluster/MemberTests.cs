@@ -2,6 +2,7 @@ using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -47,7 +48,7 @@ public class MemberTests
         cluster.WaitUntilReady();
         cluster.RunFor(TimeSpan.FromSeconds(1));
         Assert.Equal(new NodeId(1), cluster.WaitForLeaderOf(GroupId.Meta).Id);
-        var raise = new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.ChangingMap };
+        var raise = new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.ChangingMap.Version };
         Assert.Equal(
             "the cluster version is 1, but changing nodes or replicas requires version 2: run kvctl cluster upgrade",
             Refusal(cluster, new ChangeClusterMap { RemoveNode = 1 }));
@@ -65,7 +66,7 @@ public class MemberTests
         cluster.Nodes[2].Start();
         cluster.WaitUntilReady();
         Change(cluster, raise);
-        Assert.Equal(ClusterVersions.ChangingMap, cluster.Map.ClusterVersion);
+        Assert.Equal(ClusterFeature.ChangingMap.Version, cluster.Map.ClusterVersion);
     }
 
     [Fact]

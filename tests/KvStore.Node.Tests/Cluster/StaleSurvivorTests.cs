@@ -1,6 +1,7 @@
 using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -24,11 +25,11 @@ public sealed class StaleSurvivorTests
         cluster.RunFor(TimeSpan.FromSeconds(1));
         var raised = new TaskCompletionSource<NodeError?>();
         cluster.WaitForLeaderOf(GroupId.Meta).Node.Writes.ChangeMap(
-            new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.Reconciling }, cluster.SoonEnough,
+            new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.Reconciling.Version }, cluster.SoonEnough,
             (_, error) => raised.SetResult(error));
         Assert.Null(cluster.Run(raised.Task));
         var recovery = LoseOtherReplicas(cluster, cluster.Map, survivor);
-        Assert.Equal(ClusterVersions.ChangingMap, survivor.Node.Map!.ClusterVersion);
+        Assert.Equal(ClusterFeature.ChangingMap.Version, survivor.Node.Map!.ClusterVersion);
 
         var behind = Assert.Throws<NodeException>(() => cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
         Assert.Equal(NodeErrorCode.Unavailable, behind.Error.Code);

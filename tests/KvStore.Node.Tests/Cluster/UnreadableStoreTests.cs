@@ -1,6 +1,6 @@
 using KvStore.Node.Membership;
 using KvStore.Raft;
-using KvStore.StateMachine.Placement;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
 
@@ -111,7 +111,7 @@ public class UnreadableStoreTests
         cluster.Network.Filter = null;
         cluster.RunFor(TimeSpan.FromSeconds(1));
         var before = cluster.Map.Find(corrupt)!.Replicas.Single(replica => replica.Node == victim.Id);
-        MemberTests.Change(cluster, new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.ChangingMap });
+        MemberTests.Change(cluster, new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.ChangingMap.Version });
         cluster.RunUntil(() => cluster.Map.Find(corrupt) is { Wanted.Count: 0 } group && group.Replicas.Count == 3
             && group.Replicas.All(replica => replica.Id != before.Id), TimeSpan.FromSeconds(30),
             () => string.Join("; ", victim.Node.Status().Replicas));

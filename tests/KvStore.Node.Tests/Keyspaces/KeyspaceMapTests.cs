@@ -1,3 +1,4 @@
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -8,12 +9,12 @@ public sealed class KeyspaceMapTests
 {
     private ClusterMap _map = ClusterMapRecords
         .TryBuild(InitialClusterMap.Build(new BootstrapSettings("token", [new(new(1), "host:1", "host:2", "")], 4, 1)))!
-        .Next(clusterVersion: ClusterVersions.MovingRanges);
+        .Next(clusterVersion: ClusterFeature.MovingRanges.Version);
 
     [Fact]
     public void Below_cluster_version_3_the_map_does_not_change()
     {
-        _map = _map.Next(clusterVersion: ClusterVersions.ChangingMap);
+        _map = _map.Next(clusterVersion: ClusterFeature.ChangingMap.Version);
 
         Assert.NotNull(Create("orders").Refusal);
         Assert.NotNull(Apply(new() { SetKeyspaceQuota = new() { KeyspaceId = 1, Bytes = 1 } }).Refusal);

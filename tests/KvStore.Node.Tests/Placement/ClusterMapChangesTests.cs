@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -11,7 +12,7 @@ namespace KvStore.Node.Tests.Placement;
 public class ClusterMapChangesTests
 {
     private const string Keyless = "the node does not say which incarnation it is";
-    private static readonly ClusterMap First = Map(version: ClusterVersions.ChangingMap);
+    private static readonly ClusterMap First = Map(version: ClusterFeature.ChangingMap.Version);
 
     [Fact]
     public void Nothing_changes_before_all_nodes_know_how()

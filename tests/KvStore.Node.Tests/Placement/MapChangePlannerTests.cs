@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -8,7 +9,7 @@ namespace KvStore.Node.Tests.Placement;
 /// <summary>What the leader of the meta group wishes for next, step by step until nothing is left to do.</summary>
 public class MapChangePlannerTests
 {
-    private static readonly ClusterMap First = ClusterMapChangesTests.Map(ClusterVersions.ChangingMap);
+    private static readonly ClusterMap First = ClusterMapChangesTests.Map(ClusterFeature.ChangingMap.Version);
 
     [Fact]
     public void A_node_that_leaves_gives_its_replicas_away_and_the_meta_groups_last()

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
@@ -94,7 +95,7 @@ public sealed class NewGroupPlannerTests
         InitialNode[] founders =
             [.. new ulong[] { 1, 2, 3 }.Select(i => new InitialNode(new NodeId(i), $"n{i}:1", $"n{i}:2", $"{i % 3}"))];
         return ClusterMapRecords.TryBuild(InitialClusterMap.Build(new BootstrapSettings("token", founders, groups, 3)))!
-            .Next(ClusterVersions.MovingRanges, replicasPerGroup: 3, balancing: BalancingMode.On);
+            .Next(ClusterFeature.MovingRanges.Version, replicasPerGroup: 3, balancing: BalancingMode.On);
     }
 
     /// <summary>Adds a node in the next of three zones, with its replica of the meta group.</summary>

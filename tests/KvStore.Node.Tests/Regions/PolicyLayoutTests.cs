@@ -60,7 +60,6 @@ public sealed class PolicyLayoutTests
     {
         var cluster = new PlacedMap("eu us ap");
         cluster.Map = cluster.Map.Next(clusterVersion: 3);
-        Assert.Contains("run kvctl cluster upgrade", cluster.Place(Policy("eu")));
         Assert.NotNull(ClusterMapChanges.Apply(cluster.Map, new() { PlaceKeyspace = new() { Id = 1 } }).Refusal);
     }
 

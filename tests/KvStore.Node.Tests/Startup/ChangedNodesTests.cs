@@ -1,5 +1,6 @@
 using KvStore.Node.Startup;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Wal;
@@ -24,7 +25,7 @@ public class ChangedNodesTests
                 i => new NodeDescriptor(new NodeId((ulong)i), $"map:710{i}", $"map:720{i}", "z"))];
         List<GroupDescriptor> groups = [Group(0), Group(1)];
         var map = new ClusterMap(
-            ClusterId.Compute("t", founders), 9, ClusterVersions.ChangingMap, nodes, groups, [], []);
+            ClusterId.Compute("t", founders), 9, ClusterFeature.ChangingMap.Version, nodes, groups, [], []);
         var state = new GroupState { ClusterMap = ClusterMapRecords.ToRecord(map) };
         var meta = new RecoveredReplica(GroupId.Meta, null, state, WalGroupRecovery.Empty(GroupId.Meta, null!), null);
         var identity = new NodeIdentity(map.ClusterId, options.Id, new byte[NodeIdentity.IncarnationBytes]);

@@ -1,5 +1,6 @@
 using KvStore.Node.Calls;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.Simulation.World;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -33,8 +34,8 @@ internal sealed class ReplicaMoves(SimulationRun run)
         if (up.Count == 0) return;
         var asked = _random.Pick(up);
         var map = asked.Node.Map!;
-        var change = map.ClusterVersion < ClusterVersions.ChangingMap
-            ? new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.ChangingMap } : Pick(map);
+        var change = !map.Supports(ClusterFeature.ChangingMap)
+            ? new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.ChangingMap.Version } : Pick(map);
         run.Cluster.Trace.Line(() => $"node {asked.Id} is asked for {change}");
         asked.Node.Writes.Propose(
             GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, asked.Clock.Now + AnswerTime,

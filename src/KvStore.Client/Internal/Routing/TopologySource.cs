@@ -4,6 +4,7 @@ using Grpc.Core;
 using KvStore.Client.Internal.Transport;
 using KvStore.Protocol.Tls;
 using KvStore.Protocol.V1;
+using KvStore.Shared.Versions;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Internal.Routing;
@@ -47,6 +48,16 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     /// <summary>The highest cluster version that a node has reported, or 0 before the first map.</summary>
     public uint ClusterVersion => Volatile.Read(ref _clusterVersion);
+
+    /// <summary>Whether a node has already reported a version that has the feature. The version never falls.</summary>
+    public bool Supports(ClusterFeature feature) => feature.IsEnabledAt(ClusterVersion);
+
+    /// <summary>
+    /// Whether a node refused a request only because it has not yet seen an upgrade that another node has reported. The
+    /// node asks for a retry only for features that the client checks before it sends them. The oldest is the key TTL.
+    /// </summary>
+    public bool IsFromOutdatedMap(Failure failure) =>
+        failure.IsVersionRefusal && failure.RetryAfter > TimeSpan.Zero && Supports(ClusterFeature.KeyTtl);
 
     /// <summary>
     /// Whether more nodes than the first have been asked for the map. Until then, all maps may have come from one node,

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal.Transactions.Turns;
 using KvStore.Client.Transactions;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Transactions;
 
@@ -13,9 +14,6 @@ namespace KvStore.Client.Internal.Transactions;
 internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotKeys? hotKeys, Turn? turn,
     Dictionary<KvBytes, ulong>? updated) : IKvTransactionContext, IValueReader
 {
-    /// <summary>The first cluster version that supports increments inside a transaction.</summary>
-    private const uint AdditionsVersion = 4;
-
     private readonly Lock _gate = new();
     private readonly KvKeyspace _keyspace = run.Keyspace;
 
@@ -128,7 +126,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     public async ValueTask AddAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        if (_keyspace.Client.Dispatcher.Topology.ClusterVersion < AdditionsVersion)
+        if (!_keyspace.Client.Dispatcher.Topology.Supports(ClusterFeature.IncrementingPuts))
         {
             await IncrementAsync(key, delta, options, cancellationToken).ConfigureAwait(false);
             return;

@@ -2,6 +2,7 @@ using System.Runtime.ExceptionServices;
 using Google.Protobuf;
 using KvStore.Client.Internal.Transactions.Turns;
 using KvStore.Client.Transactions;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Transactions;
 
@@ -24,8 +25,7 @@ internal sealed class TransactionRunner(RunSettings run)
     public async Task<T> RunAsync<T>(Func<IKvTransactionContext, Task<T>> body)
     {
         var client = run.Keyspace.Client;
-        await new ClusterVersionCheck(client).RequireAsync("RunAsync", run.Timeout, run.Cancellation)
-            .ConfigureAwait(false);
+        await client.RequireAsync(ClusterFeature.CrossRange, run.Timeout, run.Cancellation).ConfigureAwait(false);
         Dictionary<KvBytes, ulong>? updated = null;
         for (var number = 1; ; number++)
         {

@@ -4,6 +4,7 @@ using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 
@@ -37,9 +38,8 @@ internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSourc
         if (pendingKeys.Count > PendingKeysMax)
             throw Error(NodeErrorCode.InvalidArgument,
                 $"pending_keys: {pendingKeys.Count} keys; the limit is {PendingKeysMax}");
-        if (view().Map is not { ClusterVersion: >= ClusterVersions.Turns })
-            throw Error(NodeErrorCode.FailedPrecondition,
-                $"a turn requires cluster version {ClusterVersions.Turns}: run kvctl cluster upgrade");
+        var map = view().Map ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
+        map.Require(ClusterFeature.Turns);
         var replica = view().Find(range.Group)
             ?? throw Error(NodeErrorCode.NotLeader, $"this node has no replica of group {range.Group}");
         if (!replica.View.IsLeader) throw new NodeException(replica.NotLeaderError());

@@ -23,7 +23,7 @@ internal sealed class HandOffHarness : IDisposable
 
     private readonly GroupHarness[] _groups = [new(0), new(1), new(2), new(3)];
 
-    public HandOffHarness(uint version = ClusterVersions.MovingRanges)
+    public HandOffHarness(uint version = 3)
     {
         var first = InitialClusterMap.Build(new BootstrapSettings("token",
             [new InitialNode(new NodeId(1), "a:1", "a:2")], 3, 1));

@@ -1,4 +1,5 @@
 using KvStore.Node.Tests.StateMachine.Transactions;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.HandOffs;
@@ -13,7 +14,7 @@ namespace KvStore.Node.Tests.StateMachine.HandOffs;
 /// <summary>What cluster version 4 carries through hand-offs, and what version 3 must keep leaving behind.</summary>
 public sealed class RangePropertiesTests : IDisposable
 {
-    private readonly HandOffHarness _cluster = new(ClusterVersions.CompleteHandOffs);
+    private readonly HandOffHarness _cluster = new(ClusterFeature.CompleteHandOffs.Version);
 
     public void Dispose() => _cluster.Dispose();
 
@@ -55,7 +56,7 @@ public sealed class RangePropertiesTests : IDisposable
     [Fact]
     public void VersionThreeAppliesHandOffsAsTheEarlierReleaseDoes()
     {
-        foreach (var group in _cluster.Groups) group.Version = ClusterVersions.MovingRanges;
+        foreach (var group in _cluster.Groups) group.Version = ClusterFeature.MovingRanges.Version;
         Write("a", times: 2);
         RequestCompaction("a", 2);
         SetQuota();

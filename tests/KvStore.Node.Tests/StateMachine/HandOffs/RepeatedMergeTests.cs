@@ -1,4 +1,5 @@
 using KvStore.Node.Tests.StateMachine.Transactions;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -9,7 +10,7 @@ namespace KvStore.Node.Tests.StateMachine.HandOffs;
 /// <summary>The revisions that one merge has skipped, after the range is split and merged again.</summary>
 public sealed class RepeatedMergeTests : IDisposable
 {
-    private readonly HandOffHarness _cluster = new(ClusterVersions.CompleteHandOffs);
+    private readonly HandOffHarness _cluster = new(ClusterFeature.CompleteHandOffs.Version);
 
     public void Dispose() => _cluster.Dispose();
 

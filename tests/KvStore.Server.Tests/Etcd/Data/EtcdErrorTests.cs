@@ -208,8 +208,8 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
         Func<Task> addRole = () => new Auth.AuthClient(channel).RoleAddAsync(new() { Name = "r" }).ResponseAsync,
             raiseAlarm = () => etcd.Maintenance.AlarmAsync(
                 new() { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace }).ResponseAsync;
-        await FailsAsync(StatusCode.FailedPrecondition, "the cluster version is 3, but the users of etcd keyspaces "
-            + "require version 4: run kvctl cluster upgrade", addRole());
+        await FailsAsync(StatusCode.FailedPrecondition, "the cluster version is 3, but managing the users of an "
+            + "etcd keyspace requires version 4: run kvctl cluster upgrade", addRole());
         await FailsAsync(StatusCode.FailedPrecondition,
             "the cluster version is 3, but raising an alarm requires version 4: run kvctl cluster upgrade",
             raiseAlarm());

@@ -1,6 +1,7 @@
 using System.Globalization;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
@@ -79,21 +80,21 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         var starts = claims.Select(claim => claim.Candidate.Entry).Select(seen => KvOperation.Nested(
             [KvCompare.ModRevision(seen.Key).EqualTo(seen.ModRevision)],
             [KvOperation.Get(seen.Key), KvOperation.SetTimeToLive(seen.Key, null)], []));
-        var result = await CommitAsync(client.Transaction().Then(starts), null, $"take a job from queue '{name}'",
-            CancellationToken.None).ConfigureAwait(false);
+        var result = await CommitAsync(client.Transaction().Then(starts), null, CancellationToken.None)
+            .ConfigureAwait(false);
         return await Task.WhenAll(claims.Select((claim, index) => DeliverAsync(result.Nested(index), claim.Lock)))
             .ConfigureAwait(false);
     }
 
     /// <summary>Commits across ranges if the cluster supports that, and otherwise within one colocation unit.</summary>
-    public async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvFence? fence, string what,
+    public async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvFence? fence,
         CancellationToken cancellationToken)
     {
         var fenced = new KvWriteOptions { Fence = fence };
         // Other implementations of the client do not expose the cluster version, so they try the cross-range commit
         // first.
         var own = client as KvClient;
-        if (own is null || !new ClusterVersionCheck(own).IsKnownToPass)
+        if (own is null || !own.Dispatcher.Topology.Supports(ClusterFeature.CrossRange))
         {
             try
             {
@@ -102,8 +103,9 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
             catch (KvNotColocatedException)
             {
                 // The cluster may have been upgraded since the client last fetched the map.
-                if (own is not null && !await new ClusterVersionCheck(own)
-                    .PassesAsync(what, own.Options.Timeout, cancellationToken).ConfigureAwait(false))
+                if (own is not null && !await own
+                    .SupportsAsync(ClusterFeature.CrossRange, own.Options.Timeout, cancellationToken)
+                    .ConfigureAwait(false))
                     throw;
             }
         }

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Transactions.Turns;
 
@@ -10,9 +11,6 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// </summary>
 internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
 {
-    /// <summary>The cluster version from which the nodes grant turns.</summary>
-    private const uint TurnsVersion = 4;
-
     /// <summary>The nodes' limit on the keys whose pending values a request asks for.</summary>
     private const int PendingKeysMax = 16;
 
@@ -45,7 +43,7 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
     public async Task<LeaderTurn?> TakeAsync(Turn first, ValueSource source)
     {
         var client = keyspace.Client;
-        if (_turnsLeft == 0 || client.Dispatcher.Topology.ClusterVersion < TurnsVersion) return null;
+        if (_turnsLeft == 0 || !client.Dispatcher.Topology.Supports(ClusterFeature.Turns)) return null;
         var request = new TakeTurnRequest { Keyspace = keyspace.Name, Key = ByteString.CopyFrom(first.Key.Span) };
         if (source == ValueSource.StoredOrPending && _usualKeys.Count is > 0 and < PendingKeysMax)
             request.PendingKeys.Add(_usualKeys.Union([first.Key]).Select(key => ByteString.CopyFrom(key.Span)));

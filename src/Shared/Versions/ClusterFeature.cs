@@ -1,0 +1,63 @@
+namespace KvStore.Shared.Versions;
+
+/// <summary>
+/// A feature that requires a cluster version. This table is compiled into the server, the SDK, the backup library and
+/// kvctl. Nodes of an older release cannot apply the commands of a newer version, so a feature stays disabled until
+/// the version is raised. The version of a released feature must never change.
+/// </summary>
+/// <param name="version">The first cluster version that has the feature.</param>
+/// <param name="name">A singular noun phrase that names the feature in the error message.</param>
+internal sealed class ClusterFeature(uint version, string name)
+{
+    public static readonly ClusterFeature ChangingMap = new(2, "changing nodes or replicas");
+    public static readonly ClusterFeature ExplicitVersions = new(2, "a put with an explicit version");
+    public static readonly ClusterFeature HoldingHistory = new(2, "continuous backup");
+    public static readonly ClusterFeature Recovery = new(2, "recovery from quorum loss");
+    public static readonly ClusterFeature Restoring = new(2, "restoring a backup");
+    public static readonly ClusterFeature Users = new(2, "managing users and roles");
+
+    public static readonly ClusterFeature Balancing = new(3, "balancing");
+    public static readonly ClusterFeature CrossRange = new(3, "a transaction across ranges or with unchanged_since");
+    public static readonly ClusterFeature Etcd = new(3, "the etcd API");
+    public static readonly ClusterFeature ExplicitCompaction = new(3, "explicit compaction");
+    public static readonly ClusterFeature KeyspaceLeases = new(3, "a lease that belongs to a keyspace");
+    public static readonly ClusterFeature Keyspaces = new(3, "creating or changing a keyspace");
+    public static readonly ClusterFeature KeyTtl = new(3, "a key TTL");
+    public static readonly ClusterFeature Migrating = new(3, "a migration");
+    public static readonly ClusterFeature MovingRanges = new(3, "splitting, moving or merging ranges");
+    public static readonly ClusterFeature Queries = new(3, "a query by revision, total count, sort order or filter");
+    public static readonly ClusterFeature Reconciling = new(3, "reconciling fences and leases after a recovery");
+    public static readonly ClusterFeature RecordedBackups = new(3, "recording a backup");
+    /// <summary>From this version on, log entries also record the cluster version.</summary>
+    public static readonly ClusterFeature SaturatingVersions = new(3, "a key version that stops at its maximum");
+    public static readonly ClusterFeature Snapshots = new(3, "a snapshot");
+    public static readonly ClusterFeature SpreadPrefixes = new(3, "spreading a prefix");
+
+    /// <summary>
+    /// An explicit compaction and the quota move with their range, a refused merge changes no revision, and a merged
+    /// range records the revisions that it has skipped.
+    /// </summary>
+    public static readonly ClusterFeature CompleteHandOffs = new(4, "moving a range with its compaction and quota");
+    public static readonly ClusterFeature EtcdAuth = new(4, "managing the users of an etcd keyspace");
+    public static readonly ClusterFeature ExtendedEtcdLeases = new(4, "extending etcd leases after an election");
+    public static readonly ClusterFeature IncrementingPuts = new(4, "an increment in a transaction");
+    /// <summary>Keys above 4 KiB, values above 3 MiB, and transactions under etcd's rules.</summary>
+    public static readonly ClusterFeature LargeEtcdRecords = new(4, "a large record in an etcd keyspace");
+    public static readonly ClusterFeature LargeEtcdResults = new(4, "a large result in an etcd keyspace");
+    public static readonly ClusterFeature Loads = new(4, "a load");
+    /// <summary>Nodes have regions and can change their zones, and keyspaces have placement policies.</summary>
+    public static readonly ClusterFeature Regions = new(4, "a placement policy");
+    public static readonly ClusterFeature RestartingGroups = new(4, "restarting a group that has lost all replicas");
+    public static readonly ClusterFeature SpaceAlarms = new(4, "raising an alarm");
+    public static readonly ClusterFeature Turns = new(4, "a turn on a contended key");
+
+    public static readonly ClusterFeature RefusalCodes = new(5, "storing refusals as numeric codes");
+
+    public uint Version => version;
+
+    public bool IsEnabledAt(long clusterVersion) => clusterVersion >= version;
+
+    /// <summary>The error message for a request that needs this feature at a lower cluster version.</summary>
+    public string UpgradeMessage(long clusterVersion) => FormattableString.Invariant(
+        $"the cluster version is {clusterVersion}, but {name} requires version {version}: run kvctl cluster upgrade");
+}
