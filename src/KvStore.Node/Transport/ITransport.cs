@@ -9,6 +9,15 @@ namespace KvStore.Node.Transport;
 /// </summary>
 public interface ITransport
 {
+    /// <summary>The maximum size of a serialized frame. A larger frame is dropped.</summary>
+    const int FrameBytesMax = 64 << 20;
+
+    /// <summary>The maximum size of a state or a reply, which leaves room for the rest of its frame.</summary>
+    const int ContentBytesMax = FrameBytesMax - (2 << 20);
+
+    /// <summary>The memory of the frames that wait to be sent.</summary>
+    long QueuedBytes => 0;
+
     /// <summary>Sends a frame without waiting. The transport takes ownership of the frame.</summary>
     void Send(NodeId to, PeerFrame frame);
     /// <summary>

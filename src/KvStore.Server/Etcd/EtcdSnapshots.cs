@@ -20,6 +20,11 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
     /// <summary>A client that reads nothing for this long loses its snapshot, so that history can be freed.</summary>
     private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>Each snapshot holds its leases and a minimum of sorted record ids, so further calls wait.</summary>
+    private const int ConcurrentMax = 16;
+
+    private readonly SemaphoreSlim _slots = new(ConcurrentMax);
+
     public async Task SendAsync(IServerStreamWriter<SnapshotResponse> responses, ServerCallContext context)
     {
         var (keyspace, cancellationToken) = (keyspaces.Of(context), context.CancellationToken);
@@ -27,6 +32,21 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
         await native.Unary<Native.ScanRequest, Native.ScanResponse>("kvstore.v1.Kv", "Scan")(
             new() { Keyspace = keyspace.Name, Consistency = Native.Consistency.Follower, Limit = 1 }, context)
             .ConfigureAwait(false);
+        await _slots.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await SendAsync(keyspace, responses, context).ConfigureAwait(false);
+        }
+        finally
+        {
+            _slots.Release();
+        }
+    }
+
+    private async Task SendAsync(EtcdKeyspace keyspace, IServerStreamWriter<SnapshotResponse> responses,
+        ServerCallContext context)
+    {
+        var cancellationToken = context.CancellationToken;
         var saved = await ReadAccountsAsync(keyspace, context).ConfigureAwait(false);
         using var pinned = await node.Reads.PinHistoryAsync(keyspace.Route, cancellationToken).ConfigureAwait(false);
         var leases = pinned.Leases.Select(lease => new StoredLease

@@ -15,6 +15,9 @@ namespace KvStore.Server.Stages;
 /// <summary>The second startup stage. It opens the data directory, and runs the node on its worker threads.</summary>
 internal sealed class NodeStage : IDisposable
 {
+    /// <summary>The queues to other nodes may take this fraction of the memory limit.</summary>
+    private const int PeerQueueShare = 6;
+
     private readonly ServerEnvironment _environment;
     private readonly KvStoreServerOptions _options;
     private readonly PortsStage _ports;
@@ -36,6 +39,7 @@ internal sealed class NodeStage : IDisposable
         try
         {
             var memory = PlanMemory(gauge.LimitBytes);
+            ports.Transport.Queues.LimitBytes = memory.LimitBytes / PeerQueueShare;
             var stores = new FasterRecordStoreFactory(files, StoreOptions(memory)) { MemoryBytes = memory.RecordBytes };
             var seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
             reportProgress("reading the write-ahead log");

@@ -7,12 +7,15 @@ namespace KvStore.Server.Transport;
 /// <param name="tls">The TLS stream over the socket, or null for plain text.</param>
 internal sealed class FrameReader(Socket socket, Stream? tls = null)
 {
+    /// <summary>A buffer that a rare large frame has grown beyond the kept size is released afterwards.</summary>
+    private const int FirstBytes = 256 << 10, KeptBytesMax = 8 << 20;
+
     /// <summary>
     /// The first bytes of a TLS handshake record. A Hello frame is never long enough for its length field to match
     /// them.
     /// </summary>
     private static ReadOnlySpan<byte> TlsBeginning => [22, 3];
-    private byte[] _buffer = new byte[256 << 10];
+    private byte[] _buffer = new byte[FirstBytes];
     private int _start, _end;
 
     /// <summary>The bytes that have been received but not yet returned as a frame.</summary>
@@ -64,6 +67,7 @@ internal sealed class FrameReader(Socket socket, Stream? tls = null)
     private void MakeRoom(int frameBytes)
     {
         if (_start == _end) _start = _end = 0;
+        if (_end == 0 && _buffer.Length > KeptBytesMax) _buffer = new byte[FirstBytes];
         if (_end < _buffer.Length && (_start == 0 || _buffer.Length - _start >= frameBytes)) return;
         var target = _start > 0 ? _buffer
             : new byte[Math.Min(_buffer.Length * 2, PeerFraming.HeaderBytes + PeerFraming.BodyBytesMax)];

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using Google.Protobuf;
+using KvStore.Node.Transport;
 using KvStore.Storage;
 
 namespace KvStore.Server.Transport;
@@ -13,10 +14,11 @@ internal static class PeerFraming
 {
     public const int HeaderBytes = 8;
     /// <summary>The maximum size of a body. Receiving a larger one closes the connection.</summary>
-    public const int BodyBytesMax = 64 << 20;
+    public const int BodyBytesMax = ITransport.FrameBytesMax;
     public const uint FormatVersion = 1;
 
     /// <summary>Encodes a frame into a pooled buffer, which the caller must return to the pool.</summary>
+    /// <exception cref="InvalidOperationException">The frame exceeds the limit.</exception>
     public static ArraySegment<byte> Encode(IMessage message)
     {
         var size = message.CalculateSize();

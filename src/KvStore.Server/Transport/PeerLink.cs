@@ -19,8 +19,6 @@ namespace KvStore.Server.Transport;
 /// </summary>
 internal sealed class PeerLink
 {
-    /// <summary>This exceeds what the four data groups of a new cluster may have in flight to one node.</summary>
-    private const int QueuedBytesMax = 128 << 20;
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(100);
     private readonly NodeId _node;
     private readonly TcpTransport _transport;
@@ -90,9 +88,9 @@ internal sealed class PeerLink
         _gate.Set();
     }
 
+    /// <summary>Drops the frame if it cannot be sent, because the caller's worker must not fail for that.</summary>
     public void Send(PeerFrame frame)
     {
-        var dropped = false;
         _transport.Copies?.Stamp(frame);
         lock (_lock)
         {
@@ -101,25 +99,15 @@ internal sealed class PeerLink
                 Traffic.CountDropped();
                 return;
             }
-            var encoded = PeerFraming.Encode(frame);
-            if (_queuedBytes + encoded.Count > QueuedBytesMax)
+            if (_transport.HasRoomToQueue(_queuedBytes))
             {
-                ArrayPool<byte>.Shared.Return(encoded.Array!);
-                Traffic.CountDropped();
-                dropped = true;
-            }
-            else
-            {
-                if (_tls is not null) encoded = _tls.Seal(encoded);
-                _queue.Enqueue(encoded);
-                _queuedBytes += encoded.Count;
-                if (_queue.Count > 1) return;
-                if (SendQueued(_socket)) return;
+                if (Encode(frame) is { } encoded && !TrySend(_socket, encoded)) _gate.Set();
+                return;
             }
         }
 
-        if (dropped) _transport.ReportUnreachable(_node);
-        else _gate.Set();
+        Traffic.CountDropped();
+        _transport.ReportUnreachable(_node);
     }
 
     public void Stop()
@@ -135,6 +123,45 @@ internal sealed class PeerLink
     }
 
     public void Join() => _thread.Join();
+
+    private ArraySegment<byte>? Encode(PeerFrame frame)
+    {
+        try
+        {
+            return PeerFraming.Encode(frame);
+        }
+        catch (Exception e) when (e is InvalidOperationException or OutOfMemoryException)
+        {
+            Traffic.CountDropped();
+            PeerLog.NotSent(_logger, _node.Value, e.Message);
+            return null;
+        }
+    }
+
+    // Returns false if the link's thread must be woken, to send the rest of the frame or to reconnect.
+    private bool TrySend(Socket socket, ArraySegment<byte> frame)
+    {
+        try
+        {
+            if (_tls is not null) frame = _tls.Seal(frame);
+            _queue.Enqueue(frame);
+            CountQueued(frame.Array!.Length);
+            return _queue.Count > 1 || SendQueued(socket);
+        }
+        catch (Exception e) when (e is IOException or InvalidOperationException or OutOfMemoryException)
+        {
+            // TLS cannot continue after a missing record. The exception may also come from a socket that Stop closed.
+            _socket = null;
+            if (!_stopping) PeerLog.LinkBroken(_logger, _node.Value, e.Message);
+            return false;
+        }
+    }
+
+    private void CountQueued(long bytes)
+    {
+        _queuedBytes += bytes;
+        _transport.Queues.Add(bytes);
+    }
 
     private void Run()
     {
@@ -216,9 +243,9 @@ internal sealed class PeerLink
             _sentOfFirst += sent;
             if (_sentOfFirst < first.Count) continue;
             _queue.Dequeue();
-            _queuedBytes -= first.Count;
+            CountQueued(-first.Array!.Length);
             _sentOfFirst = 0;
-            ArrayPool<byte>.Shared.Return(first.Array!);
+            ArrayPool<byte>.Shared.Return(first.Array);
         }
 
         return true;
@@ -313,7 +340,7 @@ internal sealed class PeerLink
             _tls?.Dispose();
             (_socket, _tls) = (null, null);
             while (_queue.TryDequeue(out var frame)) ArrayPool<byte>.Shared.Return(frame.Array!);
-            _queuedBytes = 0;
+            CountQueued(-_queuedBytes);
             _sentOfFirst = 0;
         }
     }

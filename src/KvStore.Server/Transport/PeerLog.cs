@@ -13,6 +13,9 @@ internal static partial class PeerLog
     [LoggerMessage(2, LogLevel.Warning, "The connection to node {Node} was lost: {Reason}")]
     public static partial void LinkBroken(ILogger logger, ulong node, string reason);
 
+    [LoggerMessage(9, LogLevel.Error, "A message to node {Node} was dropped: {Reason}")]
+    public static partial void NotSent(ILogger logger, ulong node, string reason);
+
     [LoggerMessage(3, LogLevel.Warning, "Node {Node} cannot be reached at {Address}: {Reason}")]
     public static partial void DialFailed(ILogger logger, ulong node, string address, string reason);
 

@@ -102,6 +102,10 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// <summary>The process that is admitted for each other node.</summary>
     internal PeerProcesses Processes { get; } = new();
 
+    internal PeerQueueBudget Queues { get; } = new();
+
+    public long QueuedBytes => Queues.Bytes;
+
     internal IEnumerable<(NodeId Node, PeerTraffic Traffic)> Traffic =>
         _published.Select(link => (link.Key, link.Value.Traffic));
 
@@ -175,6 +179,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     }
 
     internal void ReportUnreachable(NodeId node) => _receiver?.Unreachable(node);
+
+    internal bool HasRoomToQueue(long linkBytes) => Queues.HasRoom(linkBytes, _published.Count);
 
     internal Hello HelloTo(NodeId node)
     {
@@ -384,7 +390,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             }
         }
         catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException
-            or InvalidDataException or InvalidProtocolBufferException)
+            or InvalidDataException or InvalidProtocolBufferException or OutOfMemoryException)
         {
             if (!_stopping) PeerLog.ReceiveEnded(logger, e.Message);
         }
