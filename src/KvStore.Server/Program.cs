@@ -49,6 +49,7 @@ await using var server = new KvStoreServer(settings.Options, loggers)
 {
     OwnProcess = ProcessMemory.OfProgram(settings.Options.MemoryMebibytesMax),
 };
+var crashes = CrashLog.Install();
 var logger = new ThrottledLoggerFactory(loggers).CreateLogger<KvStoreServer>();
 // Readiness is reported to systemd only after the node's ports are serving.
 var started = new TaskCompletionSource();
@@ -75,7 +76,7 @@ while (await Task.WhenAny(ended, look.WaitForNextTickAsync().AsTask()) != ended)
     if (settings.Look(logger)) server.Change(settings.Options);
 if (server.Ended.IsCompletedSuccessfully && await server.Ended is { } failure)
 {
-    Console.Error.WriteLine($"The node stopped because of a failure: {failure.Message}");
+    crashes.Write(failure);
     return 1;
 }
 

@@ -314,13 +314,13 @@ public sealed record KvStoreServerOptions
 
     /// <summary>The maximum size of client sessions and their cached results per group, in MiB.</summary>
     [Setting("The maximum size of client sessions and their cached results per group. Above it, the least recently "
-        + "used sessions expire (`SESSION_EXPIRED`).", Max = 65_536)]
+        + "used sessions expire (`SESSION_EXPIRED`). At most 512 MiB are used.", Max = 65_536)]
     public int SessionMebibytesMax { get; init; } = 64;
 
     /// <summary>The maximum size of leases and their attached keys per group, in MiB.</summary>
     [Setting("The maximum size of leases and the names of their keys per group. Above it, grants and puts with a "
-        + "lease fail with `RESOURCE_EXHAUSTED`. A group uses the value of the node that received its latest grant.",
-        Max = 65_536)]
+        + "lease fail with `RESOURCE_EXHAUSTED`. A group uses the value of the node that received its latest grant. "
+        + "At most 4 GiB are used.", Max = 65_536)]
     public int LeaseMebibytesMax { get; init; } = 256;
 
     /// <summary>The maximum number of open watches on the node.</summary>
