@@ -214,6 +214,13 @@ internal sealed class GroupCalls : NodeWorker
             Complete(call, LogIndex.None, default, error);
             return;
         }
+        // At the deadline, a remote caller has stopped listening and would never learn the cause.
+        if (error.Code == NodeErrorCode.ResourceExhausted
+            && _time.Now + error.RetryAfter + RetryAfterMax >= call.Deadline)
+        {
+            Complete(call, LogIndex.None, default, error with { OutcomeUnknown = call.MayBeProposed });
+            return;
+        }
         call.LastError = error;
         call.SentTo = NodeId.None;
         call.Hint = error.LeaderNode;

@@ -66,7 +66,8 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
         proposals.Refuse(
             MemoryPressure.Error(node, "writes that store data are refused, but reads and deletions are still served; "
                 + "try again later, delete data, or raise the node's memory limit"),
-            static batch => !batch.Commands.StoresValues, StoresNoData);
+            static batch => !batch.Commands.StoresValues,
+            level == MemoryLevel.Full ? NeedsNoMemory : StoresNoData);
     }
 
     /// <summary>
@@ -106,6 +107,10 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
                 usable++;
         return usable > voters.Count / 2;
     }
+
+    /// <summary>Leases and locks may use the memory between the last two levels, but no more.</summary>
+    private static bool NeedsNoMemory(GroupCommand command) =>
+        command.CommandCase is not (Case.GrantLease or Case.AcquireLock) && StoresNoData(command);
 
     /// <summary>The commands that a nearly full disk permits, and those of backups and administration.</summary>
     private static bool StoresNoData(GroupCommand command) => command.CommandCase switch

@@ -36,6 +36,10 @@ internal static class DiskReserveRules
     private static bool StoresNoData(GroupCommand command) => command.CommandCase switch
     {
         Case.OpenSession or Case.RegisterFence or Case.AdmitFence => true,
+        // A worker needs a lock before it can complete and delete a job. Both tables have size limits. As in etcd, an
+        // etcd keyspace grants no lease without space.
+        Case.AcquireLock => true,
+        Case.GrantLease => command.GrantLease.KeyspaceId == 0,
         Case.KeepLeasesAlive or Case.RevokeLease or Case.AdvanceLeases or Case.EndLeases or Case.ReleaseLeases => true,
         Case.ReleaseLock or Case.WithdrawClaim or Case.RemoveFence or Case.ConfirmFenceRemoval => true,
         Case.CompactRange or Case.ExpireKeys or Case.ReleaseHistory => true,

@@ -3,6 +3,7 @@ using KvStore.Node.Tests.Keyspaces;
 using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Node.Tests.Transactions;
 using KvStore.Raft;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -78,6 +79,19 @@ public sealed class DiskReserveTests
             RangeId = range.Id.Value, Epoch = range.Epoch, Revision = put.Revision.Next.Value, Requested = true,
         };
         Assert.Equal(CommandStatus.Ok, cluster.Call(range.Group, new() { CompactRange = compact }).Status);
+    }
+
+    [Fact]
+    public void A_worker_gets_its_lease_and_lock_and_a_refused_group_command_names_the_disk()
+    {
+        using var cluster = new KeyspaceCluster(6);
+        var group = cluster.World.Nodes[0].Node.Locks.HomeOf("job")!.Value;
+        Fill(cluster.World, ReserveBytes - 1, [0, 1, 2]);
+
+        var lease = (ulong)cluster.Call(group, new() { GrantLease = new() { TimeToLiveUs = 60_000_000 } }).Number;
+        Assert.NotEqual(0ul, cluster.Call(group, new() { AcquireLock = new() { Lock = "job", Lease = lease } }).Token);
+        var inEtcd = new GrantLease { TimeToLiveUs = 60_000_000, KeyspaceId = KeyspaceId.Etcd.Value };
+        AssertRefused(() => cluster.Call(group, new() { GrantLease = inEtcd }), "is nearly full");
     }
 
     [Fact]

@@ -65,9 +65,12 @@ public sealed class ShortOfMemoryTests
     {
         using var cluster = new KeyspaceCluster(2);
         var group = cluster.World.RangeOf("a").Group;
-        var lease = (ulong)cluster.Call(group, new() { GrantLease = new() { TimeToLiveUs = 60_000_000 } }).Number;
+        var grant = new GroupCommand { GrantLease = new() { TimeToLiveUs = 60_000_000 } };
+        Set(cluster.World, MemoryLevel.NearlyFull, [0, 1, 2]);
+        var lease = (ulong)cluster.Call(group, grant).Number;
         Set(cluster.World, MemoryLevel.Full, [0, 1, 2]);
 
+        AssertRefused(() => cluster.Call(group, grant));
         Assert.True(cluster.Call(group, new() { KeepLeasesAlive = new() { Leases = { lease } } }).Flag);
         Assert.Equal(CommandStatus.Ok, cluster.Call(group, new() { RevokeLease = new() { Lease = lease } }).Status);
         cluster.Create();
