@@ -45,6 +45,10 @@ public interface IKvClient : IKvOperations, IAsyncDisposable, IDisposable
     IKvClient WithPrefix(string prefix) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(WithPrefix)}.");
 
+    /// <inheritdoc cref="KvClient.WithKeyspace"/>
+    IKvClient WithKeyspace(string name) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(WithKeyspace)}.");
+
     /// <inheritdoc cref="KvClient.WithSerializer"/>
     IKvClient WithSerializer(IKvSerializer serializer) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(WithSerializer)}.");

@@ -105,6 +105,13 @@ public sealed class KvClientOptions
     public string DefaultKeyspace { get; set; } = "default";
 
     /// <summary>
+    /// Whether keyspaces separate the locks and elections, including those of recipes. The default, null, acts as
+    /// <see cref="KvLockScope.Cluster"/>, and logs one warning if a lock is used outside the keyspace <c>default</c>.
+    /// Clients with different scopes do not exclude each other there, so stop all holders before you change it.
+    /// </summary>
+    public KvLockScope? LockScope { get; set; }
+
+    /// <summary>
     /// The initial delay between retries. It doubles with each retry, and jitter shortens it by up to half. A redirect
     /// to another node can be followed without delay. The default is 10 ms.
     /// </summary>
@@ -190,6 +197,13 @@ public sealed class KvClientOptions
         }
     }
 
+    internal KvClientOptions WithKeyspace(string name)
+    {
+        var copy = (KvClientOptions)MemberwiseClone();
+        copy.DefaultKeyspace = name;
+        return copy;
+    }
+
     internal KvClientOptions Checked()
     {
         var copy = (KvClientOptions)MemberwiseClone();
@@ -200,6 +214,7 @@ public sealed class KvClientOptions
         Check(AttemptTimeout, nameof(AttemptTimeout));
         CheckDefined(Transport, nameof(Transport));
         CheckDefined(TraceContent, nameof(TraceContent));
+        CheckDefined(LockScope.GetValueOrDefault(), nameof(LockScope));
         if (BackoffMax < BackoffMin)
             throw new KvInvalidArgumentException(
                 $"{nameof(BackoffMax)} ({BackoffMax}) is less than {nameof(BackoffMin)} ({BackoffMin}).");

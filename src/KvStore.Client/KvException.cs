@@ -19,7 +19,7 @@ public abstract class KvException : Exception
 
     /// <summary>
     /// The specific cause, for exception types that cover several causes. After a timeout, it is the cause of the last
-    /// failed attempt.
+    /// attempt that did not time out.
     /// </summary>
     public KvErrorReason Reason { get; init; }
 

@@ -407,6 +407,7 @@ public sealed class KvKeyspace : IKvKeyspace
         operation.TtlMilliseconds = ttl;
         operation.KeepsTtl = options.KeepTimeToLive;
         operation.UsesTtl = ttl != 0 || options.KeepTimeToLive;
+        operation.FailsWithoutSpace = options.FailsWithoutSpace;
         operation.FenceLock = fence;
         operation.FenceToken = options.Fence?.Token ?? 0;
         return operation;

@@ -44,4 +44,7 @@ public sealed record KvWriteOptions
     /// the write throws <see cref="KvFencedException"/>.
     /// </summary>
     public KvFence? Fence { get; init; }
+
+    /// <summary>Whether a refusal for a full disk or full memory ends the call, which otherwise retries.</summary>
+    internal bool FailsWithoutSpace { get; init; }
 }

@@ -50,7 +50,7 @@ public sealed class KvElections : IKvElections
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public async Task<KvLeader?> LeaderAsync(string name, CancellationToken cancellationToken = default)
     {
-        name = _client.KeyPrefix.AddToName(name);
+        name = _client.FullLockName(name);
         LockCalls.Check(name, default);
         return KvLeader.From(await _calls.LeaderAsync(name, cancellationToken).ConfigureAwait(false));
     }
@@ -65,7 +65,7 @@ public sealed class KvElections : IKvElections
     public async IAsyncEnumerable<KvLeader?> ObserveAsync(string name,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        name = _client.KeyPrefix.AddToName(name);
+        name = _client.FullLockName(name);
         LockCalls.Check(name, default);
         LeaderResponse? last = null;
         for (var attempt = 0; ; attempt++)

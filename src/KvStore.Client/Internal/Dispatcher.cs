@@ -88,6 +88,9 @@ internal sealed class Dispatcher
 
     public TimeSpan Elapsed(long since) => _time.GetElapsedTime(since);
 
+    /// <summary>The last refusal of any operation for a full disk or full memory.</summary>
+    public Failure? LastLackOfSpace { get; private set; }
+
     public long DeadlineAfter(TimeSpan timeout) => Now + _backoff.ToTicks(timeout);
 
     public uint MillisecondsUntil(long deadline, long now) =>
@@ -169,7 +172,8 @@ internal sealed class Dispatcher
         // outcome, because it cannot know about earlier attempts, but MayBeApplied already records those.
         operation.MayBeApplied |=
             failure.OutcomeUnknown && operation.IsWrite && failure.Code != ErrorCode.SessionExpired;
-        operation.LastFailure = failure;
+        operation.LastFailure = failure.After(operation.LastFailure);
+        if (failure.LacksSpace) LastLackOfSpace = failure;
         if (operation.IsClaimed)
         {
             operation.LetGo();
@@ -183,6 +187,9 @@ internal sealed class Dispatcher
                 Retry(operation,
                     operation.Attempts < ImmediateRetriesMax && (failure.Range is not null || failure.LeaderNode != 0)
                         ? TimeSpan.Zero : Pause(operation.Attempts));
+                break;
+            case ErrorCode.ResourceExhausted when operation.FailsWithoutSpace && failure.LacksSpace:
+                Fail(operation, failure);
                 break;
             case ErrorCode.Unavailable or ErrorCode.DeadlineExceeded when !_disposed:
                 _ = Topology.RefreshAsync();

@@ -17,6 +17,10 @@ internal sealed record Failure(ErrorCode Code, string Message)
     public KvBytes Key { get; init; }
     public KvBytes OtherKey { get; init; }
     public Exception? Cause { get; init; }
+    /// <summary>For a timeout, the call's last failure that was not a timeout.</summary>
+    public Failure? Earlier { get; init; }
+    /// <summary>Whether a full disk or full memory is the cause, which lasts until data is deleted.</summary>
+    public bool LacksSpace => Reason is KvErrorReason.DiskFull or KvErrorReason.MemoryFull;
     /// <summary>Whether authentication or authorization failed. Such a failure is not retried.</summary>
     public bool Denied { get; init; } = Code is ErrorCode.PermissionDenied or ErrorCode.Unauthenticated;
     /// <summary>Whether a node of another cluster answered. Another address may still work.</summary>
@@ -57,6 +61,17 @@ internal sealed record Failure(ErrorCode Code, string Message)
         {
             Reason = KvErrorReason.ClusterVersionTooLow,
         };
+
+    /// <summary>Adds the cause of an earlier attempt to a timeout, which has no cause of its own.</summary>
+    public Failure After(Failure? previous) =>
+        this is { Code: ErrorCode.DeadlineExceeded, Reason: KvErrorReason.None }
+        && (previous is { Code: ErrorCode.DeadlineExceeded } ? previous.Earlier : previous) is { } earlier
+            ? this with
+            {
+                Message = $"{Message}; an earlier attempt failed: {earlier.Message}", Reason = earlier.Reason,
+                Earlier = earlier,
+            }
+            : this;
 
     public static KvErrorReason ToPublic(ErrorReason reason) =>
         Enum.IsDefined((KvErrorReason)reason) ? (KvErrorReason)reason : KvErrorReason.None;

@@ -55,4 +55,18 @@ internal static partial class Log
     [LoggerMessage(42, LogLevel.Warning,
         "The failure of job {Key} could not be recorded, so the job may be retried without its delay: {Reason}")]
     public static partial void RetryDelayNotStored(ILogger logger, string key, string reason);
+
+    [LoggerMessage(43, LogLevel.Warning,
+        "Job {Key} reached no worker and could not be put back, so it has lost an attempt: {Reason}")]
+    public static partial void AttemptLost(ILogger logger, string key, string reason);
+
+    [LoggerMessage(44, LogLevel.Warning,
+        "Queue {Name} delivers jobs without counting their attempts, because the cluster refuses writes ({Reason})")]
+    public static partial void AttemptsNotCounted(ILogger logger, string name, KvErrorReason reason);
+
+    [LoggerMessage(45, LogLevel.Warning,
+        "Lock {Name} is used with keyspace {Keyspace}, but all keyspaces share their lock names, so workers and "
+        + "recipes of the same name block each other. Set LockScope=Keyspace to separate them, or LockScope=Cluster "
+        + "to keep sharing them.")]
+    public static partial void LockShared(ILogger logger, string name, string keyspace);
 }

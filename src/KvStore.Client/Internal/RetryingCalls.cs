@@ -46,13 +46,13 @@ internal sealed class RetryingCalls(KvClient client)
     {
         var started = _time.GetTimestamp();
         var outcome = KvOutcome.NotApplied;
+        Failure? failure = null;
         for (var attempt = 0; ; attempt++)
         {
             cancellationToken.ThrowIfCancellationRequested();
             ObjectDisposedException.ThrowIf(client.IsDisposed, client);
             var address = AddressFor(group, attempt);
             var (left, most) = (limit - _time.GetElapsedTime(started), attemptMax ?? AttemptMax);
-            Failure failure;
             try
             {
                 telemetry?.Attempt(address);
@@ -65,7 +65,7 @@ internal sealed class RetryingCalls(KvClient client)
                 or ObjectDisposedException or OperationCanceledException)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                failure = FailureReader.Read(e, address);
+                failure = FailureReader.Read(e, address).After(failure);
                 telemetry?.Failed(failure);
             }
             if (failure.Range is { } moved) _dispatcher.Topology.Learn(moved);

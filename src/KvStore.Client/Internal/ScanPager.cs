@@ -122,7 +122,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     or ObjectDisposedException or OperationCanceledException)
                 {
                     cancellationToken.ThrowIfCancellationRequested();
-                    failure = FailureReader.Read(e, connection.Address);
+                    failure = FailureReader.Read(e, connection.Address).After(attempt == 0 ? null : failure);
                     telemetry?.Failed(failure);
                     cursor.PageSize.Failed();
                     // The previous page came from a replica that is ahead of this replica, so the request is retried.

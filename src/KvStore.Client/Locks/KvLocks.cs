@@ -63,7 +63,7 @@ public sealed class KvLocks : IKvLocks
     public Task<KvLockDescription> DescribeAsync(string name, int waitingMax = 100,
         CancellationToken cancellationToken = default)
     {
-        var fullName = _client.KeyPrefix.AddToName(name);
+        var fullName = _client.FullLockName(name);
         LockCalls.Check(fullName, default);
         ArgumentOutOfRangeException.ThrowIfLessThan(waitingMax, 1);
         return RenamedAsync(_calls.DescribeAsync(fullName, waitingMax, cancellationToken));
@@ -75,7 +75,7 @@ public sealed class KvLocks : IKvLocks
     internal async Task<KvLock?> ClaimAsync(string relativeName, KvLockOptions options, TimeSpan? wait,
         CancellationToken cancellationToken)
     {
-        var name = _client.KeyPrefix.AddToName(relativeName);
+        var name = _client.FullLockName(relativeName);
         LockCalls.Check(name, options.Value);
         var started = _client.Options.TimeProvider.GetTimestamp();
         while (true)

@@ -69,17 +69,19 @@ public sealed class KvEventStream
             AppendOptions, cancellationToken);
 
     /// <summary>Appends events as part of a transaction, so that they commit together with its other writes.</summary>
-    /// <param name="transaction">A transaction of the client, or of the prefix view, that this stream uses.</param>
+    /// <param name="transaction">A transaction in the stream's keyspace, through any client or prefix view.</param>
     /// <param name="events">The events' data, each within the size limit of a value.</param>
     /// <param name="expectedVersion">The version that the stream must have, or null for any.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The version that the stream has if the transaction commits.</returns>
     /// <exception cref="KvPreconditionFailedException">The stream has another version.</exception>
+    /// <exception cref="KvInvalidArgumentException">The transaction is in another keyspace or cluster.</exception>
     public async Task<long> AppendAsync(IKvTransactionContext transaction, IReadOnlyList<KvBytes> events,
         long? expectedVersion = null, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(transaction);
         ArgumentNullException.ThrowIfNull(events);
+        transaction = await RecipeTransaction.JoinAsync(_client, transaction, $"append to '{Name}'", cancellationToken)
+            .ConfigureAwait(false);
         // Reading only the value lets concurrent appends share a commit.
         var version =
             NumberOf(await IValueReader.ReadAsync(transaction, _versionKey, cancellationToken).ConfigureAwait(false));

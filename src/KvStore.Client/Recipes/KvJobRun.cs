@@ -1,3 +1,4 @@
+using KvStore.Client.Internal;
 using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Transactions;
@@ -16,12 +17,14 @@ public sealed class KvJobRun : IAsyncDisposable
     private readonly JobTable _table;
     private readonly TimeProvider _clock;
     private readonly JobLock _held;
-    private readonly ScheduledJob _claimed;
 
-    internal KvJobRun(IKvClient client, JobTable table, TimeProvider clock, string job, ScheduledJob claimed,
-        JobLock held)
+    /// <summary>The job before and after the start of this attempt.</summary>
+    private readonly ScheduledJob _pending, _claimed;
+
+    internal KvJobRun(IKvClient client, JobTable table, TimeProvider clock, string job, ScheduledJob pending,
+        ScheduledJob claimed, JobLock held)
     {
-        (_client, _table, _clock, _held, _claimed) = (client, table, clock, held, claimed);
+        (_client, _table, _clock, _held, _pending, _claimed) = (client, table, clock, held, pending, claimed);
         (Job, Payload, ScheduledFor, Attempt) = (job, claimed.Payload.ToArray(), claimed.Due, claimed.Attempts);
     }
 
@@ -97,6 +100,22 @@ public sealed class KvJobRun : IAsyncDisposable
     /// Releases the job. An unfinished attempt is retried when the retry delay has passed since the attempt started.
     /// </summary>
     public ValueTask DisposeAsync() => new(_held.ReleaseAsync(JobReleaseReason.Returned));
+
+    /// <summary>Releases a job that no worker has seen, and takes its attempt back.</summary>
+    internal async Task PutBackAsync()
+    {
+        try
+        {
+            await EndAsync((_, _, state) => Task.FromResult<ScheduledJob?>(
+                state with { Attempts = _pending.Attempts, NotBefore = _pending.NotBefore, Token = 0 }),
+                CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (KvException e)
+        {
+            Log.AttemptLost(new RecipeEnvironment(_client).Log, _table.KeyOf(Job), e.Message);
+            await DisposeAsync().ConfigureAwait(false);
+        }
+    }
 
     private static JobReleaseReason EndOf(ScheduledJob? next) =>
         next is null ? JobReleaseReason.Deleted : JobReleaseReason.Kept;

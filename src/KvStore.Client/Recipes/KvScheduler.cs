@@ -114,7 +114,8 @@ public sealed class KvScheduler
 
     /// <summary>Waits until an occurrence is due, and claims it.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <param name="cancellationToken">Cancels the wait. An occurrence that is being claimed at that moment is first
+    /// put back, and keeps its attempt.</param>
     /// <exception cref="KvTimeoutException">Nothing became due within <see cref="KvLockOptions.Wait"/>.</exception>
     public async Task<KvJobRun> TakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>

@@ -2,6 +2,7 @@ using KvStore.Client.Internal;
 using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Locks;
 using KvStore.Client.Transactions;
+using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Recipes;
 
@@ -150,21 +151,33 @@ public sealed class KvWorkItem : IAsyncDisposable
     internal Task ReturnAsync() => _held.ReleaseAsync(JobReleaseReason.Returned);
 
     /// <summary>Records a failure if the cluster accepts it, and releases the job in any case.</summary>
-    internal async Task TryGiveUpAsync(long attempts, string reason)
+    internal Task TryGiveUpAsync(long attempts, string reason) =>
+        ReleaseWithAsync(FailureWrites(attempts, reason), JobReleaseReason.Kept, Log.RetryDelayNotStored);
+
+    /// <summary>
+    /// Releases a job that no handler has seen, and takes its attempt back. The version of a key cannot decrease, so
+    /// the job moves to a new key.
+    /// </summary>
+    internal Task PutBackAsync() => _held.IsUncounted ? ReturnAsync() : ReleaseWithAsync(
+        [KvOperation.Put(_table.OverdueKey(Id, Attempt - 1, _before.KeyText), Payload)], JobReleaseReason.Returned,
+        Log.AttemptLost);
+
+    /// <summary>Replaces the job's key with the writes if possible, and releases the job in any case.</summary>
+    private async Task ReleaseWithAsync(KvOperation[] writes, JobReleaseReason end,
+        Action<ILogger, string, string> logFailure)
     {
         try
         {
             if (!HasEnded && SafeFor > TimeSpan.Zero && !_table.Environment.IsClosed)
-                await TryEndAsync(FailureWrites(attempts, reason), JobReleaseReason.Kept, CancellationToken.None)
-                    .ConfigureAwait(false);
+                await TryEndAsync(writes, end, CancellationToken.None).ConfigureAwait(false);
         }
         catch (KvException e)
         {
-            Log.RetryDelayNotStored(_table.Environment.Log, _before.KeyText, e.Message);
+            logFailure(_table.Environment.Log, _before.KeyText, e.Message);
         }
         finally
         {
-            await _held.ReleaseAsync(JobReleaseReason.Kept).ConfigureAwait(false);
+            await _held.ReleaseAsync(end).ConfigureAwait(false);
         }
     }
 
@@ -189,8 +202,9 @@ public sealed class KvWorkItem : IAsyncDisposable
         return result;
 
         async Task<KvTransactionResult?> CommitAsync(KvFence? commitFence, params KvCompare[] conditions) =>
-            await _table.CommitAsync(_table.Client.Transaction().When(conditions).Then(operations), commitFence,
-                cancellationToken).ConfigureAwait(false) is { Succeeded: true } done ? done : null;
+            await _table.CommitAsync(_table.Client.Transaction().When(conditions).Then(operations),
+                new KvWriteOptions { Fence = commitFence }, cancellationToken).ConfigureAwait(false)
+                is { Succeeded: true } done ? done : null;
     }
 
     private KvNotFoundException Deleted(string verb) => new($"{verb} job {Id}: the job was deleted from the queue");

@@ -104,15 +104,17 @@ public sealed class KvWorkQueue
     /// outside the transaction, so concurrent transactions do not conflict, and an attempt that does not commit skips
     /// an id.
     /// </summary>
-    /// <param name="transaction">A transaction of the client, or of the prefix view, that this queue uses.</param>
+    /// <param name="transaction">A transaction in the queue's keyspace, through any client or prefix view.</param>
     /// <param name="payload">The job's data, which has the size limit of a value.</param>
     /// <param name="delay">How long after this call the job becomes available. It must not be negative.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The id that the job has if the transaction commits.</returns>
+    /// <exception cref="KvInvalidArgumentException">The transaction is in another keyspace or cluster.</exception>
     public async Task<string> EnqueueAsync(IKvTransactionContext transaction, KvBytes payload, TimeSpan delay = default,
         CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(transaction);
+        transaction = await RecipeTransaction.JoinAsync(_client, transaction, $"enqueue in '{Name}'", cancellationToken)
+            .ConfigureAwait(false);
         var (id, key) = await NewJobAsync(delay, cancellationToken).ConfigureAwait(false);
         transaction.Put(key, payload);
         return id;
@@ -134,7 +136,8 @@ public sealed class KvWorkQueue
 
     /// <summary>Waits for a job that no worker holds, and takes it.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <param name="cancellationToken">Cancels the wait. A job that is being taken at that moment is first put back,
+    /// and keeps its attempt.</param>
     /// <exception cref="KvTimeoutException">No job became available within
     /// <see cref="KvLockOptions.Wait"/>.</exception>
     /// <exception cref="KvUnavailableException">No node responded within

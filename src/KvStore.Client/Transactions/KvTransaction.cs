@@ -39,9 +39,15 @@ public sealed class KvTransaction
         _commit = (_, options, cancellationToken) => commit(options, cancellationToken);
     }
 
-    internal KvTransaction(KvKeyspace keyspace) =>
-        _commit =
-            (transaction, options, cancellationToken) => transaction.SendAsync(keyspace, options, cancellationToken);
+    internal KvTransaction(KvKeyspace keyspace)
+    {
+        Keyspace = keyspace;
+        _commit = static (transaction, options, cancellationToken) =>
+            transaction.SendAsync(transaction.Keyspace!, options, cancellationToken);
+    }
+
+    /// <summary>Null if a test implements the commit.</summary>
+    internal KvKeyspace? Keyspace { get; }
 
     /// <summary>
     /// Adds conditions, all of which must hold. Without conditions, the operations of <see cref="Then"/> run.

@@ -40,6 +40,7 @@ internal sealed class ClientSettings(Func<string, string?> find, string source)
         options.PasswordFile = find(nameof(options.PasswordFile)) ?? options.PasswordFile;
         options.Prefix = find(nameof(options.Prefix)) ?? options.Prefix;
         options.DefaultKeyspace = find(nameof(options.DefaultKeyspace)) ?? options.DefaultKeyspace;
+        options.LockScope = Choice<KvLockScope>(nameof(options.LockScope)) ?? options.LockScope;
         options.TraceContent = Choice<KvTraceContent>(nameof(options.TraceContent)) ?? options.TraceContent;
         options.Transport = Choice<KvTransport>(nameof(options.Transport)) ?? options.Transport;
         options.SimulatedRegion = find(nameof(options.SimulatedRegion)) ?? options.SimulatedRegion;

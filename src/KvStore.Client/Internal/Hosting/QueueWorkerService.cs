@@ -48,12 +48,20 @@ internal sealed class QueueWorkerService<THandler>(string name, KvQueueWorkerOpt
     private async Task AttemptAsync(KvWorkItem job, CancellationToken stoppingToken)
     {
         using var attempt = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, job.Lost);
+        var isDelivered = false;
         try
         {
             var scope = scopes.CreateAsyncScope();
-            await using (scope.ConfigureAwait(false))
-                await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(job, attempt.Token)
-                    .ConfigureAwait(false);
+            await using var disposal = scope.ConfigureAwait(false);
+            var handler = scope.ServiceProvider.GetRequiredService<THandler>();
+            stoppingToken.ThrowIfCancellationRequested();
+            isDelivered = true;
+            await handler.HandleAsync(job, attempt.Token).ConfigureAwait(false);
+        }
+        catch when (!isDelivered)
+        {
+            await job.PutBackAsync().ConfigureAwait(false);
+            throw;
         }
         catch (OperationCanceledException) when (attempt.IsCancellationRequested)
         {

@@ -40,11 +40,6 @@ internal sealed class KeyPrefix
     public KvBytes Add(KvBytes key) => IsEmpty || key.Length == 0 ? key : (byte[])[.. _bytes, .. key.Span];
 
     /// <summary>
-    /// Prepends the prefix. An empty name stays empty, so that it is rejected just as it would be without a prefix.
-    /// </summary>
-    public string AddToName(string name) => string.IsNullOrEmpty(name) ? name : Text + name;
-
-    /// <summary>
     /// Prepends the prefix to both bounds. The stored key that equals the prefix is excluded, because the caller would
     /// see it as an empty key.
     /// </summary>

@@ -52,6 +52,7 @@ internal sealed class Operation
     public bool KeepsTtl;
     /// <summary>Whether the write, or any put of the transaction, sets or keeps a TTL.</summary>
     public bool UsesTtl;
+    public bool FailsWithoutSpace;
     /// <summary>The name of the fence's lock in UTF-8, or null if the write has no fence.</summary>
     public byte[]? FenceLock;
     public ulong FenceToken;
@@ -290,6 +291,7 @@ internal sealed class Operation
         TtlMilliseconds = 0;
         KeepsTtl = false;
         UsesTtl = false;
+        FailsWithoutSpace = false;
         FenceLock = null;
         FenceToken = 0;
         Consistency = KvConsistency.Linearizable;

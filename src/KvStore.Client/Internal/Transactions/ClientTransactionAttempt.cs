@@ -25,6 +25,8 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
 
     public int Attempt => number;
 
+    public KvKeyspace Keyspace => _keyspace;
+
     public IKvSerializer Serializer => _keyspace.Serializer;
 
     /// <summary>

@@ -56,6 +56,32 @@ public sealed class RefusedWriteTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_worker_that_starts_on_a_full_disk_drains_the_queue_although_a_job_keeps_failing()
+    {
+        var queue = new KvWorkQueue(_client, "q");
+        foreach (var payload in (string[])["poison", "a", "b"]) await queue.EnqueueAsync(payload);
+        await _node.CrashAsync();
+        await using var full = await SingleNode.StartAsync(_node.Options, new FillableDisk { IsFull = true });
+
+        List<string> completed = [];
+        while (completed.Count < 2)
+        {
+            await using var job = await queue.TakeAsync(RecipeNode.Long);
+            Assert.Equal(1, job.Attempt);
+            if (job.Payload == "poison") continue;
+            await job.CompleteAsync();
+            completed.Add(job.Payload.ToString());
+        }
+        Assert.Equal(["a", "b"], completed.Order());
+
+        // The start has not changed the job, so only the lock shows that the worker has lost it.
+        var lost = await queue.TakeAsync(RecipeNode.Long);
+        await RecipeNode.RevokeAsync(_client, $"queue/q/jobs/{lost.Id}");
+        await Assert.ThrowsAsync<KvFencedException>(() => lost.CompleteAsync());
+        Assert.Equal(1, await queue.CountAsync());
+    }
+
+    [Fact]
     public async Task At_a_quota_a_queue_drains_and_a_lost_registration_retries_slowly_until_there_is_room()
     {
         var pauses = new RecordedPauses();

@@ -40,4 +40,7 @@ internal interface IJobSource<TJob> where TJob : class
     /// </summary>
     /// <returns>For each claim, the started job, or null if the job was not started.</returns>
     Task<TJob?[]> StartAsync(IReadOnlyList<(JobCandidate Candidate, JobLock Lock)> claims);
+
+    /// <summary>Reverts the start of a job that has reached no worker, and releases its lock.</summary>
+    Task PutBackAsync(TJob job);
 }

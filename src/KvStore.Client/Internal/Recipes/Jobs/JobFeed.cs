@@ -30,6 +30,9 @@ internal sealed class JobFeed<TJob> where TJob : class
     private readonly JobSearch<TJob> _search;
     private readonly List<JobRequest<TJob>> _requests = [];
     private TaskCompletionSource? _wake;
+
+    /// <summary>Completes when the jobs that are being started have been delivered or put back.</summary>
+    private volatile Task _starting = Task.CompletedTask;
     private JobArrivals<TJob>? _arrivals;
     private bool _isServing, _isIdling, _isTicking, _isRemoved;
     private long _servedAt, _idledAt;
@@ -66,6 +69,9 @@ internal sealed class JobFeed<TJob> where TJob : class
                 request.TrySetCanceled(cancellationToken);
                 feed.Wake();
             });
+            await ((Task)request.Task).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            // The caller may close the client next, which is still needed to put back the job that was started for it.
+            if (request.Task.IsCanceled) await feed._starting.ConfigureAwait(false);
             return await request.Task.ConfigureAwait(false);
         }
     }
@@ -175,6 +181,8 @@ internal sealed class JobFeed<TJob> where TJob : class
         if (hasLostRace) _search.LostRace();
         _hesitationMs = hasLostRace ? Math.Clamp(2 * _hesitationMs, HesitationMinMs, HesitationMaxMs)
             : _hesitationMs * HesitationDecay;
+        var starting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _starting = starting.Task;
         var unused = claims.Select(claim => claim.Lock).ToHashSet();
         try
         {
@@ -182,7 +190,10 @@ internal sealed class JobFeed<TJob> where TJob : class
         }
         finally
         {
-            await Task.WhenAll(unused.Select(held => held.ReleaseAsync(JobReleaseReason.Kept))).ConfigureAwait(false);
+            var release = Task.WhenAll(unused.Select(held => held.ReleaseAsync(JobReleaseReason.Kept)));
+            await release.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            starting.SetResult();
+            await release.ConfigureAwait(false);
         }
     }
 
@@ -203,6 +214,7 @@ internal sealed class JobFeed<TJob> where TJob : class
             return;
         }
         var waiting = new Queue<JobRequest<TJob>>(Waiting());
+        List<TJob> undelivered = [];
         foreach (var ((candidate, held), job) in claims.Zip(jobs))
         {
             if (job is null)
@@ -213,10 +225,13 @@ internal sealed class JobFeed<TJob> where TJob : class
             var isDelivered = false;
             while (!isDelivered && waiting.TryDequeue(out var request)) isDelivered = request.TrySetResult(job);
             if (isDelivered) unused.Remove(held);
-            // A worker that crashed may have held more jobs, and a cancelled caller leaves a started job without a
-            // worker.
-            if (candidate.IsStarted || !isDelivered) _search.Sweep();
+            else undelivered.Add(job);
+            // A worker that crashed may have held more jobs.
+            if (candidate.IsStarted) _search.Sweep();
+            // An uncounted job stays at the head of the list, even if it fails, so the search has to move elsewhere.
+            if (held.IsUncounted) _search.LostRace();
         }
+        await Task.WhenAll(undelivered.Select(_source.PutBackAsync)).ConfigureAwait(false);
     }
 
     /// <summary>Waits until a listing may find a job, a caller's time is up, or no caller is left.</summary>

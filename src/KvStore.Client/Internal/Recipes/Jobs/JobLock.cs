@@ -25,6 +25,9 @@ internal sealed class JobLock
 
     public ulong Token => _fence.Token;
 
+    /// <summary>Whether the attempt runs although the cluster had no space to record its start.</summary>
+    public bool IsUncounted { get; private set; }
+
     public CancellationToken Lost { get; }
 
     public TimeSpan SafeFor => IsReleased ? TimeSpan.Zero : _safeFor();
@@ -47,6 +50,9 @@ internal sealed class JobLock
         _isFenceShared = true;
         return _fence;
     }
+
+    /// <summary>An uncounted attempt has not changed the job's key, so only the fence can protect its end.</summary>
+    public void MarkUncounted() => IsUncounted = _isFenceShared = true;
 
     /// <exception cref="KvFencedException">The attempt has ended.</exception>
     public void ThrowIfReleased()

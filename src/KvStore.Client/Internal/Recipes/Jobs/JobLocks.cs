@@ -45,7 +45,7 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
     {
         if (client is not KvClient own || options.Renewal == KvLockRenewal.None)
             return await AllOrNoneAsync([.. names.Select(AcquireAloneAsync)]).ConfigureAwait(false);
-        LockCalls.Check(own.KeyPrefix.AddToName(names[0]), options.Value);
+        LockCalls.Check(own.FullLockName(names[0]), options.Value);
         while (true)
         {
             var shared = await ReserveAsync(own, names).ConfigureAwait(false);
@@ -128,7 +128,7 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         {
             if (_open is { Lease.HasEnded: false, Acquisitions: < LocksPerLeaseMax }) return _open.Reserve(names);
         }
-        var lease = await own.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(own.KeyPrefix.AddToName(names[0])))
+        var lease = await own.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(own.FullLockName(names[0])))
             .ConfigureAwait(false);
         lock (_gate)
         {
@@ -250,7 +250,7 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         /// <summary>The name of the first lock, which identifies the lease in log messages.</summary>
         public string FirstName { get; private set; } = "";
 
-        public string FullName(string name) => client.KeyPrefix.AddToName(name);
+        public string FullName(string name) => client.FullLockName(name);
 
         public SharedLease Reserve(IReadOnlyList<string> names)
         {

@@ -22,6 +22,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 {
     private const int ReasonLengthMax = 4000;
 
+    private static readonly KvWriteOptions StartOptions = new() { FailsWithoutSpace = true };
+
     private readonly string _ready = $"queue/{name}/jobs/", _waiting = $"queue/{name}/jobs.waiting/";
 
     public IKvClient Client => client;
@@ -51,9 +53,13 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
     public string WaitingKey(string id, TimeSpan delay, long attempts)
     {
         var now = Clock.GetUtcNow();
-        var due = delay < DateTimeOffset.MaxValue - now ? now + delay : DateTimeOffset.MaxValue;
-        return string.Create(CultureInfo.InvariantCulture, $"{_waiting}{RecipeNames.TimeKey(due)}/{attempts}/{id}");
+        return WaitingKey(id, delay < DateTimeOffset.MaxValue - now ? now + delay : DateTimeOffset.MaxValue, attempts);
     }
+
+    /// <summary>Returns a key that is due on every clock, and differs from the job's current key.</summary>
+    public string OverdueKey(string id, long attempts, string current) =>
+        WaitingKey(id, DateTimeOffset.UnixEpoch, attempts) is var key && key != current ? key
+            : WaitingKey(id, DateTimeOffset.UnixEpoch.AddMilliseconds(1), attempts);
 
     public string DeadPayloadKey(string id) => $"{FailedPrefix}{id}/payload";
 
@@ -80,17 +86,29 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         var starts = claims.Select(claim => claim.Candidate.Entry).Select(seen => KvOperation.Nested(
             [KvCompare.ModRevision(seen.Key).EqualTo(seen.ModRevision)],
             [KvOperation.Get(seen.Key), KvOperation.SetTimeToLive(seen.Key, null)], []));
-        var result = await CommitAsync(client.Transaction().Then(starts), null, CancellationToken.None)
-            .ConfigureAwait(false);
+        KvTransactionResult result;
+        try
+        {
+            result = await CommitAsync(client.Transaction().Then(starts), StartOptions, CancellationToken.None)
+                .ConfigureAwait(false);
+        }
+        catch (KvResourceExhaustedException e) when (e.Reason is KvErrorReason.DiskFull or KvErrorReason.MemoryFull)
+        {
+            // A start stores a new version of the payload. The jobs run without it, because their end frees space.
+            Log.AttemptsNotCounted(Environment.Log, name, e.Reason);
+            return await Task.WhenAll(claims.Select(claim => DeliverUncountedAsync(claim.Candidate.Entry, claim.Lock)))
+                .ConfigureAwait(false);
+        }
         return await Task.WhenAll(claims.Select((claim, index) => DeliverAsync(result.Nested(index), claim.Lock)))
             .ConfigureAwait(false);
     }
 
+    public Task PutBackAsync(KvWorkItem job) => job.PutBackAsync();
+
     /// <summary>Commits across ranges if the cluster supports that, and otherwise within one colocation unit.</summary>
-    public async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvFence? fence,
+    public async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvWriteOptions? write,
         CancellationToken cancellationToken)
     {
-        var fenced = new KvWriteOptions { Fence = fence };
         // Other implementations of the client do not expose the cluster version, so they try the cross-range commit
         // first.
         var own = client as KvClient;
@@ -98,7 +116,7 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         {
             try
             {
-                return await transaction.CommitAsync(fenced, cancellationToken).ConfigureAwait(false);
+                return await transaction.CommitAsync(write, cancellationToken).ConfigureAwait(false);
             }
             catch (KvNotColocatedException)
             {
@@ -109,18 +127,35 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
                     throw;
             }
         }
-        return await transaction.AcrossRanges().CommitAsync(fenced, cancellationToken).ConfigureAwait(false);
+        return await transaction.AcrossRanges().CommitAsync(write, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task<KvWorkItem?> DeliverAsync(KvNestedResult start, JobLock held)
     {
         if (start.Results is not [KvGetResult { Entry: { } before }, _]) return null;
-        var (id, _, earlierAttempts) = TryParse(before.KeyText)!.Value;
-        var item = new KvWorkItem(this, id, before, held, earlierAttempts + (long)before.Version);
+        var item = ItemOf(before, held);
         if (item.Attempt <= options.MaxAttempts) return item;
         await item.TryGiveUpAsync(item.Attempt - 1, KvWorkItem.NoResult).ConfigureAwait(false);
         return null;
     }
+
+    private async Task<KvWorkItem?> DeliverUncountedAsync(KvEntry seen, JobLock held)
+    {
+        if (await client.GetAsync(seen.Key).ConfigureAwait(false) is not { } job || job.ModRevision != seen.ModRevision)
+            return null;
+        held.MarkUncounted();
+        // A job without a further attempt becomes a dead letter once there is space for that.
+        return ItemOf(job, held) is var item && item.Attempt <= options.MaxAttempts ? item : null;
+    }
+
+    private KvWorkItem ItemOf(KvEntry before, JobLock held)
+    {
+        var (id, _, earlierAttempts) = TryParse(before.KeyText)!.Value;
+        return new KvWorkItem(this, id, before, held, earlierAttempts + (long)before.Version);
+    }
+
+    private string WaitingKey(string id, DateTimeOffset due, long attempts) =>
+        string.Create(CultureInfo.InvariantCulture, $"{_waiting}{RecipeNames.TimeKey(due)}/{attempts}/{id}");
 
     private (string Id, DateTimeOffset Due, long Attempts)? TryParse(string key)
     {

@@ -45,6 +45,8 @@ internal sealed class SchedulerSource(IKvClient client, JobTable table, TimeProv
         return [.. plans.Select(plan => plan.Change is not null && result.Nested(next++).Succeeded ? plan.Run : null)];
     }
 
+    public Task PutBackAsync(KvJobRun job) => job.PutBackAsync();
+
     /// <summary>Returns the conditional change of a due job, and the run if that change starts an attempt.</summary>
     private (KvOperation? Change, KvJobRun? Run) Plan(JobCandidate candidate, JobLock held)
     {
@@ -61,7 +63,7 @@ internal sealed class SchedulerSource(IKvClient client, JobTable table, TimeProv
             table.Write(writes, job, before, started ?? pending);
             var unchanged = KvCompare.ModRevision(record.Key).EqualTo(record.ModRevision);
             return (KvOperation.Nested([unchanged], writes.ToOperations(), []),
-                started is null ? null : new KvJobRun(client, table, clock, job, started, held));
+                started is null ? null : new KvJobRun(client, table, clock, job, pending!, started, held));
         }
         // A job that this worker cannot read, or whose time zone it lacks, must not hold up the jobs behind it.
         catch (KvException e) when (e is KvInvalidArgumentException or KvPreconditionFailedException)

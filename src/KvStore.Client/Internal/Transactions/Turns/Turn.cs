@@ -59,15 +59,22 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequ
     /// <exception cref="KvTimeoutException">The turn has not come within the call's timeout.</exception>
     public async ValueTask<SharedCommit?> WaitAsync(TimeProvider time, CancellationToken cancellationToken = default)
     {
+        var dispatcher = run.Keyspace.Client.Dispatcher;
+        var refusalBefore = dispatcher.LastLackOfSpace;
         Task waiting = _started.Task.WaitAsync(run.Timeout, time, run.Cancellation);
         await waiting.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!_started.TrySetResult(null)) return await _started.Task.ConfigureAwait(false);
         Decide(TurnOutcome.Dismissed);
         run.Cancellation.ThrowIfCancellationRequested();
         cancellationToken.ThrowIfCancellationRequested();
+        var refusal = ReferenceEquals(dispatcher.LastLackOfSpace, refusalBefore) ? null : dispatcher.LastLackOfSpace;
         throw new KvTimeoutException(
             $"The transaction waited {run.Timeout.TotalMilliseconds:0} ms for its turn on a contended key, and nothing "
-            + "was applied. Shorten the transactions on that key, or raise the timeout.");
+            + "was applied. " + (refusal is null ? "Shorten the transactions on that key, or raise the timeout."
+                : $"A write was refused during the wait: {refusal.Message}"))
+        {
+            Reason = refusal?.Reason ?? KvErrorReason.None,
+        };
     }
 
     /// <returns>False if the attempt has stopped waiting.</returns>

@@ -1,0 +1,63 @@
+using System.Collections.Concurrent;
+using KvStore.Client.Locks;
+using KvStore.Client.Recipes;
+using KvStore.Server.Tests.EndToEnd;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Client.Tests.RealServer;
+
+/// <summary>Recipes in other keyspaces than the default one, and the scope of their locks.</summary>
+public sealed class KeyspaceViewTests(SingleNode node) : SharedNode(node)
+{
+    private static readonly KvLockOptions Long = new() { TimeToLive = TimeSpan.FromHours(1) };
+
+    [Fact]
+    public async Task A_queue_on_a_view_receives_the_jobs_of_that_keyspace()
+    {
+        var queue = new KvWorkQueue(Client.WithKeyspace("etcd"), "q");
+        var id = await Client.Keyspace("etcd").RunAsync(transaction => queue.EnqueueAsync(transaction, "job"));
+        Assert.Equal(id, (await queue.TryTakeAsync(Long))?.Id);
+        Assert.Equal(0, await Client.CountAsync(KvRange.All));
+    }
+
+    [Theory]
+    [InlineData("", false, 1)]
+    [InlineData("LockScope=Cluster", false, 0)]
+    [InlineData("LockScope=Keyspace", true, 0)]
+    public async Task Keyspaces_separate_locks_only_on_request(string setting, bool areSeparate, int warnings)
+    {
+        using var log = new SharedLockWarnings();
+        await using var other = KvClient.Create($"{Endpoint};Prefix={Prefix};DefaultKeyspace=etcd;{setting}",
+            new() { Timeout = Patiently.Limit, LoggerFactory = log });
+        var (first, second) = (new KvWorkQueue(Client, "q"), new KvWorkQueue(other, "q"));
+        Assert.Equal(await first.EnqueueAsync("job"), await second.EnqueueAsync("job"));
+        Assert.NotNull(await first.TryTakeAsync(Long));
+        await Client.Elections.CampaignAsync("singleton", "first", Long);
+
+        Assert.Equal(areSeparate, await second.TryTakeAsync(Long) is not null);
+        Assert.Equal(areSeparate, await other.Elections.LeaderAsync("singleton") is null);
+        Assert.Equal(areSeparate ? $"{Prefix}singleton@etcd" : null,
+            (await other.Locks.TryAcquireAsync("singleton", Long))?.Fence.Lock);
+        // The keyspace "default" has the same names in either scope.
+        Assert.Null(await other.WithKeyspace("default").Locks.TryAcquireAsync("singleton", Long));
+        Assert.Equal(warnings, log.Lines.Count(line => line.Contains("LockScope", StringComparison.Ordinal)));
+    }
+
+    private sealed class SharedLockWarnings : ILoggerFactory, ILogger
+    {
+        public ConcurrentQueue<string> Lines { get; } = new();
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+            Func<TState, Exception?, string> formatter) => Lines.Enqueue(formatter(state, exception));
+
+        public void Dispose() => Lines.Clear();
+    }
+}
