@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.Node;
 
@@ -37,28 +38,22 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
         ArgumentNullException.ThrowIfNull(refusal);
         var code = refusal.Status == CommandStatus.NotColocated
             ? NodeErrorCode.NotColocated : NodeErrorCode.InvalidArgument;
-        return OfRefusal(code, refusal.Message) with { Keys = refusal.Keys };
+        return new NodeError(code, refusal.Message) { Keys = refusal.Keys, Reason = ReasonOf(refusal.Cause) };
     }
 
-    /// <summary>Returns the error for a refusal of the state machine, whose stored text identifies the cause.</summary>
-    internal static NodeError OfRefusal(NodeErrorCode code, string text)
+    /// <summary>Returns the error for a refused command, with the fallback message if its result has none.</summary>
+    internal static NodeError OfRefusal(NodeErrorCode code, in CommandResult result, string fallback) =>
+        result.ReadRefusal() is { } refusal
+            ? new NodeError(code, refusal.Message) { Reason = ReasonOf(refusal.Cause) } : new NodeError(code, fallback);
+
+    private static NodeErrorReason ReasonOf(RefusalCode cause) => cause switch
     {
-        var cause = text.EndsWith(RefusalTexts.NothingChanged, StringComparison.Ordinal)
-            ? text[..^RefusalTexts.NothingChanged.Length] : text;
-        return new NodeError(code, text)
-        {
-            Reason = code switch
-            {
-                NodeErrorCode.InvalidArgument when Is(RefusalTexts.DuplicateKey) => NodeErrorReason.DuplicateKey,
-                NodeErrorCode.FailedPrecondition when Is(RefusalTexts.KeyNotFound) => NodeErrorReason.KeyNotFound,
-                NodeErrorCode.FailedPrecondition when Is(RefusalTexts.Migrating) => NodeErrorReason.Migrating,
-                NodeErrorCode.ResourceExhausted when Is(RefusalTexts.LeaseTableFull) => NodeErrorReason.LeaseTableFull,
-                _ => NodeErrorReason.Other,
-            },
-        };
-
-        bool Is(string ending) => cause.EndsWith(ending, StringComparison.Ordinal);
-    }
+        RefusalCode.DuplicateKey => NodeErrorReason.DuplicateKey,
+        RefusalCode.NoValueToKeep or RefusalCode.NoLeaseToKeep => NodeErrorReason.KeyNotFound,
+        RefusalCode.Migrating => NodeErrorReason.Migrating,
+        RefusalCode.LeaseTableFull => NodeErrorReason.LeaseTableFull,
+        _ => NodeErrorReason.Other,
+    };
 }
 
 /// <summary>A <see cref="NodeError"/> thrown from a read.</summary>

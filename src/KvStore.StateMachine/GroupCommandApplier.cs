@@ -1,9 +1,9 @@
-using System.Text;
 using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
@@ -23,7 +23,8 @@ namespace KvStore.StateMachine;
 
 /// <summary>Applies the commands that concern the whole group instead of one range.</summary>
 internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, SessionTable sessions, LeaseCommands leases,
-    LockCommands locks, StateHasher hash, ClusterMap? map, ulong sessionBase, UserTable users, ExpiryCommands expiry)
+    LockCommands locks, StateHasher hash, ClusterMap? map, ulong sessionBase, UserTable users, ExpiryCommands expiry,
+    EntryContext entry)
 {
     private static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
     private static readonly CommandResult Changed = new(CommandStatus.Ok, default) { HasChanged = true };
@@ -59,9 +60,9 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     public required PartCommands PartCommands { get; init; }
     public required DecisionCommands DecisionCommands { get; init; }
 
-    public void BeginEntry(LogIndex entry, ulong time)
+    public void BeginEntry(LogIndex index, ulong time)
     {
-        _index = entry;
+        _index = index;
         _groupTime = time;
         _sessionOpened = false;
         PartCommands.BeginEntry();
@@ -155,9 +156,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         if (group != GroupId.Meta || _map is null) return Refused;
         var change = ClusterMapChanges.Apply(_map, command);
-        if (change.Refusal is { } reason)
-            return new CommandResult(
-                CommandStatus.FailedPrecondition, default) { Response = Encoding.UTF8.GetBytes(reason) };
+        if (change.Refusal is { } reason) return entry.Refuse(reason);
         var response = change.Node is { } node ? ClusterMapRecords.ToRecord(node).ToByteArray() : null;
         if (change.Map is not { } changed) return Unchanged with { Id = change.Number, Response = response };
         Volatile.Write(ref _map, changed);
@@ -217,7 +216,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (ranges.Find(route) is not { } range) return new CommandResult(CommandStatus.EpochNotMatch, default);
         range.Store.FreeHiddenKeys(RangeTable.HiddenKeysFreedMax);
         var revision = new Revision(command.Revision);
-        if (command.Requested) return RequestedCompaction.Apply(ranges, range, revision, hash);
+        if (command.Requested) return RequestedCompaction.Apply(ranges, range, revision, hash, entry);
         if (revision > range.Revision) return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
         if (!command.BeyondHolds && range.Held.Floor is { } floor && floor < revision) revision = floor;
         if (!command.BeyondHolds && range.SnapshotHolds.FloorAt(_groupTime) is { } read && read < revision)

@@ -80,15 +80,15 @@ public sealed class GroupStateMachine
         Parts.Unlocked += Expiries.ResumeUnlockedKeys;
         Parts.Unlocked += _leases.ResumeCollection;
         var records = new RecordWriter(_hash, attachments, Expiries, _entry);
-        var fenceGuard = new FenceGuard(_ranges, _locks, _fences);
+        var fenceGuard = new FenceGuard(_ranges, _locks, _fences, _entry);
         var shares = new PartExecutor(_ranges, Parts, records, attachments, _entry);
         var transactions = new TransactionExecutor(records, attachments, Parts,
             new GroupTransactionExecutor(_ranges, Parts, shares), _entry);
         _prefetcher = new EntryPrefetcher(_ranges);
         _rangeCommands =
             new RangeCommandsApplier(_ranges, _sessions,
-                new CommandExecutor(records, attachments, fenceGuard, Parts, transactions, _entry), _hash);
-        var leaseCommands = new LeaseCommands(group, _ranges, _leases, records, Parts);
+                new CommandExecutor(records, attachments, fenceGuard, Parts, transactions, _entry), _hash, _entry);
+        var leaseCommands = new LeaseCommands(group, _ranges, _leases, records, Parts, _entry);
         _lockCommands = new LockCommands(_ranges, _sessions, _leases, _locks, _fences);
         _reconciler = new Reconciler(_leases, leaseCommands, _locks, _fences, _rangeCommands, _hash);
         _reconciler.Restore(state.Reconciliation);
@@ -98,13 +98,13 @@ public sealed class GroupStateMachine
         _handOffs = new HandOffCommands(group, _ranges, _leases, Expiries, _hash,
             new HandOffSource(group, _ranges, _leases, Parts, sessionTransfer, release,
                 new RangeMerge(_ranges, sessionTransfer, _entry), _entry),
-            new HandOffTarget(group, _ranges, _leases, sessionTransfer, _hash, _entry));
+            new HandOffTarget(group, _ranges, _leases, sessionTransfer, _hash, _entry), _entry);
         _handOffs.Restore(state.HandOffs);
         Keyspaces.Restore(state);
         _groupCommands =
             new GroupCommandApplier(group, _ranges, _sessions, leaseCommands, _lockCommands, _hash,
                 state.ClusterMap is null ? null : ClusterMapRecords.FromRecord(state.ClusterMap), state.SessionBase,
-                state.Users is null ? UserTable.Empty : new UserTable(state.Users), expiry)
+                state.Users is null ? UserTable.Empty : new UserTable(state.Users), expiry, _entry)
             {
                 Reconciler = _reconciler, Parts = Parts, HandOffs = _handOffs,
                 Keyspaces = new KeyspaceCommands(group, Keyspaces, _ranges, _leases, Parts, Expiries, release,

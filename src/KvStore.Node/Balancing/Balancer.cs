@@ -1,4 +1,3 @@
-using System.Text;
 using KvStore.Node.Calls;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Reports;
@@ -74,7 +73,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
             {
                 if (error is null && result.Status == CommandStatus.Ok) done.SetResult();
                 else done.SetException(new NodeException(error ?? new NodeError(
-                    NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []))));
+                    NodeErrorCode.FailedPrecondition, result.DescribeRefusal())));
             });
         return done.Task;
     }
@@ -140,7 +139,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
                     BalancingLog.Begun(
                         services.Logger, (long)result.Id, step.Range.Id, step.Range.Group, step.Target, step.Reason);
                 else BalancingLog.NotBegun(
-                    services.Logger, step.Range.Id, error?.Message ?? Encoding.UTF8.GetString(result.Response ?? []));
+                    services.Logger, step.Range.Id, error?.Message ?? result.DescribeRefusal());
                 BeginSteps(termState, report, index + 1);
             }));
     }

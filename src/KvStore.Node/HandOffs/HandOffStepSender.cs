@@ -1,4 +1,3 @@
-using System.Text;
 using KvStore.Node.Calls;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
@@ -48,7 +47,7 @@ internal sealed class HandOffStepSender(GroupReplica leader, HandOffWorker worke
             CommandStatus.Aborted =>
                 throw new StepFailedException(StepFailure.Ended, $"group {group} has ended the hand-off"),
             CommandStatus.FailedPrecondition or CommandStatus.InvalidArgument =>
-                throw new StepFailedException(StepFailure.Refused, Encoding.UTF8.GetString(result.Response ?? [])),
+                throw new StepFailedException(StepFailure.Refused, result.DescribeRefusal()),
             _ => result,
         };
     }

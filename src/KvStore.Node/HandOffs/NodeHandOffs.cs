@@ -1,4 +1,3 @@
-using System.Text;
 using KvStore.Node.Calls;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
@@ -41,7 +40,7 @@ public sealed class NodeHandOffs
             {
                 if (error is null && result.Status == CommandStatus.Ok) done.SetResult(result.Id);
                 else done.SetException(new NodeException(error ?? new NodeError(
-                    NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []))));
+                    NodeErrorCode.FailedPrecondition, result.DescribeRefusal())));
             });
         return await done.Task;
     }

@@ -1,4 +1,3 @@
-using System.Text;
 using KvStore.Node.Calls;
 using KvStore.Node.Replicas;
 using KvStore.Node.Routing;
@@ -39,7 +38,8 @@ public sealed class NodeKeyspaces
     public async Task<KeyspaceDescriptor> CreateAsync(KeyspaceRecord wanted, MonotonicTime deadline)
     {
         ArgumentNullException.ThrowIfNull(wanted);
-        if (KeyspaceRules.NameRefusal(wanted.Name) is { } reason) throw Error(NodeErrorCode.InvalidArgument, reason);
+        if (KeyspaceRules.NameRefusal(wanted.Name) is { } reason)
+            throw Error(NodeErrorCode.InvalidArgument, reason.Message);
         var system = Map.Require(ClusterFeature.Keyspaces).Resolve(KeyspaceId.System, default)!.Group;
         var holds = await AskAsync(completed => _calls.ReadInheritedHolds(system, deadline, completed));
         wanted = wanted.Clone();
@@ -134,7 +134,7 @@ public sealed class NodeKeyspaces
         Map.Require(ClusterFeature.Keyspaces);
         var result = await CallAsync(GroupId.Meta, KeyspaceProposals.ForMap(change), deadline);
         if (result.Status != CommandStatus.Ok)
-            throw Error(NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []));
+            throw Error(NodeErrorCode.FailedPrecondition, result.DescribeRefusal());
         var revision = (await AskAsync(completed => _calls.ReadMapRevision(deadline, completed))).Revision;
         return await _waits.WaitAsync(() => _replicas.View.Map?.Revision >= revision.Value, deadline)
             ? new KeyspaceId(result.Id)

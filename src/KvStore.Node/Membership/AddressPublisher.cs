@@ -1,4 +1,3 @@
-using System.Text;
 using KvStore.Node.Calls;
 using KvStore.Node.Time;
 using KvStore.Raft;
@@ -61,7 +60,7 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
     {
         Volatile.Write(ref _isTelling, 0);
         if (error is null && result.Status != CommandStatus.Ok)
-            NodeLog.AddressRefused(logger, Encoding.UTF8.GetString(result.Response ?? []));
+            NodeLog.AddressRefused(logger, result.DescribeRefusal());
         // A map that arrived during the call was not compared.
         else if (newest() is { } map
             && (error is null ? map.Revision != compared.Revision : error.Code != NodeErrorCode.Internal))

@@ -1,4 +1,3 @@
-using System.Text;
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Writes;
@@ -59,7 +58,7 @@ internal static class LostGroup
                 {
                     if (error is null && result.Status == CommandStatus.Ok) done.SetResult(result.Id);
                     else done.SetException(new NodeException(error is null
-                        ? new(NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []))
+                        ? new(NodeErrorCode.FailedPrecondition, result.DescribeRefusal())
                         : new NodeError(NodeErrorCode.Unavailable, $"{error.Message}; try again")));
                 });
             return done.Task;

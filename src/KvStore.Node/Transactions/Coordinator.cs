@@ -67,7 +67,8 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         var id = ids.Next(replica.Group, term, machine.Commits.Floor);
         _running.Add(id);
         owners.Begin(id, request.Batch.Origin, time.Now);
-        Prepare(new Attempt(request, id, new TransactionAttempt(request.Plan, id)));
+        var steps = new TransactionAttempt(request.Plan, id, view().Map?.ClusterVersion ?? 0);
+        Prepare(new Attempt(request, id, steps));
     }
 
     private void Prepare(Attempt attempt)

@@ -33,7 +33,8 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
         }
         catch (TransactionRefusedException e)
         {
-            throw new NodeException(NodeError.Of(new CommandRefusal(e.Status, "transaction." + e.Message, e.Keys)));
+            throw new NodeException(NodeError.Of(
+                new CommandRefusal(e.Status, "transaction." + e.Message, e.Keys) { Cause = e.Refusal.Cause }));
         }
         return plan.FirstRange.Id == range.Id
             ? new CrossRangeRequest(batch, replica, transaction, plan, view.LowestAwaited, commands.Current.Sequence)

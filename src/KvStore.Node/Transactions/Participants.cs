@@ -1,4 +1,3 @@
-using System.Text;
 using KvStore.Node.Calls;
 using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
@@ -54,8 +53,7 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
                 "the deadline passed while they were locked by other transactions, or the group did not respond"),
             ({ } other, _) => (NodeErrorCode.Unavailable, other.Message),
             (_, CommandStatus.ResourceExhausted) => (NodeErrorCode.ResourceExhausted,
-                result.Response is { Length: > 0 } text ? Encoding.UTF8.GetString(text)
-                    : "its prepared transactions have reached their size limit"),
+                result.DescribeRefusal("its prepared transactions have reached their size limit")),
             (_, CommandStatus.EpochNotMatch) => (NodeErrorCode.Unavailable, "their range is moving or not created yet"),
             _ => (NodeErrorCode.Unavailable, $"it answered {result.Status}"),
         };

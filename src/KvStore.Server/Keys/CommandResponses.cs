@@ -1,4 +1,3 @@
-using System.Text;
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Protocol.V1;
@@ -31,11 +30,11 @@ internal static class CommandResponses
             new NodeError(NodeErrorCode.FailedPrecondition,
                 "increment: the value is not a decimal 64-bit integer, or the sum would overflow; nothing changed"),
         CommandStatus.Fenced =>
-            new NodeError(NodeErrorCode.Fenced,
-                ReasonOr(result, "the fencing token does not belong to the lock's current holder; nothing changed")),
+            NodeError.OfRefusal(NodeErrorCode.Fenced, result,
+                "the fencing token does not belong to the lock's current holder; nothing changed"),
         CommandStatus.LockNotFound =>
-            new NodeError(NodeErrorCode.LockNotFound,
-                ReasonOr(result, "fence: the token was never issued; nothing changed")),
+            NodeError.OfRefusal(NodeErrorCode.LockNotFound, result,
+                "fence: the token was never issued; nothing changed"),
         CommandStatus.FenceUnregistered =>
             new NodeError(NodeErrorCode.Unavailable,
                 "the fence is not currently registered with this range's group; nothing changed, so retry the write")
@@ -49,19 +48,19 @@ internal static class CommandResponses
                 RetryAfter = TimeSpan.FromMilliseconds(10),
             },
         CommandStatus.InvalidArgument =>
-            NodeError.OfRefusal(NodeErrorCode.InvalidArgument,
-                ReasonOr(result, "the command is malformed; nothing changed")),
+            NodeError.OfRefusal(NodeErrorCode.InvalidArgument, result,
+                "the command is malformed; nothing changed"),
         CommandStatus.LeaseNotFound =>
-            new NodeError(NodeErrorCode.LeaseNotFound,
-                ReasonOr(result, "lease: the lease does not exist, has expired or was revoked; nothing changed")),
+            NodeError.OfRefusal(NodeErrorCode.LeaseNotFound, result,
+                "lease: the lease does not exist, has expired or was revoked; nothing changed"),
         CommandStatus.LeaseExists =>
             new NodeError(NodeErrorCode.FailedPrecondition,
                 "lease: a lease with this id already exists; nothing changed")
             {
                 Reason = NodeErrorReason.AlreadyExists,
             },
-        CommandStatus.ResourceExhausted when result.Response is { Length: > 0 } text =>
-            NodeError.OfRefusal(NodeErrorCode.ResourceExhausted, Encoding.UTF8.GetString(text)) with
+        CommandStatus.ResourceExhausted when result.Response is { Length: > 0 } =>
+            NodeError.OfRefusal(NodeErrorCode.ResourceExhausted, result, "the group is overloaded") with
             {
                 RetryAfter = TimeSpan.FromSeconds(1),
             },
@@ -76,15 +75,15 @@ internal static class CommandResponses
                 "the write would exceed the keyspace's storage quota; nothing changed. Delete keys, or raise the quota "
                 + "with kvctl keyspace quota"),
         CommandStatus.NotColocated =>
-            new NodeError(NodeErrorCode.NotColocated,
-                ReasonOr(result, "the keys are in different colocation units; nothing changed")),
+            NodeError.OfRefusal(NodeErrorCode.NotColocated, result,
+                "the keys are in different colocation units; nothing changed"),
         CommandStatus.FailedPrecondition =>
-            NodeError.OfRefusal(NodeErrorCode.FailedPrecondition,
-                ReasonOr(result, "a precondition of the command is not met; nothing changed")),
+            NodeError.OfRefusal(NodeErrorCode.FailedPrecondition, result,
+                "a precondition of the command is not met; nothing changed"),
         CommandStatus.Compacted =>
-            new NodeError(NodeErrorCode.Compacted, ReasonOr(result, "the revision has been compacted")),
+            NodeError.OfRefusal(NodeErrorCode.Compacted, result, "the revision has been compacted"),
         CommandStatus.FutureRevision =>
-            new NodeError(NodeErrorCode.FutureRevision, ReasonOr(result, "the revision has not been reached")),
+            NodeError.OfRefusal(NodeErrorCode.FutureRevision, result, "the revision has not been reached"),
         _ => new NodeError(NodeErrorCode.Internal, $"unknown command status {result.Status}"),
     };
 
@@ -96,9 +95,6 @@ internal static class CommandResponses
     /// </summary>
     public static NodeError ForThisAttempt(NodeError error) =>
         error.Code == NodeErrorCode.SessionExpired ? error with { OutcomeUnknown = false } : error;
-
-    private static string ReasonOr(in CommandResult result, string text) =>
-        result.Response is { Length: > 0 } reason ? Encoding.UTF8.GetString(reason) : text;
 
     public static OperationResult ToOperationResult(ulong id, OperationKind kind, in CommandResult result)
     {

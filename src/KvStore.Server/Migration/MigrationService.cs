@@ -124,7 +124,7 @@ internal sealed class MigrationService(KvNode node, RangeResolver ranges, Reques
     {
         if (result.Status == CommandStatus.FailedPrecondition)
             throw Error(NodeErrorCode.FailedPrecondition,
-                $"keyspace '{keyspace}': {Encoding.UTF8.GetString(result.Response!)}");
+                $"keyspace '{keyspace}': {result.DescribeRefusal()}");
         if (result.Status != CommandStatus.Ok)
             throw Error(NodeErrorCode.Unavailable,
                 $"keyspace '{keyspace}' is moving, or has not been created in its group yet; try again");

@@ -93,7 +93,7 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
     private async Task<SpreadPrefixResponse> SpreadAsync(SpreadPrefixRequest request, ServerCallContext context)
     {
         if (SpreadChanges.FormatProblem(request.Prefix.Span) is { } problem)
-            throw Error(NodeErrorCode.InvalidArgument, problem);
+            throw Error(NodeErrorCode.InvalidArgument, problem.Message);
         var keyspace = ranges.Resolve(request.Keyspace, request.Prefix.Span, null).Keyspace;
         var spread = new Commands.SpreadPrefix { KeyspaceId = keyspace.Value, Prefix = request.Prefix };
         // Nodes of an earlier release must not receive the command, so the version is checked before the proposal.

@@ -29,7 +29,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         // A new kind of command is proposed only after every node of the cluster supports it. An unknown command
         // therefore means that this replica's release is too old to continue.
         Invariant.That(command.Kind != CommandKind.None, "the command is known to this version");
-        if (range.IsMigrating) return MigrationCommands.Closed;
+        if (range.IsMigrating) return MigrationCommands.Closed(entry);
         if (command.Fence.IsPresent && fences.Check(range, command.Fence) is { } refused) return refused;
         if (command.Kind == CommandKind.Transaction) return transactions.Execute(range, command);
         if (command.Kind == CommandKind.Load) return Load(range, command);

@@ -1,3 +1,5 @@
+using KvStore.StateMachine.Refusals;
+
 namespace KvStore.StateMachine.Commands;
 
 /// <summary>The reason why a batch of commands failed validation and must not be proposed.</summary>
@@ -5,4 +7,8 @@ namespace KvStore.StateMachine.Commands;
 /// <see cref="CommandStatus.InvalidArgument"/>.</param>
 /// <param name="Message">The error message, which names the field and the limit.</param>
 /// <param name="Keys">For <see cref="CommandStatus.NotColocated"/>, the two keys that are not colocated.</param>
-public sealed record CommandRefusal(CommandStatus Status, string Message, NonColocatedKeys? Keys = null);
+public sealed record CommandRefusal(CommandStatus Status, string Message, NonColocatedKeys? Keys = null)
+{
+    /// <summary>The cause, if a rule of transactions was broken.</summary>
+    internal RefusalCode Cause { get; init; }
+}

@@ -1,4 +1,5 @@
 using KvStore.StateMachine.History;
+using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Commands;
@@ -29,13 +30,20 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
 
     /// <summary>
     /// A transaction's serialized <c>TransactionResponse</c> without header and revision. If the command was refused,
-    /// this is the reason in UTF-8.
+    /// this is the reason as <see cref="RefusalEncoding"/> defines it.
     /// </summary>
     public byte[]? Response
     {
         get => _content as byte[];
         init => _content = value;
     }
+
+    /// <summary>Decodes the reason of a refused command. Returns null if the result has none.</summary>
+    internal Refusal? ReadRefusal() =>
+        Status != CommandStatus.Ok && Response is { Length: > 0 } bytes ? RefusalEncoding.Decode(bytes) : null;
+
+    /// <summary>Returns the error message of a refused command, or the fallback if the result has no reason.</summary>
+    internal string DescribeRefusal(string fallback = "") => ReadRefusal()?.Message ?? fallback;
 
     /// <summary>
     /// Whether the client session stores the result. If not, the command was certainly not applied, and the client may

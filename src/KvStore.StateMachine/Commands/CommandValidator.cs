@@ -142,7 +142,10 @@ public static class CommandValidator
         }
         catch (TransactionRefusedException e)
         {
-            return new CommandRefusal(e.Status, $"{new CommandPath(command.Kind, i)}.{e.Message}", e.Keys);
+            return new CommandRefusal(e.Status, $"{new CommandPath(command.Kind, i)}.{e.Message}", e.Keys)
+            {
+                Cause = e.Refusal.Cause,
+            };
         }
     }
 
@@ -193,7 +196,7 @@ public static class CommandValidator
         if (!command.Ttl.IsPresent) return null;
         if (command is { Kind: CommandKind.CompareAndSwap, HasValue: false })
             return Invalid($"{path}: ttl_ms and keep_ttl require new_value");
-        return command.Ttl.Refusal(command.Lease) is { } reason ? Invalid($"{path}.{reason}") : null;
+        return command.Ttl.Refusal(command.Lease) is { } reason ? Invalid($"{path}.{reason.Message}") : null;
     }
 
     private static CommandRefusal RefuseField(CommandPath path, uint field)

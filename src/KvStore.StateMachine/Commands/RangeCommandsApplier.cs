@@ -1,6 +1,7 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Sessions;
 
 namespace KvStore.StateMachine.Commands;
@@ -10,7 +11,7 @@ namespace KvStore.StateMachine.Commands;
 /// fence, and finally the command's own conditions.
 /// </summary>
 internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessions, CommandExecutor executor,
-    StateHasher hash)
+    StateHasher hash, EntryContext entry)
 {
     /// <summary>
     /// The limit on the total size of the values and transaction results that one entry returns, because a small batch
@@ -18,10 +19,6 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     /// change, because all replicas must agree.
     /// </summary>
     public const long AnswerBytesMax = 16L << 20;
-
-    /// <summary>This text is part of the state hash, so its wording must be the same in every release.</summary>
-    private static readonly byte[] ResultsTooLargeMessage =
-        "the results of the commands that were folded together would take too much memory; nothing changed"u8.ToArray();
 
     /// <summary>The size of the data that the current entry has returned so far.</summary>
     private long _answerBytes;
@@ -96,7 +93,7 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     private CommandResult Execute(HostedRange range, scoped in CommandView command) =>
         _answerBytes >= AnswerBytesMax
             && command.Kind is (CommandKind.CompareAndSwap or CommandKind.Increment or CommandKind.Transaction)
-            ? new CommandResult(CommandStatus.ResourceExhausted, range.Revision) { Response = ResultsTooLargeMessage }
+            ? entry.Refuse(CommandStatus.ResourceExhausted, range.Revision, new(RefusalCode.EntryResultsTooLarge))
             : executor.Execute(range, command);
 
     private void Answer(scoped in CommandView command, in CommandResult result, List<CommandResult>? results)

@@ -44,7 +44,7 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
         }
         catch (TransactionRefusedException e) when (e.Status == CommandStatus.NotColocated && ranges.HasHandOffs)
         {
-            throw new TransactionRefusedException(CommandStatus.EpochNotMatch, e.Message);
+            throw new TransactionRefusedException(CommandStatus.EpochNotMatch, e.Refusal);
         }
     }
 

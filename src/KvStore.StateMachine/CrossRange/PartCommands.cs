@@ -6,6 +6,7 @@ using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.CrossRange;
 
@@ -16,13 +17,12 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
     ExpiryCommands expiry, LeaseCommands leases, EntryContext entry)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
-    private static readonly CommandResult Full = new(CommandStatus.ResourceExhausted, default)
-    {
-        Response = "The group holds too many prepared transactions. Nothing changed; try again."u8.ToArray(),
-    };
 
     /// <summary>The size of the dry runs that the current entry has returned.</summary>
     private long _answerBytes;
+
+    private CommandResult Full =>
+        entry.Refuse(CommandStatus.ResourceExhausted, default, new(RefusalCode.TooManyPreparedParts));
 
     public void BeginEntry() => _answerBytes = 0;
 

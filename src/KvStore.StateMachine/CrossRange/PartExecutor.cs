@@ -4,6 +4,7 @@ using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.CrossRange;
@@ -144,9 +145,13 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
     }
 
     /// <summary>Records an error, unless an earlier operation has already failed.</summary>
-    private static void Refuse(DryRun run, TransactionRefusedException reason, uint position)
+    private void Refuse(DryRun run, TransactionRefusedException reason, uint position)
     {
         if (run.Refusal is null || position < run.Refusal.Position)
-            run.Refusal = new() { Status = (uint)reason.Status, Message = reason.Message, Position = position };
+            run.Refusal = new()
+            {
+                Status = (uint)reason.Status, Position = position,
+                Reason = ByteString.CopyFrom(RefusalEncoding.Encode(reason.Refusal, entry.ClusterVersion)),
+            };
     }
 }

@@ -1,5 +1,6 @@
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.CrossRange;
@@ -24,7 +25,8 @@ internal static class ResultMerger
         // Report the earliest failure, because in a single range the first failing operation ends the transaction.
         if (runs.Select(run => run?.Refusal).Where(refusal => refusal is not null)
             .MinBy(refusal => refusal!.Position) is { } first)
-            throw new TransactionRefusedException((CommandStatus)first.Status, first.Message);
+            throw new TransactionRefusedException((CommandStatus)first.Status,
+                RefusalEncoding.Decode(first.Reason.ToByteArray()));
         CheckVisited(runs.Aggregate(keysVisited, (sum, run) => sum + (run?.KeysVisited ?? 0)));
         var shares = plan.Parts.Zip(runs).SelectMany(pair => pair.First.Ranges.Zip(pair.Second?.Responses ?? []))
             .ToList();
@@ -47,7 +49,7 @@ internal static class ResultMerger
     {
         if (keys > TransactionLimits.KeysVisitedMax)
             throw TransactionRefusedException.Invalid(
-                $"the transaction would look at more than {TransactionLimits.KeysVisitedMax} keys");
+                new(RefusalCode.TooManyKeysVisited, TransactionLimits.KeysVisitedMax));
     }
 
     /// <summary>Merges the responses of the shares, which must be in key order.</summary>

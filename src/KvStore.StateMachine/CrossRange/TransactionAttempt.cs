@@ -5,6 +5,7 @@ using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Sessions;
 using KvStore.StateMachine.Transactions;
 using Revision = KvStore.Storage.Engine.Revision;
@@ -16,7 +17,8 @@ namespace KvStore.StateMachine.CrossRange;
 /// earlier steps, and sends nothing itself. Parts are identified by their index in <see cref="TransactionPlan.Parts"/>.
 /// Not thread-safe.
 /// </summary>
-internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
+/// <param name="clusterVersion">The version that the coordinator knows. It decides how a refusal is encoded.</param>
+internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uint clusterVersion = 0)
 {
     private readonly PartResult?[] _prepared = new PartResult?[plan.Parts.Count];
     private ByteString _truths = UnsafeByteOperations.UnsafeWrap(ConditionResults.Initial(plan.Transaction));
@@ -178,7 +180,8 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
         catch (TransactionRefusedException e)
         {
             command.Status = (uint)e.Status;
-            command.Response = UnsafeByteOperations.UnsafeWrap(e.ToResponse());
+            command.Response = UnsafeByteOperations.UnsafeWrap(
+                RefusalEncoding.Encode(e.OfWholeTransaction, clusterVersion));
         }
     }
 }

@@ -1,6 +1,7 @@
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.CrossRange;
@@ -70,7 +71,6 @@ internal sealed class TransactionPlan
         }
         return low > 0 && sorted[low - 1].Contains(key)
             ? low - 1
-            : throw new TransactionRefusedException(CommandStatus.NotColocated,
-                $"key {KeyText.Of(key)} lies in another group");
+            : throw new TransactionRefusedException(CommandStatus.NotColocated, new(RefusalCode.KeyInOtherGroup, key));
     }
 }

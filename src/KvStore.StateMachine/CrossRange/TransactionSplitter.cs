@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Transactions;
 using KeyBounds = KvStore.Storage.Engine.KeyBounds;
 
@@ -34,8 +35,7 @@ internal sealed class TransactionSplitter(RangeDescriptor range)
         if (Clip(use) is not { } clipped) return NoCompare;
         if (clipped == use) return compare;
         if (compare.HasUnchangedSince && range.Epoch == 1)
-            throw TransactionRefusedException.Invalid(
-                $"unchanged_since: the interval from {KeyText.Of(compare.Key.Span)} must lie within one range");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.UnchangedSinceAcrossRanges, compare.Key.Span));
         var copy = compare.Clone();
         (copy.Key, copy.End) = (clipped.Key, clipped.End);
         // A split may have divided the interval since it was read, and it is unknown which range the revision belongs
@@ -49,8 +49,7 @@ internal sealed class TransactionSplitter(RangeDescriptor range)
     {
         if (AccessedKeys.Of(operation) is not { } use) return new() { Transaction = Cut(operation.Transaction) };
         if (operation.Get is { } selected && FilteredGet.Is(selected))
-            throw TransactionRefusedException.Invalid(
-                $"get: a revision, a total count, a sort order or a filter requires a transaction within one range");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.QueryAcrossRanges));
         if (Clip(use) is not { } clipped) return NoOperation;
         if (clipped == use) return operation;
         var copy = operation.Clone();

@@ -1,5 +1,7 @@
 using KvStore.Raft;
 using KvStore.Shared.Versions;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Entries;
@@ -33,4 +35,11 @@ internal sealed class EntryContext
         VersionOverflow = ClusterFeature.SaturatingVersions.IsEnabledAt(clusterVersion)
             ? VersionOverflow.Saturate : VersionOverflow.Wrap;
     }
+
+    /// <summary>Returns the result of a refused command, in the encoding of the entry's cluster version.</summary>
+    public CommandResult Refuse(CommandStatus status, Revision revision, Refusal refusal) =>
+        new(status, revision) { Response = RefusalEncoding.Encode(refusal, ClusterVersion) };
+
+    /// <summary>Refuses a group command with <see cref="CommandStatus.FailedPrecondition"/>.</summary>
+    public CommandResult Refuse(Refusal refusal) => Refuse(CommandStatus.FailedPrecondition, default, refusal);
 }

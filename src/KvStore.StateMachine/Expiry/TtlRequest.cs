@@ -1,3 +1,5 @@
+using KvStore.StateMachine.Refusals;
+
 namespace KvStore.StateMachine.Expiry;
 
 /// <summary>The TTL that a write requests for its key. The default value clears the TTL.</summary>
@@ -8,10 +10,10 @@ internal readonly record struct TtlRequest(ulong Milliseconds, bool Keep)
     public bool IsPresent => Milliseconds != 0 || Keep;
 
     /// <summary>Why a write with this request is invalid, beginning with the field's name; null if valid.</summary>
-    public string? Refusal(ulong lease) =>
+    public Refusal? Refusal(ulong lease) =>
         Milliseconds > KeyTtl.MillisecondsMax
-            ? FormattableString.Invariant($"ttl_ms is {Milliseconds}; the limit is {KeyTtl.MillisecondsMax}")
-        : IsPresent && lease != 0 ? "lease: a key cannot have both a lease and a TTL"
+            ? new(RefusalCode.TtlTooLong, Milliseconds, KeyTtl.MillisecondsMax)
+        : IsPresent && lease != 0 ? new(RefusalCode.LeaseWithTtl)
         : null;
 
     /// <summary>The key's deadline after the write; 0 for none.</summary>

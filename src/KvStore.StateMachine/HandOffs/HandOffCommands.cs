@@ -1,11 +1,13 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 using Step = KvStore.StateMachine.Protos.Commands.HandOffStep.StepOneofCase;
 
@@ -16,7 +18,7 @@ namespace KvStore.StateMachine.HandOffs;
 /// (docs/internals/ranges.md).
 /// </summary>
 internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTable leases, ExpirySchedule expiries,
-    StateHasher hash, HandOffSource source, HandOffTarget target)
+    StateHasher hash, HandOffSource source, HandOffTarget target, EntryContext entry)
 {
     private HandOffStatus _status = HandOffStatus.None;
     private ulong _lastEnded;
@@ -88,7 +90,7 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
         if (!isCurrent && Current is { } other)
         {
             if (step.Finish is not { Force: true })
-                return StepResults.Failed($"group {group} has not finished hand-off {other.Id}");
+                return entry.Refuse(new(RefusalCode.OtherHandOffRunning, group, other.Id));
             Abort(other, isCurrent: true);
         }
         var isSource = handOff.SourceGroup == group;

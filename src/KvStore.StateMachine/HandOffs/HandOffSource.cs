@@ -8,6 +8,7 @@ using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Sessions;
 
 namespace KvStore.StateMachine.HandOffs;
@@ -21,7 +22,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
     public CommandResult Start(HandOff handOff)
     {
         if (Locate(handOff) is not { } leaving) return StepResults.NotOwned;
-        if (Refusal(handOff, leaving) is { } reason) return StepResults.Failed(reason);
+        if (Refusal(handOff, leaving) is { } reason) return entry.Refuse(reason);
         if (Current is not null)
         {
             // If a committed hand-off is copied again, its Seal step must tell the target that it is committed.
@@ -37,9 +38,9 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
     /// <summary>Closes the whole range even in a split, so that both parts continue from one revision.</summary>
     public CommandResult Close(HandOff handOff)
     {
-        if (Current is null) return StepResults.Failed($"hand-off {handOff.Id} has not been started in group {group}");
+        if (Current is null) return entry.Refuse(new(RefusalCode.HandOffNotStarted, handOff.Id, group));
         if (Locate(handOff) is not { } leaving) return StepResults.NotOwned;
-        if (Refusal(handOff, leaving) is { } reason) return StepResults.Failed(reason);
+        if (Refusal(handOff, leaving) is { } reason) return entry.Refuse(reason);
         if (Current.Phase == SourcePhase.Closed) return StepResults.Unchanged;
         if (handOff is { IsMerge: true, Phase: HandOffPhase.Copying }
             && (merge.IsCheckedBeforeDraining || !PartsIn(handOff).Any())
@@ -138,22 +139,20 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
     /// Returns why the hand-off cannot proceed, or null. A committed hand-off is copied again only after a recovery,
     /// and that copy must not be refused.
     /// </summary>
-    private string? Refusal(HandOff handOff, HostedRange[] leaving)
+    private Refusal? Refusal(HandOff handOff, HostedRange[] leaving)
     {
         if (handOff.Phase == HandOffPhase.Committed) return null;
-        if (Current is { IsInterrupted: true }) return "a recovery or a restore has interrupted the copy";
+        if (Current is { IsInterrupted: true }) return new(RefusalCode.CopyInterrupted);
         // A closed range cannot change, and its hand-off may have been committed.
         if (Current is { Phase: SourcePhase.Closed }) return null;
         if (leaving.SelectMany(range => range.Held.Holds).FirstOrDefault(hold => !hold.IsLost && !hold.FollowsMoves)
             is { } old)
-            return $"the continuous backup '{old.Name}' cannot follow ranges that move; continue it with the kvctl of "
-                + "this release, or release its retention hold";
-        if (leaving.Any(range => range.IsMigrating)) return "the keyspace is being migrated from etcd";
+            return new(RefusalCode.BackupCannotFollow, old.Name);
+        if (leaving.Any(range => range.IsMigrating)) return new(RefusalCode.RangeIsMigrating);
         if (handOff.IsMerge) return RangeMerge.SizeRefusal(leaving);
         var chosen = leases.AttachedIn(handOff.Moved, lease => lease.IsOwn && lease.Id.Owner != group);
         return chosen.Count == 0 ? null
-            : $"a key is attached to lease {chosen[0].Lease.Id}, whose id was chosen by a client and is known only "
-            + $"in group {group}; revoke the lease or wait until it expires";
+            : new(RefusalCode.LeaseCannotMove, chosen[0].Lease.Id, group);
     }
 
     private IEnumerable<OpenPart> PartsIn(HandOff handOff) => parts.In(handOff.Sources);

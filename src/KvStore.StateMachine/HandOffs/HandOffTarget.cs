@@ -7,6 +7,7 @@ using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Sessions;
 using KvStore.Storage.Engine;
 
@@ -43,7 +44,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         if (Begin(handOff) is { } refused) return refused;
         var staging = _staging!;
         if (!staging.Records.Position.Equals(chunk.From)) return Report(StepResults.Unchanged);
-        if (staging.Records.Refusal(chunk) is { } reason) return StepResults.Failed(reason);
+        if (staging.Records.Refusal(chunk) is { } reason) return entry.Refuse(reason);
         staging.Records.Add(chunk, new GroupTimeConverter(chunk.SourceTimeUs, entry.Now));
         // Records newer than the received closed state make that state obsolete. This happens only after a recovery.
         if (staging.Closed?.Revision < staging.Records.Range.Revision.Value) staging.Closed = null;
@@ -65,8 +66,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         foreach (var id in staged.Unsettled.Take(LeaseLimits.LeasesPerCommandMax).ToList())
         {
             if (leases.Announce(id) is not { } lease)
-                return StepResults.Failed(
-                    $"group {group} cannot take lease {id}: its lease table is full or has a lease with that id");
+                return entry.Refuse(new(RefusalCode.LeaseRefusedByTarget, group, id));
             if (lease.Phase == LeasePhase.Pending) announced.Add(new() { Lease = id.Value, Ticket = lease.Ticket });
             else staged.Settle(id);
         }
@@ -84,7 +84,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         staging.Pieces.Clear();
         if (closed is null || closed.Revision < staging.Records.Range.Revision.Value
             || (closed.Interrupted && handOff.Phase != HandOffPhase.Committed))
-            return StepResults.Failed("a recovery or a restore has interrupted the copy");
+            return entry.Refuse(new(RefusalCode.CopyInterrupted));
         staging.Closed = closed;
         return Report(StepResults.Changed);
     }
@@ -107,7 +107,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
             // Discard the partial copy. The source may have been recovered too, so its records may not continue the
             // staged ones.
             Discard();
-            return StepResults.Failed($"group {group} has lost records of hand-off {handOff.Id} in a recovery");
+            return entry.Refuse(new(RefusalCode.StagedRecordsLost, group, handOff.Id));
         }
         return Open(staging, closed, sessionFloor, revisionFloor);
     }
@@ -174,7 +174,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
     {
         if (_staging is not null) return null;
         if (ranges.Contains(handOff.Moved.Id) || !ranges.MayCreate(handOff.Moved))
-            return StepResults.Failed($"group {group} already has keys of range {handOff.Moved.Id}");
+            return entry.Refuse(new(RefusalCode.TargetHasKeys, group, handOff.Moved.Id));
         var incarnation = new RangeIncarnation(entry.Index.Value);
         if (!ranges.IsUnused(incarnation)) return StepResults.TryAgain;
         _staging = NewStaging(handOff, ranges.Stage(handOff.Moved, incarnation));
@@ -193,9 +193,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         var store = staging.Records.Range.Store;
         if (staging is { HasAllRecords: true, Closed: { HasKeys: true } closed }
             && (store.Keys, store.Bytes) != (closed.Keys, closed.Bytes))
-            return StepResults.Failed(
-                $"the copy has {store.Keys} keys with {store.Bytes} bytes instead of {closed.Keys} keys with "
-                + $"{closed.Bytes} bytes");
+            return entry.Refuse(new(RefusalCode.CopyDiffers, store.Keys, store.Bytes, closed.Keys, closed.Bytes));
         var progress = new HandOffProgress
         {
             Position = staging.Records.Position, UnsettledLeases = (ulong)staging.Leases.Unsettled.Count,

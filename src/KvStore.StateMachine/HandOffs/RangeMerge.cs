@@ -4,6 +4,7 @@ using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Sessions;
 using KvStore.Storage.Engine;
 
@@ -38,14 +39,15 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
         if (!RecordsSkips) AlignRevisions(pair);
     }
 
-    public static string? SizeRefusal(HostedRange[] pair) =>
+    public static Refusal? SizeRefusal(HostedRange[] pair) =>
         pair.Sum(range => range.Store.Bytes) is var bytes && bytes <= HandOffRules.MergeBytesMax ? null
-            : $"{Name(pair)} have {bytes} bytes together; the limit for a merge is {HandOffRules.MergeBytesMax}";
+            : new(RefusalCode.MergeTooLarge, pair[0].Descriptor.Id, pair[1].Descriptor.Id, bytes,
+                HandOffRules.MergeBytesMax);
 
     /// <summary>Returns null if the ranges may be closed, and otherwise the result of Close.</summary>
     public CommandResult? Prepare(HandOff handOff, HostedRange[] pair)
     {
-        if (Refusal(handOff, pair) is { } reason) return StepResults.Failed(reason);
+        if (Refusal(handOff, pair) is { } reason) return entry.Refuse(reason);
         var revision = pair.Max(range => range.Revision);
         if (LiveHolds(pair).All(hold => hold.Saved == revision)) return null;
         // A backup has one position per range, so it must reach the revision of the merged range in both.
@@ -78,15 +80,14 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
     }
 
     /// <summary>Why a merge would drop history that is still needed, or null.</summary>
-    private string? Refusal(HandOff handOff, HostedRange[] pair)
+    private Refusal? Refusal(HandOff handOff, HostedRange[] pair)
     {
         if (LiveHolds(pair).FirstOrDefault(hold => !pair.All(range => HasSavedAll(hold, range))) is { } backup)
-            return $"the continuous backup '{backup.Name}' has not saved all history of {Name(pair)}; try again later";
+            return new(RefusalCode.MergeAwaitsBackup, backup.Name, pair[0].Descriptor.Id, pair[1].Descriptor.Id);
         if (pair.Any(range => range.SnapshotHolds.FloorAt(entry.Now) is not null))
-            return $"an export or a backup is reading {Name(pair)}; try again when it has finished";
+            return new(RefusalCode.MergeAwaitsReader, pair[0].Descriptor.Id, pair[1].Descriptor.Id);
         return handOff.DropsHistory || pair.All(range => range.Store.CompactRevision >= EndOfHistory(range)) ? null
-            : $"{Name(pair)} still have history, which a merge would compact; try again when they have been idle "
-            + "for the history retention time, or use --now";
+            : new(RefusalCode.MergeWouldCompact, pair[0].Descriptor.Id, pair[1].Descriptor.Id);
 
         bool HasSavedAll(RetentionHold backup, HostedRange range) =>
             range.Held.Find(backup.Name) is { IsLost: false } hold && hold.Log == backup.Log
@@ -127,6 +128,4 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
         using var snapshot = range.Store.Snapshot(null, SnapshotHistory.All);
         return [.. snapshot.Records(Revision.Zero)];
     }
-
-    private static string Name(HostedRange[] pair) => $"ranges {pair[0].Descriptor.Id} and {pair[1].Descriptor.Id}";
 }

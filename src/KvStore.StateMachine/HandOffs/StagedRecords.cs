@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.HandOffs;
@@ -41,13 +42,12 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Stat
     }
 
     /// <summary>Why a chunk that starts at <see cref="Position"/> cannot be added, or null.</summary>
-    public string? Refusal(StageRecords chunk)
+    public Refusal? Refusal(StageRecords chunk)
     {
         if (SourceCompactRevision is { } first && first != chunk.CompactRevision)
-            return "a recovery or a restore has interrupted the copy";
+            return new(RefusalCode.CopyInterrupted);
         if (_pendingBytes > PendingBytesMax)
-            return $"revision {Position.Revision} has more than {PendingBytesMax} bytes of records; try again when "
-                + "the range's history has been compacted";
+            return new(RefusalCode.CopiedRevisionTooLarge, Position.Revision, PendingBytesMax);
         var next = (Position.Revision, Position.Sub);
         foreach (var bytes in chunk.Records)
         {
@@ -55,17 +55,17 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Stat
             try
             {
                 if (!range.Descriptor.Contains(StoredRecord.Parse(bytes.Span, id).Key))
-                    return "a copied record lies outside the range";
+                    return new(RefusalCode.CopiedRecordOutsideRange);
             }
             catch (RecordCorruptException)
             {
-                return "a copied record is corrupted";
+                return new(RefusalCode.CopiedRecordCorrupted);
             }
-            if ((id.Revision.Value, id.Sub).CompareTo(next) < 0) return "the copied records are out of order";
+            if ((id.Revision.Value, id.Sub).CompareTo(next) < 0) return new(RefusalCode.CopiedRecordsOutOfOrder);
             next = (id.Revision.Value, id.Sub + 1);
         }
         return chunk.To is { } to && (to.Revision, to.Sub).CompareTo(next) >= 0
-            ? null : "a chunk ends before its last record";
+            ? null : new(RefusalCode.ChunkEndsEarly);
     }
 
     public void Add(StageRecords chunk, GroupTimeConverter shift)

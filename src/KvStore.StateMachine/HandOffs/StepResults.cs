@@ -1,4 +1,3 @@
-using System.Text;
 using KvStore.StateMachine.Commands;
 
 namespace KvStore.StateMachine.HandOffs;
@@ -12,8 +11,4 @@ internal static class StepResults
     public static readonly CommandResult Late = new(CommandStatus.Aborted, default);
     public static readonly CommandResult NotOwned = new(CommandStatus.EpochNotMatch, default);
     public static readonly CommandResult TryAgain = new(CommandStatus.ResourceExhausted, default);
-
-    /// <summary>The reason is part of the state hash, so its wording must be the same in every release.</summary>
-    public static CommandResult Failed(string reason) =>
-        new(CommandStatus.FailedPrecondition, default) { Response = Encoding.UTF8.GetBytes(reason) };
 }

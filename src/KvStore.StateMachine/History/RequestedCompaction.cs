@@ -1,7 +1,8 @@
-using System.Text;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.History;
@@ -12,20 +13,18 @@ namespace KvStore.StateMachine.History;
 /// </summary>
 internal static class RequestedCompaction
 {
-    public static CommandResult Apply(RangeTable ranges, HostedRange range, Revision revision, StateHasher hash)
+    public static CommandResult Apply(RangeTable ranges, HostedRange range, Revision revision, StateHasher hash,
+        EntryContext entry)
     {
-        if (range.IsMigrating) return MigrationCommands.Closed;
+        if (range.IsMigrating) return MigrationCommands.Closed(entry);
         if (revision > range.Revision)
-            return Refused(CommandStatus.FutureRevision,
-                $"revision {revision} has not been reached; the newest is {range.Revision}");
+            return entry.Refuse(CommandStatus.FutureRevision, range.Revision,
+                new(RefusalCode.CompactionOfFutureRevision, revision, range.Revision));
         if (revision <= range.OldestRevision)
-            return Refused(CommandStatus.Compacted,
-                $"the history has already been compacted up to revision {range.OldestRevision}");
+            return entry.Refuse(CommandStatus.Compacted, range.Revision,
+                new(RefusalCode.AlreadyCompacted, range.OldestRevision));
         ranges.Set(range, range.Properties.RequestCompaction(revision));
         hash.Change(StateChangeKind.CompactionRequested, range.Store.Incarnation.Value, revision.Value, 0);
         return new CommandResult(CommandStatus.Ok, range.Revision) { HasChanged = true };
-
-        CommandResult Refused(CommandStatus status, string reason) =>
-            new(status, range.Revision) { Response = Encoding.UTF8.GetBytes(reason) };
     }
 }

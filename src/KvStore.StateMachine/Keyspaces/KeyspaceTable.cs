@@ -4,6 +4,7 @@ using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.Keyspaces;
@@ -69,7 +70,7 @@ internal sealed class KeyspaceTable
         for (var i = 0; i < staged.Intervals.Length && growth > room; i++)
             growth -= range.Store.NewestBytesIn(staged.Intervals[i].Keys);
         if (!Admit(range.Descriptor.Keyspace, growth, room))
-            throw new TransactionRefusedException(CommandStatus.QuotaExceeded, "quota exceeded");
+            throw new TransactionRefusedException(CommandStatus.QuotaExceeded, new(RefusalCode.QuotaExceeded));
     }
 
     /// <summary>Whether the quota has refused a write that still would not fit into a range of this size.</summary>

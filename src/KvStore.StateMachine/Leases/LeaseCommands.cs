@@ -2,25 +2,23 @@ using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Leases;
 
 /// <summary>Applies the group commands about leases.</summary>
 internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable leases, RecordWriter records,
-    PartTable parts)
+    PartTable parts, EntryContext entry)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
     private static readonly CommandResult Changed = new(CommandStatus.Ok, default) { HasChanged = true };
     private static readonly CommandResult NotFound = new(CommandStatus.LeaseNotFound, default);
     private static readonly CommandResult Full = new(CommandStatus.ResourceExhausted, default);
     private static readonly CommandResult Refused = new(CommandStatus.InvalidArgument, default);
-    private static readonly CommandResult OutOfIds = new(CommandStatus.FailedPrecondition, default)
-    {
-        Response = "The group has used all of its lease ids. Grant the lease near a key of another group."u8.ToArray(),
-    };
 
     public void StartAbove(ulong number, ulong gap) => leases.StartAbove(number, gap);
 
@@ -57,7 +55,8 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         if (keyspace != KeyspaceId.None)
         {
             if (ranges.Find(keyspace, []) is null) return new CommandResult(CommandStatus.EpochNotMatch, default);
-            if (ranges.Find(keyspace, []) is { IsMigrating: true }) return MigrationCommands.Closed;
+            if (ranges.Find(keyspace, []) is { IsMigrating: true })
+                return MigrationCommands.Closed(entry);
             if (!TryFreeLeaseId(chosen))
                 return new CommandResult(CommandStatus.LeaseExists, default) { IsIdStillEnding = true };
         }
@@ -72,7 +71,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         leases.Limit(command.TableBytesMax);
         if (!leases.HasRoom(LeaseLimits.LeaseBytes)) return Full;
         leases.SkipChosenNumbers();
-        if (chosen.IsNone && !leases.HasNumbersLeft) return OutOfIds;
+        if (chosen.IsNone && !leases.HasNumbersLeft) return entry.Refuse(new(RefusalCode.LeaseIdsExhausted));
         var lease = leases.Grant(chosen, command.TimeToLiveUs, command.Granter, command.EndsWithKeys, keyspace);
         return Changed with { Id = lease.Id.Value };
     }

@@ -2,6 +2,7 @@ using System.Text;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Locks;
 
@@ -10,7 +11,7 @@ namespace KvStore.StateMachine.Locks;
 /// checks, and before any condition is evaluated (docs/internals/promises.md). The group that owns the lock compares
 /// the token with the current holder's. Any other group accepts only a token for which the owner has registered it.
 /// </summary>
-internal sealed class FenceGuard(RangeTable ranges, LockTable locks, FenceTable fences)
+internal sealed class FenceGuard(RangeTable ranges, LockTable locks, FenceTable fences, EntryContext entry)
 {
     /// <returns>Null if the command may be executed. Otherwise the error, and the command is not applied.</returns>
     public CommandResult? Check(HostedRange range, scoped in FenceView fence) =>
@@ -25,19 +26,10 @@ internal sealed class FenceGuard(RangeTable ranges, LockTable locks, FenceTable 
         {
             CommandStatus.Ok => null,
             CommandStatus.Fenced =>
-                Refused(status, range,
-                    $"lock '{name}': token {token} does not hold it any more; nothing changed"),
+                entry.Refuse(status, range.Revision, new(RefusalCode.StaleFence, name, token)),
             CommandStatus.LockNotFound =>
-                Refused(status, range,
-                    $"fence: token {token} was never given out, so lock '{name}' was never held with it; nothing changed"),
+                entry.Refuse(status, range.Revision, new(RefusalCode.UnknownFence, token, name)),
             _ => new CommandResult(status, range.Revision),
         };
     }
-
-    /// <summary>The reason is part of the state hash, so its wording must be the same in every release.</summary>
-    private static CommandResult Refused(CommandStatus status, HostedRange range, FormattableString reason) =>
-        new(status, range.Revision)
-        {
-            Response = Encoding.UTF8.GetBytes(reason.ToString(System.Globalization.CultureInfo.InvariantCulture)),
-        };
 }

@@ -1,18 +1,15 @@
-using System.Text;
 using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Migration;
 
-/// <summary>
-/// Applies the steps of a migration from etcd. Each step may be duplicated or delayed. The error messages are part of
-/// the state hash, so their wording must be the same in every release.
-/// </summary>
+/// <summary>Applies the steps of a migration from etcd. Each step may be duplicated or delayed.</summary>
 internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases, StateHasher hash,
     EntryContext entry)
 {
@@ -20,7 +17,8 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
     private static readonly Revision First = new(1);
 
     /// <summary>The error for a client's write or lease grant during a migration.</summary>
-    public static readonly CommandResult Closed = Refused(RefusalTexts.Migrating + RefusalTexts.NothingChanged);
+    public static CommandResult Closed(EntryContext entry) =>
+        entry.Refuse(new Refusal(RefusalCode.NothingChanged, new Refusal(RefusalCode.Migrating)));
 
     private static readonly CommandResult TryAgain = new(CommandStatus.EpochNotMatch, default);
 
@@ -30,25 +28,24 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
         if (command.StepCase == Migrate.StepOneofCase.None) return Progress(range);
         if (command.Begin is { } begin) return Begin(range, begin, index);
         if (range.Properties.Migration is not { } migration || migration.Id != command.Migration)
-            return command.Abandon is not null ? Progress(range) : Refused("the migration has been abandoned");
+            return command.Abandon is not null ? Progress(range) : entry.Refuse(new(RefusalCode.MigrationAbandoned));
         if (migration.IsCompleted)
-            return command.Abandon is null ? Progress(range) : Refused("the migration has already been completed");
+            return command.Abandon is null ? Progress(range) : entry.Refuse(new(RefusalCode.MigrationCompleted));
         if (command.Abandon is not null) return Abandon(range, index);
         if (range.Revision != migration.Revision)
-            return Refused("a recovery or a restore has changed the revision of the keyspace; abandon the migration "
-                + "and start it again");
+            return entry.Refuse(new(RefusalCode.MigrationInterrupted));
         var refusal = command.Load is { } load
             ? migration.Load(range, load, CommandLimits.Frozen(range.Descriptor.IsEtcd, entry.ClusterVersion), hash)
             : Complete(range, migration, command.Complete);
-        return refusal is null ? Progress(range) : Refused(refusal);
+        return refusal is null ? Progress(range) : entry.Refuse(refusal);
     }
 
     private CommandResult Begin(HostedRange range, BeginMigration command, LogIndex index)
     {
         if (range.IsMigrating) return Progress(range);
-        if (range.Store.Keys > 0) return Refused($"the keyspace is not empty: it has {range.Store.Keys} keys");
+        if (range.Store.Keys > 0) return entry.Refuse(new(RefusalCode.KeyspaceHasKeys, range.Store.Keys));
         if (leases.CountIn(range) is > 0 and var count)
-            return Refused($"the keyspace is not empty: it has {count} leases");
+            return entry.Refuse(new(RefusalCode.KeyspaceHasLeases, count));
         var incarnation = new RangeIncarnation(index.Value);
         if (range.Leaving is not null || !ranges.IsUnused(incarnation)) return TryAgain;
         if (range.Revision > First || range.OldestRevision > Revision.Zero) range = Clear(range, incarnation);
@@ -73,11 +70,11 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
     private HostedRange Clear(HostedRange range, RangeIncarnation incarnation) =>
         ranges.Clear(range, incarnation, First);
 
-    private string? Complete(HostedRange range, RangeMigration migration, CompleteMigration command)
+    private Refusal? Complete(HostedRange range, RangeMigration migration, CompleteMigration command)
     {
-        if (migration.Revision < migration.BaseRevision) return "the keys of the base revision are not all loaded";
+        if (migration.Revision < migration.BaseRevision) return new(RefusalCode.BaseRevisionIncomplete);
         if (command.Revision != migration.Revision.Value || migration.HasPendingRecords)
-            return $"the keyspace is not at revision {command.Revision}";
+            return new(RefusalCode.MigrationAtOtherRevision, command.Revision);
         if (leases.GrantAndAttach(range, command) is { } refusal) return refusal;
         range.Store.Compact(HistoryFloor(migration));
         var properties = range.Properties.CompactTo(range.Store.CompactRevision);
@@ -104,7 +101,4 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
             State = range.Properties.Migration?.Describe(), Keys = (ulong)range.Store.Keys,
         }.ToByteArray(),
     };
-
-    private static CommandResult Refused(string reason) =>
-        new(CommandStatus.FailedPrecondition, default) { Response = Encoding.UTF8.GetBytes(reason) };
 }

@@ -1,6 +1,7 @@
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Migration;
@@ -47,7 +48,7 @@ internal sealed class RangeMigration(MigrationState state)
     }
 
     /// <summary>Stores the records that are new. Returns why nothing was stored, or null.</summary>
-    public string? Load(HostedRange range, LoadRecords command, CommandLimits limits, StateHasher hash)
+    public Refusal? Load(HostedRange range, LoadRecords command, CommandLimits limits, StateHasher hash)
     {
         if (Refusal(command, limits) is { } refusal) return refusal;
         var (revision, position) = (command.Records.FirstOrDefault()?.ModRevision, command.Skip);
@@ -72,26 +73,25 @@ internal sealed class RangeMigration(MigrationState state)
         return null;
     }
 
-    private string? Refusal(LoadRecords command, CommandLimits limits)
+    private Refusal? Refusal(LoadRecords command, CommandLimits limits)
     {
-        if (command.Through > CounterLimits.StartAboveMax) return "the revision is too large";
+        if (command.Through > CounterLimits.StartAboveMax) return new(RefusalCode.MigratedRevisionTooHigh);
         var previous = command.After + 1;
         foreach (var record in command.Records)
         {
             if (record.ModRevision < previous || record.ModRevision > command.Through + 1)
-                return "the records are not in order of revision, or lie outside the stated revisions";
-            if (record.Key.IsEmpty || record.Key.Length > limits.LongestKey) return "a key is empty or too long";
+                return new(RefusalCode.MigratedRecordsOutOfOrder);
+            if (record.Key.IsEmpty || record.Key.Length > limits.LongestKey) return new(RefusalCode.InvalidMigratedKey);
             if (record.Version != 0 && (record.CreateRevision == 0 || record.CreateRevision > record.ModRevision))
-                return "a key was not created at or before its last modification";
+                return new(RefusalCode.CreatedAfterModification);
             previous = record.ModRevision;
         }
         var first = command.Records.FirstOrDefault()?.ModRevision ?? 0;
         var received = first == Revision.Next.Value ? (ulong)_pending.Count : 0;
         if (command.After > Revision.Value || (first > Revision.Value && command.Skip > received))
-            return $"records are missing after revision {Revision}";
+            return new(RefusalCode.MigratedRecordsMissing, Revision);
         return _pendingBytes > PendingBytesMax && command.Through <= Revision.Value
-            ? $"revision {Revision.Next} has more than {PendingBytesMax} bytes of records; abandon the migration and "
-                + "start it again without the history"
+            ? new(RefusalCode.MigratedRevisionTooLarge, Revision.Next, PendingBytesMax)
             : null;
     }
 

@@ -1,6 +1,7 @@
 using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -17,8 +18,7 @@ internal static class ClusterMapChanges
         if (command.ChangeCase == ChangeClusterMap.ChangeOneofCase.RaiseClusterVersion)
             return RaiseVersion(map, command.RaiseClusterVersion);
         if (!map.Supports(ClusterFeature.ChangingMap))
-            return MapChange.Refused($"the cluster version is {map.ClusterVersion}; nodes and replicas change from "
-                + "version 2 on: kvctl cluster upgrade");
+            return MapChange.Refused(new(RefusalCode.MapChangeBeforeVersion2, map.ClusterVersion));
         return command.ChangeCase switch
         {
             ChangeClusterMap.ChangeOneofCase.AddNode => NodeChanges.Add(map, command.AddNode),
@@ -55,18 +55,19 @@ internal static class ClusterMapChanges
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
                 KeyspaceChanges.Apply(map, command),
-            _ => MapChange.Refused("the change is not known"),
+            _ => MapChange.Refused(new(RefusalCode.UnknownMapChange)),
         };
     }
 
     private static MapChange SetReplicas(ClusterMap map, uint replicas) =>
         replicas is 0 or > ReplicasMax
-            ? MapChange.Refused($"{replicas} replicas a group: expected 1 to {ReplicasMax}")
+            ? MapChange.Refused(new(RefusalCode.ReplicationFactorOutOfRange, replicas, ReplicasMax))
             : replicas == map.ReplicasPerGroup ? MapChange.None()
             : MapChange.To(map.Next(replicasPerGroup: (int)replicas));
 
     private static MapChange SetBalancing(ClusterMap map, BalancingMode mode) =>
-        mode is not (BalancingMode.On or BalancingMode.Paused) ? MapChange.Refused("the balancing mode is not known")
+        mode is not (BalancingMode.On or BalancingMode.Paused)
+            ? MapChange.Refused(new(RefusalCode.UnknownBalancingMode))
             // Pausing must not turn a cluster that was never balanced into one that can be resumed.
             : mode == map.Balancing || (mode, map.Balancing) is (BalancingMode.Paused, BalancingMode.Off)
                 ? MapChange.None() : MapChange.To(map.Next(balancing: mode));
@@ -86,15 +87,14 @@ internal static class ClusterMapChanges
 
 /// <summary>The result of a command on the cluster map: a new map, no change, or an error.</summary>
 /// <param name="Map">The new map, or null if nothing changes.</param>
-/// <param name="Refusal">A one-line error message, or null on success.</param>
+/// <param name="Refusal">Why the change was refused, or null on success.</param>
 /// <param name="Number">The id of the object that was added or already existed.</param>
-internal readonly record struct MapChange(ClusterMap? Map, string? Refusal, ulong Number)
+internal readonly record struct MapChange(ClusterMap? Map, Refusal? Refusal, ulong Number)
 {
     /// <summary>The node that was added or already existed.</summary>
     public NodeDescriptor? Node { get; init; }
 
     public static MapChange To(ClusterMap map, ulong number = 0) => new(map, null, number);
     public static MapChange None(ulong number = 0) => new(null, null, number);
-    /// <summary>The reason is part of the state hash, so its wording must be the same in every release.</summary>
-    public static MapChange Refused(string reason) => new(null, reason, 0);
+    public static MapChange Refused(Refusal reason) => new(null, reason, 0);
 }

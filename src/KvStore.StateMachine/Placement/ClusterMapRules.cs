@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -9,72 +10,73 @@ namespace KvStore.StateMachine.Placement;
 internal static class ClusterMapRules
 {
     /// <summary>Returns a one-line description of the first violation, or null if the map is valid.</summary>
-    public static string? FirstProblem(ReadOnlySpan<byte> clusterId, IReadOnlyList<NodeDescriptor> nodes,
+    public static Refusal? FirstProblem(ReadOnlySpan<byte> clusterId, IReadOnlyList<NodeDescriptor> nodes,
         IReadOnlyList<GroupDescriptor> groups,
         IReadOnlyList<RangeDescriptor> ranges, IReadOnlyList<KeyspaceDescriptor> keyspaces)
     {
         if (clusterId.Length != Placement.ClusterId.Bytes)
-            return $"the cluster id has {clusterId.Length} bytes instead of {Placement.ClusterId.Bytes}";
+            return new(RefusalCode.InvalidClusterId, clusterId.Length, Placement.ClusterId.Bytes);
         return Nodes(nodes) ?? Groups(groups, nodes) ?? Keyspaces(keyspaces) ?? Ranges(ranges, groups, keyspaces);
     }
 
-    private static string? Nodes(IReadOnlyList<NodeDescriptor> nodes)
+    private static Refusal? Nodes(IReadOnlyList<NodeDescriptor> nodes)
     {
-        if (nodes.Count == 0) return "there is no node";
-        if (nodes.Any(n => n.Id == NodeId.None)) return "a node has id 0";
-        return Repeated(nodes.Select(n => n.Id)) is { } id ? $"node {id} is there twice" : null;
+        if (nodes.Count == 0) return new(RefusalCode.MapWithoutNodes);
+        if (nodes.Any(n => n.Id == NodeId.None)) return new(RefusalCode.NodeIdIsZero);
+        return Repeated(nodes.Select(n => n.Id)) is { } id ? new(RefusalCode.DuplicateNode, id) : null;
     }
 
-    private static string? Groups(IReadOnlyList<GroupDescriptor> groups, IReadOnlyList<NodeDescriptor> nodes)
+    private static Refusal? Groups(IReadOnlyList<GroupDescriptor> groups, IReadOnlyList<NodeDescriptor> nodes)
     {
-        if (Repeated(groups.Select(g => g.Id)) is { } id) return $"group {id} is there twice";
-        if (groups.All(g => g.Id != GroupId.Meta)) return "the meta group is missing";
+        if (Repeated(groups.Select(g => g.Id)) is { } id) return new(RefusalCode.DuplicateGroup, id);
+        if (groups.All(g => g.Id != GroupId.Meta)) return new(RefusalCode.MetaGroupMissing);
         var replicas = groups.SelectMany(g => g.Replicas).ToList();
-        if (replicas.Any(r => r.Id == ReplicaId.None)) return "a replica has id 0";
-        if (Repeated(replicas.Select(r => r.Id)) is { } replica) return $"replica {replica} is there twice";
+        if (replicas.Any(r => r.Id == ReplicaId.None)) return new(RefusalCode.ReplicaIdIsZero);
+        if (Repeated(replicas.Select(r => r.Id)) is { } replica) return new(RefusalCode.DuplicateReplica, replica);
         foreach (var group in groups)
         {
-            if (group.Replicas.All(r => r.Kind != ReplicaKind.Voter)) return $"group {group.Id} has no voter";
+            if (group.Replicas.All(r => r.Kind != ReplicaKind.Voter))
+                return new(RefusalCode.GroupWithoutVoter, group.Id);
             if (Repeated(group.Replicas.Select(r => r.Node)) is { } node)
-                return $"group {group.Id} has two replicas on node {node}";
+                return new(RefusalCode.ReplicasShareNode, group.Id, node);
             if (group.Replicas.FirstOrDefault(r => nodes.All(n => n.Id != r.Node)) is { } lost)
-                return $"group {group.Id} has a replica on the unknown node {lost.Node}";
+                return new(RefusalCode.ReplicaOnUnknownNode, group.Id, lost.Node);
         }
         return null;
     }
 
-    private static string? Keyspaces(IReadOnlyList<KeyspaceDescriptor> keyspaces)
+    private static Refusal? Keyspaces(IReadOnlyList<KeyspaceDescriptor> keyspaces)
     {
-        if (Repeated(keyspaces.Select(k => k.Id)) is { } id) return $"keyspace {id} is there twice";
+        if (Repeated(keyspaces.Select(k => k.Id)) is { } id) return new(RefusalCode.DuplicateKeyspace, id);
         return keyspaces.GroupBy(k => k.Name, StringComparer.Ordinal).Any(g => g.Count() > 1)
-            ? "two keyspaces have the same name" : null;
+            ? new(RefusalCode.DuplicateKeyspaceName) : null;
     }
 
-    private static string? Ranges(IReadOnlyList<RangeDescriptor> ranges, IReadOnlyList<GroupDescriptor> groups,
+    private static Refusal? Ranges(IReadOnlyList<RangeDescriptor> ranges, IReadOnlyList<GroupDescriptor> groups,
         IReadOnlyList<KeyspaceDescriptor> keyspaces)
     {
-        if (Repeated(ranges.Select(r => r.Id)) is { } id) return $"range {id} is there twice";
-        if (ranges.FirstOrDefault(r => r.Epoch == 0) is { } old) return $"range {old.Id} has epoch 0";
+        if (Repeated(ranges.Select(r => r.Id)) is { } id) return new(RefusalCode.DuplicateRange, id);
+        if (ranges.FirstOrDefault(r => r.Epoch == 0) is { } old) return new(RefusalCode.EpochIsZero, old.Id);
         if (ranges.FirstOrDefault(r => groups.All(g => g.Id != r.Group)) is { } homeless)
-            return $"range {homeless.Id} is on the unknown group {homeless.Group}";
+            return new(RefusalCode.RangeInUnknownGroup, homeless.Id, homeless.Group);
         if (ranges.FirstOrDefault(r => keyspaces.All(k => k.Id != r.Keyspace)) is { } stray)
-            return $"range {stray.Id} is in the unknown keyspace {stray.Keyspace}";
+            return new(RefusalCode.RangeInUnknownKeyspace, stray.Id, stray.Keyspace);
         return keyspaces.Select(k => Coverage(k, ranges)).FirstOrDefault(problem => problem is not null);
     }
 
-    private static string? Coverage(KeyspaceDescriptor keyspace, IReadOnlyList<RangeDescriptor> ranges)
+    private static Refusal? Coverage(KeyspaceDescriptor keyspace, IReadOnlyList<RangeDescriptor> ranges)
     {
         var sorted = ranges.Where(r => r.Keyspace == keyspace.Id).ToList();
-        if (sorted.Count == 0) return $"keyspace {keyspace.Name} has no range";
+        if (sorted.Count == 0) return new(RefusalCode.KeyspaceWithoutRanges, keyspace.Name);
         sorted.Sort((a, b) => a.Start.Span.SequenceCompareTo(b.Start.Span));
-        if (!sorted[0].Start.IsEmpty) return $"keyspace {keyspace.Name} is not covered from its start";
-        if (!sorted[^1].End.IsEmpty) return $"keyspace {keyspace.Name} is not covered to its end";
+        if (!sorted[0].Start.IsEmpty) return new(RefusalCode.KeyspaceStartUncovered, keyspace.Name);
+        if (!sorted[^1].End.IsEmpty) return new(RefusalCode.KeyspaceEndUncovered, keyspace.Name);
         for (var i = 1; i < sorted.Count; i++)
         {
             if (sorted[i - 1].End.IsEmpty || !sorted[i].Start.Span.SequenceEqual(sorted[i - 1].End.Span))
-                return $"ranges {sorted[i - 1].Id} and {sorted[i].Id} do not meet";
+                return new(RefusalCode.RangesDoNotMeet, sorted[i - 1].Id, sorted[i].Id);
             if (sorted[i].Start.Span.SequenceEqual(sorted[i - 1].Start.Span))
-                return $"range {sorted[i - 1].Id} is empty";
+                return new(RefusalCode.EmptyRange, sorted[i - 1].Id);
         }
         return null;
     }

@@ -1,6 +1,7 @@
 using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -49,18 +50,18 @@ internal static class GroupChanges
     public static bool CanHost(NodeDescriptor node) =>
         node is { State: NodeState.Active, IsExpected: false, IsGivenUp: false };
 
-    private static string? Problem(ClusterMap map, AddGroup command)
+    private static Refusal? Problem(ClusterMap map, AddGroup command)
     {
         if (map.Groups.Count(group => group.Id != GroupId.Meta) >= DataGroupsMax)
-            return $"the cluster already has the maximum of {DataGroupsMax} data groups";
+            return new(RefusalCode.TooManyGroups, DataGroupsMax);
         if (command.GroupId != NextId(map).Value)
-            return $"the next group id is {NextId(map)}, not {command.GroupId}";
-        if (command.Nodes.Count == 0) return "no node can hold a replica of the new group";
+            return new(RefusalCode.GroupIdOutOfOrder, NextId(map), command.GroupId);
+        if (command.Nodes.Count == 0) return new(RefusalCode.NewGroupWithoutNodes);
         if (command.Nodes.Distinct().Count() < command.Nodes.Count)
-            return "a node can hold only one replica of the new group";
+            return new(RefusalCode.NewGroupRepeatsNode);
         foreach (var node in command.Nodes)
             if (map.Find(new NodeId(node)) is not { } found || !CanHost(found))
-                return $"node {node} is not an active member of the cluster";
+                return new(RefusalCode.NodeNotActive, node);
         return null;
     }
 }

@@ -1,6 +1,7 @@
 using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -16,14 +17,13 @@ internal static class HandOffChanges
     /// </summary>
     private const int EndedMax = 32, ReasonLengthMax = 400;
 
-    private static MapChange NotBalancing => MapChange.Refused("automatic balancing is paused or off");
+    private static MapChange NotBalancing => MapChange.Refused(new(RefusalCode.BalancingNotOn));
 
     public static MapChange Apply(ClusterMap map, ChangeClusterMap command)
     {
         if (!map.Supports(ClusterFeature.MovingRanges))
             return MapChange.Refused(
-                $"the cluster version is {map.ClusterVersion}, but splitting, moving and merging ranges require "
-                + $"version {ClusterFeature.MovingRanges.Version}: run kvctl cluster upgrade");
+                new(RefusalCode.HandOffBeforeVersion3, map.ClusterVersion, ClusterFeature.MovingRanges.Version));
         return command.ChangeCase switch
         {
             ChangeClusterMap.ChangeOneofCase.BeginHandOff => Begin(map, command.BeginHandOff),
@@ -86,12 +86,12 @@ internal static class HandOffChanges
         if (map.FindHandOff(id) is not { } handOff) return Unknown(id);
         if (handOff.Phase == HandOffPhase.Committed) return MapChange.None(id);
         if (handOff.Phase == HandOffPhase.Aborted)
-            return MapChange.Refused($"hand-off {id} was aborted: {handOff.AbortReason}");
+            return MapChange.Refused(new(RefusalCode.HandOffAborted, id, handOff.AbortReason));
         List<RangeDescriptor> ranges =
             [.. map.Ranges.Where(range => handOff.Sources.All(source => source.Id != range.Id)), handOff.Moved];
         if (handOff.Kept is { } kept) ranges.Add(kept);
         var problem = ClusterMapRules.FirstProblem(map.ClusterId.Span, map.Nodes, map.Groups, ranges, map.Keyspaces);
-        if (problem is not null) return MapChange.Refused($"hand-off {id} no longer fits the cluster map: {problem}");
+        if (problem is not null) return MapChange.Refused(new(RefusalCode.HandOffBreaksMap, id, problem));
         var committed = handOff with { Phase = HandOffPhase.Committed };
         return MapChange.To(map.Next(ranges: ranges, handOffs: Replace(map, committed)), id);
     }
@@ -101,7 +101,7 @@ internal static class HandOffChanges
         if (map.FindHandOff(command.Id) is not { } handOff) return Unknown(command.Id);
         if (handOff.Phase == HandOffPhase.Aborted) return MapChange.None(handOff.Id);
         if (handOff.Phase == HandOffPhase.Committed)
-            return MapChange.Refused($"hand-off {handOff.Id} was committed and cannot be aborted");
+            return MapChange.Refused(new(RefusalCode.HandOffCommitted, handOff.Id));
         var aborted = handOff with { Phase = HandOffPhase.Aborted, AbortReason = Shorten(command.Reason) };
         return MapChange.To(map.Next(handOffs: Replace(map, aborted)), handOff.Id);
     }
@@ -110,7 +110,7 @@ internal static class HandOffChanges
     {
         if (map.HandOffs.FirstOrDefault(other => other.Id == id) is not { } handOff) return MapChange.None(id);
         if (handOff.Phase == HandOffPhase.Copying)
-            return MapChange.Refused($"hand-off {id} has been neither committed nor aborted");
+            return MapChange.Refused(new(RefusalCode.HandOffUndecided, id));
         return MapChange.To(map.Next(handOffs: [.. map.HandOffs.Where(other => other.Id != id)],
             endedHandOffs: [.. map.EndedHandOffs.TakeLast(EndedMax - 1), handOff]), id);
     }
@@ -121,7 +121,7 @@ internal static class HandOffChanges
     private static List<HandOff> Replace(ClusterMap map, HandOff handOff) =>
         [.. map.HandOffs.Select(other => other.Id == handOff.Id ? handOff : other)];
 
-    private static MapChange Unknown(ulong id) => MapChange.Refused($"hand-off {id} does not exist or has ended");
+    private static MapChange Unknown(ulong id) => MapChange.Refused(new(RefusalCode.NoSuchHandOff, id));
 
     private static string Shorten(string reason) => string.Concat(reason.EnumerateRunes().Take(ReasonLengthMax));
 }

@@ -1,6 +1,7 @@
 using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -22,7 +23,7 @@ internal static class KeyspaceChanges
 
     public static MapChange Apply(ClusterMap map, ChangeClusterMap command)
     {
-        if (!map.Supports(ClusterFeature.Keyspaces)) return MapChange.Refused("the change is not known");
+        if (!map.Supports(ClusterFeature.Keyspaces)) return MapChange.Refused(new(RefusalCode.UnknownMapChange));
         return command.ChangeCase switch
         {
             ChangeClusterMap.ChangeOneofCase.CreateKeyspace => Create(map, command.CreateKeyspace),
@@ -44,10 +45,10 @@ internal static class KeyspaceChanges
     public static MapChange SetAlarm(ClusterMap map, SetSpaceAlarm alarm)
     {
         if (map.Find(new KeyspaceId(alarm.KeyspaceId)) is not { Drop: null } keyspace)
-            return MapChange.Refused($"keyspace {alarm.KeyspaceId} has been dropped");
+            return MapChange.Refused(new(RefusalCode.KeyspaceDropped, alarm.KeyspaceId));
         if (keyspace.SpaceAlarms.Contains(alarm.MemberId) == alarm.Raised) return MapChange.None(alarm.KeyspaceId);
         if (alarm.Raised && keyspace.SpaceAlarms.Count >= AlarmsMax)
-            return MapChange.Refused($"the keyspace already has {AlarmsMax} alarms; disarm them first");
+            return MapChange.Refused(new(RefusalCode.TooManyAlarms, AlarmsMax));
         var members = alarm.Raised
             ? keyspace.SpaceAlarms.Append(alarm.MemberId) : keyspace.SpaceAlarms.Except([alarm.MemberId]);
         return MapChange.To(map.Next(keyspaces: Replace(map, keyspace with { SpaceAlarms = [.. members.Order()] })),
@@ -64,10 +65,10 @@ internal static class KeyspaceChanges
         var rangeId = new RangeId(map.LastRange.Value + 1);
         var own = wanted.Etcd ? EtcdGroups.Provide(map, wanted.GroupNodes) : default;
         if (own.Refusal is { } noGroup)
-            return MapChange.Refused($"an etcd keyspace needs a group of its own, but {noGroup}");
+            return MapChange.Refused(new(RefusalCode.NoGroupForEtcdKeyspace, noGroup));
         map = own.Map ?? map;
         if ((wanted.Etcd ? new GroupId(own.Number) : ChooseGroup(map, rangeId)) is not { } group)
-            return MapChange.Refused("the cluster has no data group that can take the keyspace");
+            return MapChange.Refused(new(RefusalCode.NoGroupForKeyspace));
         var id = KeyspaceRules.IdAt(map.Revision + 1);
         origin.RevisionFloor = RevisionFloor(map, wanted.Name);
         var keyspace =
@@ -109,9 +110,9 @@ internal static class KeyspaceChanges
     private static MapChange SetQuota(ClusterMap map, KeyspaceQuota wanted)
     {
         if (map.Find(new KeyspaceId(wanted.KeyspaceId)) is not { Drop: null } keyspace)
-            return MapChange.Refused($"keyspace {wanted.KeyspaceId} has been dropped");
+            return MapChange.Refused(new(RefusalCode.KeyspaceDropped, wanted.KeyspaceId));
         if (keyspace.Id == KeyspaceId.System)
-            return MapChange.Refused("the keyspace 'system' cannot have a quota, because locks depend on it");
+            return MapChange.Refused(new(RefusalCode.QuotaOnSystemKeyspace));
         var current = keyspace.Quota ?? new KeyspaceQuota();
         if (wanted.Version != 0 && wanted.Version != current.Version) return MapChange.None(keyspace.Id.Value);
         var (bytes, isExceeded) = wanted.Version != 0 ? (current.Bytes, wanted.Exceeded)
@@ -129,7 +130,7 @@ internal static class KeyspaceChanges
         if (map.Find(new KeyspaceId(wanted.KeyspaceId)) is not { Drop: null } keyspace)
             return MapChange.None(wanted.KeyspaceId);
         if (KeyspaceRules.IsBuiltIn(keyspace.Id))
-            return MapChange.Refused($"the keyspace '{keyspace.Name}' is built in and cannot be dropped");
+            return MapChange.Refused(new(RefusalCode.DropOfBuiltInKeyspace, keyspace.Name));
         var drop = new KeyspaceDrop
         {
             KeyspaceId = keyspace.Id.Value, Name = keyspace.Name, RequestId = wanted.RequestId,
@@ -137,7 +138,7 @@ internal static class KeyspaceChanges
         };
         var handOffs = map.HandOffs.Select(handOff =>
             handOff.Phase == HandOffPhase.Copying && handOff.Source.Keyspace == keyspace.Id
-                ? handOff with { Phase = HandOffPhase.Aborted, AbortReason = "the keyspace is being dropped" }
+                ? handOff with { Phase = HandOffPhase.Aborted, AbortReason = LegacyRefusals.AbortedByDrop }
                 : handOff);
         return MapChange.To(map.Next(keyspaces: Replace(map, keyspace with { Drop = drop }), handOffs: [.. handOffs]),
             keyspace.Id.Value);

@@ -1,11 +1,9 @@
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>
-/// The rules for the names and ids of keyspaces. The error messages are part of the state hash, so their wording must
-/// never change.
-/// </summary>
+/// <summary>The rules for the names and ids of keyspaces.</summary>
 internal static class KeyspaceRules
 {
     public const int KeyspacesMax = 256;
@@ -28,23 +26,20 @@ internal static class KeyspaceRules
         !IsBuiltIn(id) && CreatedAt(id) <= map.Revision && map.Find(id) is null;
 
     /// <summary>Why the name is invalid, or null if it is valid.</summary>
-    public static string? NameRefusal(string name) =>
+    public static Refusal? NameRefusal(string name) =>
         name.Length is > 0 and <= NameLengthMax && name[0] is not ('-' or '_')
         && name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '-' or '_') ? null
-            : $"the keyspace name is invalid: it must have 1 to {NameLengthMax} lowercase letters, digits, '-' and "
-            + "'_', and start with a letter or a digit";
+            : new(RefusalCode.InvalidKeyspaceName, NameLengthMax);
 
     /// <summary>Why the keyspace cannot be created, or null if it can.</summary>
-    public static string? CreationRefusal(ClusterMap map, KeyspaceRecord wanted) => NameRefusal(wanted.Name)
+    public static Refusal? CreationRefusal(ClusterMap map, KeyspaceRecord wanted) => NameRefusal(wanted.Name)
         ?? map.FindKeyspace(wanted.Name) switch
         {
-            { Drop: null } => $"the keyspace '{wanted.Name}' already exists",
-            not null => $"the keyspace '{wanted.Name}' is being dropped; wait until kvctl keyspace drop has finished",
-            _ when map.Keyspaces.Count >= KeyspacesMax =>
-                $"the cluster has reached its limit of {KeyspacesMax} keyspaces; drop a keyspace first",
+            { Drop: null } => new(RefusalCode.KeyspaceExists, wanted.Name),
+            not null => new(RefusalCode.KeyspaceIsBeingDropped, wanted.Name),
+            _ when map.Keyspaces.Count >= KeyspacesMax => new(RefusalCode.TooManyKeyspaces, KeyspacesMax),
             _ when map.HandOffs.Count(each => each is { Phase: HandOffPhase.Copying, Kept: not null })
-                + map.Ranges.Count >= HandOffRules.RangesMax =>
-                $"the cluster has reached its limit of {HandOffRules.RangesMax} ranges; merge ranges first",
+                + map.Ranges.Count >= HandOffRules.RangesMax => new(RefusalCode.TooManyRanges, HandOffRules.RangesMax),
             _ => null,
         };
 }

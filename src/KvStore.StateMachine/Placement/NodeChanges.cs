@@ -1,6 +1,7 @@
 using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -20,7 +21,7 @@ internal static class NodeChanges
     public static MapChange Add(ClusterMap map, NodeRecord record)
     {
         if (record.Incarnation.IsEmpty != record.Expected)
-            return MapChange.Refused("the node does not say which incarnation it is");
+            return MapChange.Refused(new(RefusalCode.NodeWithoutIncarnation));
         if (!record.Expected && map.Nodes.FirstOrDefault(
             node => node.Incarnation.Span.SequenceEqual(record.Incarnation.Span)) is { } known)
             return MapChange.None(known.Id.Value) with { Node = known };
@@ -31,10 +32,10 @@ internal static class NodeChanges
         if (wanted != NodeId.None && wanted != next)
             return MapChange.Refused(map.Find(wanted) switch
             {
-                null => $"node ids are given in turn, and the next one is {next}: leave out {wanted}",
+                null => new(RefusalCode.NodeIdOutOfOrder, next, wanted),
                 { IsExpected: true } other =>
-                    $"node {wanted} is expected at {other.ClientAddress} and {other.PeerAddress}",
-                _ => $"there is a node {wanted} already",
+                    new(RefusalCode.NodeExpectedElsewhere, wanted, other.ClientAddress, other.PeerAddress),
+                _ => new(RefusalCode.NodeExists, wanted),
             });
         if (AddressProblem(map, NodeId.None, record.ClientAddress, record.PeerAddress) is { } problem)
             return MapChange.Refused(problem);
@@ -65,12 +66,11 @@ internal static class NodeChanges
     {
         if (map.Find(id) is null)
             return id > NodeId.None && id <= map.LastNode ? MapChange.None()
-                : MapChange.Refused($"there is no node {id}");
+                : MapChange.Refused(new(RefusalCode.NoSuchNode, id));
         var held = map.Groups.Where(group => group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == id))
             .Select(group => group.Id).ToList();
         if (held.Count > 0)
-            return MapChange.Refused(
-                $"node {id} holds replicas of {held.Count} groups ({string.Join(", ", held)}): drain it first");
+            return MapChange.Refused(new(RefusalCode.NodeHasReplicas, id, held.Count, string.Join(", ", held)));
         return MapChange.To(map.Next(nodes: [.. map.Nodes.Where(node => node.Id != id)]));
     }
 
@@ -81,12 +81,12 @@ internal static class NodeChanges
     public static MapChange Replace(ClusterMap map, ReplaceNode command)
     {
         var id = new NodeId(command.NodeId);
-        if (map.Find(id) is not { } node) return MapChange.Refused($"there is no node {id}");
-        if (command.Incarnation.IsEmpty) return MapChange.Refused("the node does not say which incarnation it is");
+        if (map.Find(id) is not { } node) return MapChange.Refused(new(RefusalCode.NoSuchNode, id));
+        if (command.Incarnation.IsEmpty) return MapChange.Refused(new(RefusalCode.NodeWithoutIncarnation));
         if (map.Nodes.FirstOrDefault(
             other => other.Incarnation.Span.SequenceEqual(command.Incarnation.Span)) is { } known)
             return known.Id == id ? MapChange.None(id.Value) with { Node = known }
-                : MapChange.Refused($"this is node {known.Id}: it cannot take the place of node {id}");
+                : MapChange.Refused(new(RefusalCode.ReplacementIsOtherNode, known.Id, id));
         if (command.ClientAddress.Length + command.PeerAddress.Length > 0)
         {
             if (AddressProblem(map, id, command.ClientAddress, command.PeerAddress) is { } problem)
@@ -121,7 +121,7 @@ internal static class NodeChanges
     public static MapChange SetAddresses(ClusterMap map, SetNodeAddresses command)
     {
         var id = new NodeId(command.NodeId);
-        if (map.Find(id) is not { } node) return MapChange.Refused($"there is no node {id}");
+        if (map.Find(id) is not { } node) return MapChange.Refused(new(RefusalCode.NoSuchNode, id));
         if (AddressProblem(map, id, command.ClientAddress, command.PeerAddress) is { } problem)
             return MapChange.Refused(problem);
         var changed = node with
@@ -134,7 +134,7 @@ internal static class NodeChanges
     public static MapChange SetLocation(ClusterMap map, SetNodeLocation command)
     {
         var id = new NodeId(command.NodeId);
-        if (map.Find(id) is not { } node) return MapChange.Refused($"there is no node {id}");
+        if (map.Find(id) is not { } node) return MapChange.Refused(new(RefusalCode.NoSuchNode, id));
         var changed = node with { Region = command.Region, Zone = command.Zone };
         return changed == node ? MapChange.None() : With(map, changed);
     }
@@ -142,11 +142,11 @@ internal static class NodeChanges
     public static MapChange SetState(ClusterMap map, SetNodeState command)
     {
         var (id, state) = (new NodeId(command.NodeId), (NodeState)command.State);
-        if (map.Find(id) is not { } node) return MapChange.Refused($"there is no node {id}");
-        if (!Enum.IsDefined(state)) return MapChange.Refused($"node state {command.State} is not known");
+        if (map.Find(id) is not { } node) return MapChange.Refused(new(RefusalCode.NoSuchNode, id));
+        if (!Enum.IsDefined(state)) return MapChange.Refused(new(RefusalCode.UnknownNodeState, command.State));
         if (node.State == state) return MapChange.None();
         if ((node.State, state) is (NodeState.Leaving, NodeState.Draining))
-            return MapChange.Refused($"node {id} is being removed: kvctl node undrain {id} takes that back");
+            return MapChange.Refused(new(RefusalCode.NodeIsLeaving, id));
         if (node.State == NodeState.Active && DrainCapacityError(map, id) is { } problem)
             return MapChange.Refused(problem);
         return With(map, node with { State = state });
@@ -156,17 +156,17 @@ internal static class NodeChanges
     /// Returns an error if some group has no other node for its replica on this node, and otherwise null. The meta
     /// group is exempt, because it has a replica on every node and simply shrinks.
     /// </summary>
-    private static string? DrainCapacityError(ClusterMap map, NodeId id)
+    private static Refusal? DrainCapacityError(ClusterMap map, NodeId id)
     {
         var others = map.Nodes.Count(node => node.Id != id
             && node is { State: NodeState.Active, IsExpected: false, IsGivenUp: false });
-        if (others == 0) return $"node {id} is the last one that may hold replicas: add a node first";
+        if (others == 0) return new(RefusalCode.LastActiveNode, id);
         foreach (var group in map.Groups)
         {
             var replicas = (group.Wanted.Count > 0 ? group.Wanted : group.Replicas)
                 .Where(replica => !replica.IsReadReplica).ToList();
             if (group.Id != GroupId.Meta && replicas.Count > others && replicas.Any(replica => replica.Node == id))
-                return $"{others + 1} nodes hold {replicas.Count} replicas: add a node first";
+                return new(RefusalCode.TooFewNodesToDrain, others + 1, replicas.Count);
         }
         return null;
     }
@@ -174,15 +174,15 @@ internal static class NodeChanges
     private static MapChange With(ClusterMap map, NodeDescriptor node, ReplicaId? last = null) =>
         MapChange.To(map.Next(nodes: [.. map.Nodes.Where(other => other.Id != node.Id), node], lastReplica: last));
 
-    private static string? AddressProblem(ClusterMap map, NodeId self, string client, string peer)
+    private static Refusal? AddressProblem(ClusterMap map, NodeId self, string client, string peer)
     {
-        if (!HasPort(client)) return $"'{client}' is no client address: host:port is expected";
-        if (!HasPort(peer)) return $"'{peer}' is no peer address: host:port is expected";
-        if (client == peer) return $"{client} cannot be both the client and the peer address";
+        if (!HasPort(client)) return new(RefusalCode.InvalidClientAddress, client);
+        if (!HasPort(peer)) return new(RefusalCode.InvalidPeerAddress, peer);
+        if (client == peer) return new(RefusalCode.SameClientAndPeerAddress, client);
         foreach (var address in (string[])[client, peer])
             if (map.Nodes.FirstOrDefault(
                 node => node.Id != self && (node.ClientAddress == address || node.PeerAddress == address)) is { } owner)
-                return $"{address} is the address of node {owner.Id}";
+                return new(RefusalCode.AddressInUse, address, owner.Id);
         return null;
     }
 

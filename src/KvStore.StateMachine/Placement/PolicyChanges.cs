@@ -1,19 +1,19 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
 /// Records placement policies in the cluster map. <see cref="PolicyRules"/> runs before a change is proposed, so its
-/// rules can change between releases. The error messages in this class are part of the state hash, so their wording
-/// must never change.
+/// rules can change between releases.
 /// </summary>
 internal static class PolicyChanges
 {
     public static MapChange PlaceKeyspace(ClusterMap map, SetPlacement command)
     {
         if (map.Find(new KeyspaceId(command.Id)) is not { Drop: null } keyspace)
-            return MapChange.Refused($"keyspace {command.Id} has been dropped");
+            return MapChange.Refused(new(RefusalCode.KeyspaceDropped, command.Id));
         var placed = keyspace with { Placement = PlacementPolicy.FromRecord(command.Placement) };
         return placed == keyspace ? MapChange.None(command.Id) : MapChange.To(
             map.Next(keyspaces: [.. map.Keyspaces.Where(other => other.Id != placed.Id), placed]), command.Id);
@@ -22,7 +22,7 @@ internal static class PolicyChanges
     public static MapChange PlaceGroup(ClusterMap map, SetPlacement command)
     {
         if (map.Find(new GroupId(command.Id)) is not { } group || group.Id == GroupId.Meta)
-            return MapChange.Refused($"there is no data group {command.Id}");
+            return MapChange.Refused(new(RefusalCode.NoSuchDataGroup, command.Id));
         var placed = group with { Placement = PlacementPolicy.FromRecord(command.Placement) };
         return placed == group ? MapChange.None(command.Id)
             : MapChange.To(map.Next(groups: [.. map.Groups.Where(other => other.Id != placed.Id), placed]), command.Id);

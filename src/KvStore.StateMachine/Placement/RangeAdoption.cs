@@ -1,5 +1,6 @@
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -24,13 +25,13 @@ internal static class RangeAdoption
     /// <summary>The result's number is the count of adopted ranges.</summary>
     public static MapChange Apply(ClusterMap map, RangeList owned)
     {
-        if (!map.Supports(ClusterFeature.MovingRanges)) return MapChange.Refused("the change is not known");
+        if (!map.Supports(ClusterFeature.MovingRanges)) return MapChange.Refused(new(RefusalCode.UnknownMapChange));
         var newer = FindNewer(map, [.. owned.Ranges.Select(RangeRecords.FromRecord)]);
         if (newer.Count == 0) return MapChange.None(0);
         List<RangeDescriptor> ranges = [.. map.Ranges.Where(range => !IsReplaced(range)), .. newer];
         // The source of a split may not have applied the outcome yet. The leader then proposes the change again.
         if (ClusterMapRules.FirstProblem(map.ClusterId.Span, map.Nodes, map.Groups, ranges, map.Keyspaces) is { } gap)
-            return MapChange.Refused($"the groups' ranges do not fit the cluster map: {gap}");
+            return MapChange.Refused(new(RefusalCode.AdoptionBreaksMap, gap));
         var handOffs = map.HandOffs.Select(handOff => handOff.Phase == HandOffPhase.Copying && IsReplaced(handOff.Moved)
             ? handOff with { Phase = HandOffPhase.Committed } : handOff);
         return MapChange.To(map.Next(ranges: ranges, handOffs: [.. handOffs]), (ulong)newer.Count);

@@ -1,6 +1,7 @@
 using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -21,29 +22,29 @@ internal static class ReplicaChanges
     {
         var (id, from, to) =
             (new GroupId(command.GroupId), new ReplicaId(command.FromReplica), new NodeId(command.ToNode));
-        if (map.Find(id) is not { } group) return MapChange.Refused($"there is no group {id}");
-        if (IsChanging(map, group)) return MapChange.Refused($"the replicas of group {id} are changing already");
+        if (map.Find(id) is not { } group) return MapChange.Refused(new(RefusalCode.NoSuchGroup, id));
+        if (IsChanging(map, group)) return MapChange.Refused(new(RefusalCode.ReplicasChanging, id));
         if (from == ReplicaId.None && to == NodeId.None)
-            return MapChange.Refused("neither a replica that goes nor a node that gets one is named");
+            return MapChange.Refused(new(RefusalCode.EmptyReplicaMove));
         var current = Target(map, group);
         if (from != ReplicaId.None && current.All(replica => replica.Id != from)
             && !group.Replicas.Any(replica => replica.Id == from && replica.IsReadReplica))
-            return MapChange.Refused($"group {id} has no replica {from}");
+            return MapChange.Refused(new(RefusalCode.NoSuchReplica, id, from));
         List<ReplicaDescriptor> wanted = [.. current.Where(replica => replica.Id != from)];
         if (to == NodeId.None)
             return wanted.All(replica => replica.Kind == ReplicaKind.Learner)
-                ? MapChange.Refused($"replica {from} is the last one of group {id}")
+                ? MapChange.Refused(new(RefusalCode.LastReplica, from, id))
                 : MapChange.To(With(map, group with { Wanted = wanted }));
-        if (map.Find(to) is not { } node) return MapChange.Refused($"there is no node {to}");
+        if (map.Find(to) is not { } node) return MapChange.Refused(new(RefusalCode.NoSuchNode, to));
         if (node.State != NodeState.Active && id != GroupId.Meta)
-            return MapChange.Refused($"node {to} is being drained");
+            return MapChange.Refused(new(RefusalCode.NodeIsDraining, to));
         if (!command.ReadReplica && wanted.Find(replica => replica.Node == to && replica.IsReadReplica) is { } reader)
         {
             wanted[wanted.IndexOf(reader)] = reader with { Kind = ReplicaKind.Voter, IsReadReplica = false };
             return MapChange.To(With(map, group with { Wanted = wanted }), reader.Id.Value);
         }
         if (group.Replicas.Concat(current).Any(replica => replica.Node == to && !map.IsLost(replica)))
-            return MapChange.Refused($"node {to} has a replica of group {id} already");
+            return MapChange.Refused(new(RefusalCode.NodeHasReplicaOfGroup, to, id));
         return Add(map, group, wanted, to, command.ReadReplica ? ReplicaKind.Learner : ReplicaKind.Voter);
     }
 
@@ -54,17 +55,17 @@ internal static class ReplicaChanges
     public static MapChange Reseed(ClusterMap map, ReseedReplica command)
     {
         var (id, old) = (new GroupId(command.GroupId), new ReplicaId(command.ReplicaId));
-        if (map.Find(id) is not { } group) return MapChange.Refused($"there is no group {id}");
+        if (map.Find(id) is not { } group) return MapChange.Refused(new(RefusalCode.NoSuchGroup, id));
         if (group.Replicas.FirstOrDefault(replica => replica.Id == old) is not { } replica)
-            return MapChange.Refused($"group {id} has no replica {old}");
+            return MapChange.Refused(new(RefusalCode.NoSuchReplica, id, old));
         if (group.Wanted.FirstOrDefault(wanted => wanted.Node == replica.Node && wanted.Id > old) is { } coming)
             return MapChange.None(coming.Id.Value);
         List<ReplicaDescriptor> others = [.. Target(map, group).Where(each => each.Id != old)];
         // Ignore the corrupt replica in this check, because a pending move that adds it would never finish.
         if (IsChanging(map, group with { Wanted = others }))
-            return MapChange.Refused($"the replicas of group {id} are changing already");
+            return MapChange.Refused(new(RefusalCode.ReplicasChanging, id));
         return others.All(each => each.Kind == ReplicaKind.Learner)
-            ? MapChange.Refused($"replica {old} is the last one of group {id}: there is none to copy")
+            ? MapChange.Refused(new(RefusalCode.NoReplicaToCopy, old, id))
             : Add(map, group, others, replica.Node, replica.IsReadReplica ? ReplicaKind.Learner : ReplicaKind.Voter);
     }
 
@@ -88,7 +89,7 @@ internal static class ReplicaChanges
     public static MapChange TakeBack(ClusterMap map, TakeMoveBack command)
     {
         var (id, replica) = (new GroupId(command.GroupId), new ReplicaId(command.ReplicaId));
-        if (map.Find(id) is not { } group) return MapChange.Refused($"there is no group {id}");
+        if (map.Find(id) is not { } group) return MapChange.Refused(new(RefusalCode.NoSuchGroup, id));
         return group.Wanted.Any(wanted => wanted.Id == replica)
             ? MapChange.To(With(map, group with { Wanted = [] })) : MapChange.None();
     }
@@ -96,13 +97,13 @@ internal static class ReplicaChanges
     public static MapChange PickVoters(ClusterMap map, PickVoters command)
     {
         var id = new GroupId(command.GroupId);
-        if (map.Find(id) is not { } group) return MapChange.Refused($"there is no group {id}");
-        if (group.Wanted.Count > 0) return MapChange.Refused($"the replicas of group {id} are changing already");
+        if (map.Find(id) is not { } group) return MapChange.Refused(new(RefusalCode.NoSuchGroup, id));
+        if (group.Wanted.Count > 0) return MapChange.Refused(new(RefusalCode.ReplicasChanging, id));
         var voters = command.Voters.Select(voter => new ReplicaId(voter)).ToHashSet();
-        if (voters.Count == 0) return MapChange.Refused($"group {id} would have no voter");
+        if (voters.Count == 0) return MapChange.Refused(new(RefusalCode.NoVoterChosen, id));
         foreach (var voter in voters)
             if (group.Replicas.All(replica => replica.Id != voter))
-                return MapChange.Refused($"group {id} has no replica {voter}");
+                return MapChange.Refused(new(RefusalCode.NoSuchReplica, id, voter));
         List<ReplicaDescriptor> wanted =
         [
             .. group.Replicas.Select(replica => replica with
@@ -121,15 +122,15 @@ internal static class ReplicaChanges
     public static MapChange Copy(ClusterMap map, CopyReplicas command)
     {
         var id = new GroupId(command.GroupId);
-        if (map.Find(id) is not { } group) return MapChange.Refused($"there is no group {id}");
+        if (map.Find(id) is not { } group) return MapChange.Refused(new(RefusalCode.NoSuchGroup, id));
         if (command.ConfigurationIndex <= group.ConfigurationIndex
             && !IsRecovered(map, group, command.Voters.Concat(command.Learners).Select(each => new ReplicaId(each))))
             return MapChange.None();
-        if (command.Voters.Count == 0) return MapChange.Refused($"group {id} has no voter");
+        if (command.Voters.Count == 0) return MapChange.Refused(new(RefusalCode.GroupWithoutVoter, id));
         var replicas = Members(group, command.Voters, command.VoterNodes, ReplicaKind.Voter)
             .Concat(Members(group, command.Learners, command.LearnerNodes, ReplicaKind.Learner)).ToList();
         if (replicas.Find(replica => replica.Node == NodeId.None) is { } lost)
-            return MapChange.Refused($"replica {lost.Id} of group {id} is on no node that the map knows");
+            return MapChange.Refused(new(RefusalCode.ReplicaWithoutNode, lost.Id, id));
         var isFulfilled = group.Wanted.Count == replicas.Count
             && group.Wanted.All(wanted => replicas.Exists(each => each.Id == wanted.Id && each.Kind == wanted.Kind));
         // The pending move is void if a leader with an older map has removed a replica that the move would keep,

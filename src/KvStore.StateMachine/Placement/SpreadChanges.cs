@@ -1,13 +1,10 @@
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
-using KvStore.StateMachine.Transactions;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>
-/// Records spread prefixes in the cluster map. The error messages are part of the state hash, so their wording must
-/// never change.
-/// </summary>
+/// <summary>Records spread prefixes in the cluster map.</summary>
 internal static class SpreadChanges
 {
     /// <summary>
@@ -30,31 +27,28 @@ internal static class SpreadChanges
     }
 
     /// <summary>Returns why the prefix cannot become a spread prefix, or null if it can or already is one.</summary>
-    public static string? Refusal(ClusterMap map, SpreadPrefix command)
+    public static Refusal? Refusal(ClusterMap map, SpreadPrefix command)
     {
         if (!map.Supports(ClusterFeature.SpreadPrefixes))
-            return $"the cluster version is {map.ClusterVersion}, but spreading a prefix requires version "
-                + $"{ClusterFeature.SpreadPrefixes.Version}: run kvctl cluster upgrade";
+            return new(RefusalCode.SpreadBeforeVersion3, map.ClusterVersion, ClusterFeature.SpreadPrefixes.Version);
         if (map.Find(new KeyspaceId(command.KeyspaceId)) is not { } keyspace)
-            return $"keyspace {command.KeyspaceId} does not exist";
+            return new(RefusalCode.NoSuchKeyspace, command.KeyspaceId);
         if (keyspace.SplitNever || keyspace.Id == KeyspaceId.System)
-            return $"the keyspace '{keyspace.Name}' is never split, so its prefixes cannot be spread";
+            return new(RefusalCode.SpreadInUnsplitKeyspace, keyspace.Name);
         if (keyspace.Colocation == Colocation.Anywhere)
-            return $"the keyspace '{keyspace.Name}' can already be split at any key, so no prefix needs to be spread";
+            return new(RefusalCode.SpreadNotNeeded, keyspace.Name);
         var prefix = command.Prefix.Span;
         if (FormatProblem(prefix) is { } problem) return problem;
         var rule = keyspace.Sharding;
         if (rule.IsSpread(prefix)) return null;
         if (!rule.CanSpread(prefix))
-            return $"the prefix {KeyText.Of(prefix)} is inside the colocation unit {KeyText.Of(rule.UnitOf(prefix))}; "
-                + "spread that unit first";
+            return new(RefusalCode.PrefixInsideUnit, prefix, rule.UnitOf(prefix));
         return keyspace.SpreadPrefixes.Count < PrefixesMax ? null
-            : $"the keyspace '{keyspace.Name}' has reached its limit of {PrefixesMax} spread prefixes; store such "
-            + "data in a keyspace that is sharded anywhere";
+            : new(RefusalCode.TooManyPrefixes, keyspace.Name, PrefixesMax);
     }
 
     /// <summary>Returns why the prefix is invalid as a spread prefix in any keyspace, or null.</summary>
-    public static string? FormatProblem(ReadOnlySpan<byte> prefix) =>
-        prefix.Length > PrefixBytesMax ? $"the prefix has {prefix.Length} bytes; the limit is {PrefixBytesMax}"
-        : prefix.EndsWith(ShardingRule.Separator) ? null : $"the prefix {KeyText.Of(prefix)} must end with '/'";
+    public static Refusal? FormatProblem(ReadOnlySpan<byte> prefix) =>
+        prefix.Length > PrefixBytesMax ? new(RefusalCode.PrefixTooLong, prefix.Length, PrefixBytesMax)
+        : prefix.EndsWith(ShardingRule.Separator) ? null : new(RefusalCode.PrefixWithoutSlash, prefix);
 }

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Transactions;
 
@@ -118,5 +119,5 @@ internal sealed class DuplicateWrites(TransactionDialect dialect)
     private static byte[] After(ByteString key) => [.. key.Span, 0];
 
     private static TransactionRefusedException Twice(ReadOnlySpan<byte> key) =>
-        TransactionRefusedException.Invalid($"key {KeyText.Of(key)} {RefusalTexts.DuplicateKey}");
+        TransactionRefusedException.Invalid(new(RefusalCode.DuplicateKey, key));
 }

@@ -1,6 +1,7 @@
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 using KeyValue = KvStore.Storage.Engine.KeyValue;
 using SortTarget = KvStore.Storage.Engine.SortTarget;
@@ -53,10 +54,10 @@ internal sealed class FilteredGet(TransactionGet get, HostedRange range, Transac
     {
         if (_at > range.Revision)
             throw new TransactionRefusedException(CommandStatus.FutureRevision,
-                $"get.revision: revision {_at} has not been reached; the newest is {range.Revision}");
+                new(RefusalCode.GetOfFutureRevision, _at.Value, range.Revision));
         if (_at < range.OldestRevision)
             throw new TransactionRefusedException(CommandStatus.Compacted,
-                $"get.revision: revision {_at} has been compacted; the oldest available is {range.OldestRevision}");
+                new(RefusalCode.GetOfCompactedRevision, _at.Value, range.OldestRevision));
     }
 
     private IEnumerable<KeyValue> Candidates(ScanOrder order, ScanContent content)

@@ -1,11 +1,14 @@
 using System.Text;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Transactions;
 
-/// <summary>Formats keys for error messages.</summary>
+/// <summary>
+/// Formats keys for error messages. <see cref="LegacyRefusals"/> depends on this exact format.
+/// </summary>
 internal static class KeyText
 {
-    private const int ShownMax = 64;
+    public const int ShownMax = 64;
 
     /// <summary>
     /// Formats a key in quotes if it is printable ASCII, and otherwise in hexadecimal. Long keys are truncated.

@@ -6,6 +6,7 @@ using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Transactions;
 
@@ -28,7 +29,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
                 && !new ColocationUnit(range.Descriptor.Colocation, key.Span).LiesIn(range.Descriptor)
                 && !RangeCrossing.LiesIn(transaction, range.Descriptor))
                 throw TransactionRefusedException.Invalid(
-                    $"range {range.Descriptor.Id} does not hold all keys that are colocated with {KeyText.Of(key.Span)}");
+                    new(RefusalCode.UnitOutsideRange, range.Descriptor.Id, key.Span));
             if (!parts.IsEmpty)
             {
                 var locks = KeyLocks.Of(keyspace, transaction);
@@ -47,12 +48,12 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
         }
         catch (TransactionRefusedException e)
         {
-            return new CommandResult(e.Status, range.Revision) { Response = e.ToResponse() };
+            return entry.Refuse(e.Status, range.Revision, e.OfWholeTransaction);
         }
     }
 
     public static TransactionRefusedException TooLarge(int bytesMax = TransactionLimits.ResponseBytesMax) =>
-        TransactionRefusedException.Invalid($"the results take more than {bytesMax} bytes");
+        TransactionRefusedException.Invalid(new(RefusalCode.ResultsTooLarge, bytesMax));
 
     private CommandLimits LimitsOf(HostedRange range) =>
         CommandLimits.Frozen(range.Descriptor.IsEtcd, entry.ClusterVersion);

@@ -1,4 +1,5 @@
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Transactions;
 
@@ -20,7 +21,7 @@ internal static class TransactionFields
 
     private static void Check(ReadOnlySpan<byte> bytes, Message message, int depth, int depthMax)
     {
-        if (depth > depthMax) throw TransactionRefusedException.Invalid($"transactions nest more than {depthMax} deep");
+        if (depth > depthMax) throw TransactionRefusedException.Invalid(new(RefusalCode.NestedTooDeeply, depthMax));
         var reader = new WireReader(bytes);
         while (reader.TryReadTag(out var tag))
         {
@@ -28,10 +29,10 @@ internal static class TransactionFields
                 Check(reader.ReadBytes(), inner, inner == Message.Transaction ? depth + 1 : depth, depthMax);
             else if (IsKnown(message, tag) || (depth == 1 && IsKnownAtTop(message, tag))) reader.Skip(tag);
             else
-                throw TransactionRefusedException.Invalid(
-                    $"{Name(message)}: field {tag >> 3} is not known to this node, or does not belong here");
+                throw TransactionRefusedException.Invalid(new(RefusalCode.UnknownField, Name(message), tag >> 3));
         }
-        if (reader.Malformed) throw TransactionRefusedException.Invalid($"{Name(message)} is not well-formed protobuf");
+        if (reader.Malformed)
+            throw TransactionRefusedException.Invalid(new(RefusalCode.MalformedMessage, Name(message)));
     }
 
     private static Message? MessageOf(Message message, uint tag) => (message, tag) switch

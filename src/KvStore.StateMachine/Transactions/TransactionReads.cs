@@ -1,4 +1,5 @@
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Transactions;
@@ -95,6 +96,6 @@ internal sealed class TransactionReads(HostedRange range, StagedWrites staged,
     {
         Visited += keys;
         if (Visited > keysVisitedMax)
-            throw TransactionRefusedException.Invalid($"the transaction would look at more than {keysVisitedMax} keys");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.TooManyKeysVisited, keysVisitedMax));
     }
 }

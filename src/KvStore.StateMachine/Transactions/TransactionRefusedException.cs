@@ -1,29 +1,29 @@
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
 /// Rejects a whole transaction. Only the code that validates or executes the transaction catches it.
 /// </summary>
-/// <remarks>
-/// A message that apply produces is part of the state hash. Rewording it would make replicas of two releases diverge.
-/// </remarks>
-internal sealed class TransactionRefusedException(CommandStatus status, string message) : Exception(message)
+internal sealed class TransactionRefusedException(CommandStatus status, Refusal refusal) : Exception
 {
-    public CommandStatus Status { get; } = status;
+    public CommandStatus Status => status;
+
+    public Refusal Refusal => refusal;
+
+    /// <summary>The refusal in the form that a command's result stores.</summary>
+    public Refusal OfWholeTransaction => new(RefusalCode.NothingChanged, refusal);
+
+    /// <inheritdoc cref="Refusal.Message"/>
+    public override string Message => refusal.Message;
 
     /// <summary>For <see cref="CommandStatus.NotColocated"/>, the two keys that are not colocated.</summary>
     public NonColocatedKeys? Keys { get; init; }
 
-    /// <summary>Returns the error message in the form that a command's result stores.</summary>
-    public byte[] ToResponse() => System.Text.Encoding.UTF8.GetBytes(Message + RefusalTexts.NothingChanged);
+    /// <summary>Returns a copy that also names the enclosing list of the transaction, and the index in it.</summary>
+    public TransactionRefusedException At(RefusalCode list, int index) =>
+        new(status, new(list, index, refusal)) { Keys = Keys };
 
-    /// <summary>
-    /// Returns a copy of the exception whose message is prefixed with the path of the enclosing field.
-    /// </summary>
-    public TransactionRefusedException At(FormattableString where) =>
-        new(Status, where.ToString(System.Globalization.CultureInfo.InvariantCulture) + Message) { Keys = Keys };
-
-    public static TransactionRefusedException Invalid(FormattableString text) =>
-        new(CommandStatus.InvalidArgument, text.ToString(System.Globalization.CultureInfo.InvariantCulture));
+    public static TransactionRefusedException Invalid(Refusal refusal) => new(CommandStatus.InvalidArgument, refusal);
 }

@@ -4,6 +4,7 @@ using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Refusals;
 
 namespace KvStore.StateMachine.Transactions;
 
@@ -35,26 +36,26 @@ internal sealed class TransactionRules
         CommandLimits? limits = null)
     {
         if (!transaction.Reservation.IsEmpty && !transaction.AcrossRanges)
-            throw TransactionRefusedException.Invalid($"reservation: requires across_ranges");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.ReservationWithinRange));
         if (transaction.Turn != 0 && !transaction.AcrossRanges)
-            throw TransactionRefusedException.Invalid($"turn: requires across_ranges");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.TurnWithinRange));
         if (transaction.Reservation.Length > TransactionLimits.ReservationBytesMax)
-            throw TransactionRefusedException.Invalid($"reservation: is not a token that ReserveKeys has returned");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.InvalidReservation));
         limits ??= CommandLimits.Default;
         var rules = new TransactionRules(transaction.AcrossRanges ? null : colocation, limits);
         rules.CheckTransaction(transaction);
         DuplicateWrites.Check(transaction, transaction.AcrossRanges ? TransactionDialect.Native : limits.Dialect);
-        return rules._first ?? throw TransactionRefusedException.Invalid($"the transaction names no key");
+        return rules._first ?? throw TransactionRefusedException.Invalid(new(RefusalCode.TransactionWithoutKey));
     }
 
     private void CheckTransaction(Transaction transaction)
     {
-        CheckEach(transaction.Compares, "compares", CheckCompare);
-        CheckEach(transaction.Success, "success", CheckOperation);
-        CheckEach(transaction.Failure, "failure", CheckOperation);
+        CheckEach(transaction.Compares, RefusalCode.InCompare, CheckCompare);
+        CheckEach(transaction.Success, RefusalCode.InSuccess, CheckOperation);
+        CheckEach(transaction.Failure, RefusalCode.InFailure, CheckOperation);
     }
 
-    private static void CheckEach<T>(IReadOnlyList<T> items, string list, Action<T> check)
+    private static void CheckEach<T>(IReadOnlyList<T> items, RefusalCode list, Action<T> check)
     {
         for (var i = 0; i < items.Count; i++)
         {
@@ -64,7 +65,7 @@ internal sealed class TransactionRules
             }
             catch (TransactionRefusedException e)
             {
-                throw e.At($"{list}[{i}].");
+                throw e.At(list, i);
             }
         }
     }
@@ -73,13 +74,13 @@ internal sealed class TransactionRules
     {
         CheckKeys(compare.Key, compare.HasEnd ? compare.End : null);
         if (compare.Relation is < CompareRelation.Equal or > CompareRelation.GreaterOrEqual)
-            throw TransactionRefusedException.Invalid($"relation: {(int)compare.Relation} is not known to this node");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.UnknownRelation, (int)compare.Relation));
         if (compare.TargetCase == Compare.TargetOneofCase.None)
-            throw TransactionRefusedException.Invalid($"target: none is given");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.CompareWithoutTarget));
         if (compare.TargetCase == Compare.TargetOneofCase.Exists && compare.Relation != CompareRelation.Equal)
-            throw TransactionRefusedException.Invalid($"relation: exists takes EQUAL only");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.ExistsWithRelation));
         if (compare.HasUnchangedSince && compare.Relation != CompareRelation.Equal)
-            throw TransactionRefusedException.Invalid($"relation: unchanged_since can be used only with EQUAL");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.UnchangedSinceWithRelation));
         if (compare.TargetCase == Compare.TargetOneofCase.Value) CheckValue(compare.Value);
     }
 
@@ -91,7 +92,7 @@ internal sealed class TransactionRules
                 CheckKeys(operation.Get.Key, operation.Get.HasEnd ? operation.Get.End : null);
                 if (operation.Get.SortBy is < SortTarget.Key or > SortTarget.Value)
                     throw TransactionRefusedException.Invalid(
-                        $"sort_by: {(int)operation.Get.SortBy} is not known to this node");
+                        new(RefusalCode.UnknownSortOrder, (int)operation.Get.SortBy));
                 break;
             case TransactionOperation.OperationOneofCase.Put:
                 CheckPut(operation.Put);
@@ -103,7 +104,7 @@ internal sealed class TransactionRules
                 CheckTransaction(operation.Transaction);
                 break;
             default:
-                throw TransactionRefusedException.Invalid($"holds no operation");
+                throw TransactionRefusedException.Invalid(new(RefusalCode.EmptyOperation));
         }
     }
 
@@ -112,37 +113,34 @@ internal sealed class TransactionRules
         CheckKeys(put.Key, null);
         CheckValue(put.Value);
         if (put.KeepValue && !put.Value.IsEmpty)
-            throw TransactionRefusedException.Invalid($"value: must be empty with keep_value");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.ValueWithKeepValue));
         if (put.HasIncrement && (put.KeepValue || !put.Value.IsEmpty))
-            throw TransactionRefusedException.Invalid($"increment: cannot be combined with value or keep_value");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.IncrementWithValue));
         if (put.KeepLease && put.Lease != LeaseAttachments.None)
-            throw TransactionRefusedException.Invalid($"lease: must be 0 with keep_lease");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.LeaseWithKeepLease));
         if (put.KeepLease && put.TtlMs != 0)
-            throw TransactionRefusedException.Invalid($"ttl_ms: must be 0 with keep_lease");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.TtlWithKeepLease));
         if (new TtlRequest(put.TtlMs, put.KeepTtl).Refusal(put.Lease) is { } reason)
-            throw TransactionRefusedException.Invalid($"{reason}");
+            throw TransactionRefusedException.Invalid(reason);
     }
 
     private void CheckValue(ByteString value)
     {
         if (value.Length > _limits.ValueBytesMax)
             throw TransactionRefusedException.Invalid(
-                $"value is {value.Length} bytes long; the limit is {_limits.ValueBytesMax}");
+                new(RefusalCode.ValueTooLong, value.Length, _limits.ValueBytesMax));
     }
 
     private void CheckKeys(ByteString key, ByteString? end)
     {
         if (key.Length > _limits.LongestKey)
-            throw TransactionRefusedException.Invalid(
-                $"key is {key.Length} bytes long; the limit is {_limits.LongestKey}");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.KeyTooLong, key.Length, _limits.LongestKey));
         if (key.IsEmpty && (end is null || _colocation == Colocation.ByPrefix))
-            throw TransactionRefusedException.Invalid($"key is empty");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.EmptyKey));
         if (end is not null && end.Length > _limits.LongestKey + 1)
-            throw TransactionRefusedException.Invalid(
-                $"end is {end.Length} bytes long; the limit is {_limits.LongestKey + 1}");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.EndTooLong, end.Length, _limits.LongestKey + 1));
         if (end is { IsEmpty: false } && end.Span.SequenceCompareTo(key.Span) <= 0)
-            throw TransactionRefusedException.Invalid(
-                $"end: {KeyText.Of(end.Span)} does not lie above key {KeyText.Of(key.Span)}");
+            throw TransactionRefusedException.Invalid(new(RefusalCode.EmptyInterval, end.Span, key.Span));
         _first ??= key.Memory;
         if (_colocation is { } rule) CheckUnit(new ColocationUnit(rule, _first.Value.Span), key, end);
     }
@@ -150,18 +148,14 @@ internal sealed class TransactionRules
     private void CheckUnit(ColocationUnit unit, ByteString key, ByteString? end)
     {
         if (end is null ? unit.Contains(key.Span) : unit.Contains(key.Span, end.Span)) return;
-        throw unit.Contains(key.Span)
-            ? NotColocated("end", end!.IsEmpty ? "the end of the keyspace" : KeyText.Of(end.Span), key.Span,
-                new NonColocatedKeys(key.Memory, end.Memory))
-            : NotColocated("key", KeyText.Of(key.Span), _first!.Value.Span,
-            new NonColocatedKeys(key.Memory, _first.Value));
+        if (!unit.Contains(key.Span))
+            throw NotColocated(
+                new(RefusalCode.KeysNotColocated, key.Span, _first!.Value.Span), key.Memory, _first.Value);
+        Refusal refusal = end!.IsEmpty ? new(RefusalCode.OpenIntervalNotColocated, key.Span)
+            : new(RefusalCode.IntervalNotColocated, end.Span, key.Span);
+        throw NotColocated(refusal, key.Memory, end.Memory);
     }
 
-    private static TransactionRefusedException NotColocated(string field, string name, ReadOnlySpan<byte> key,
-        NonColocatedKeys keys) => new(CommandStatus.NotColocated,
-        $"{field}: {name} and {KeyText.Of(key)} are not colocated: a transaction takes in only keys with the same "
-        + "prefix up to the first '/'")
-        {
-            Keys = keys,
-        };
+    private static TransactionRefusedException NotColocated(Refusal refusal, ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte> other) => new(CommandStatus.NotColocated, refusal) { Keys = new(key, other) };
 }

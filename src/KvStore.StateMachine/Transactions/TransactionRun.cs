@@ -7,6 +7,7 @@ using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
 using KeyValue = KvStore.Storage.Engine.KeyValue;
 
@@ -56,7 +57,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
             }
             catch (TransactionRefusedException e)
             {
-                throw e.At($"{(path.Succeeded ? "success" : "failure")}[{i}].");
+                throw e.At(path.Succeeded ? RefusalCode.InSuccess : RefusalCode.InFailure, i);
             }
         }
         return response;
@@ -97,8 +98,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         var exists = reads.TryGet(put.Key.Memory, out var before);
         if (!exists && (put.KeepValue || put.KeepLease))
             throw new TransactionRefusedException(CommandStatus.FailedPrecondition,
-                $"put: there is no key {KeyText.Of(put.Key.Span)} whose {(put.KeepValue ? "value" : "lease")} "
-                + RefusalTexts.KeyNotFound);
+                new(put.KeepValue ? RefusalCode.NoValueToKeep : RefusalCode.NoLeaseToKeep, put.Key.Span));
         KeyValue previous = default;
         if (exists && (put.KeepValue || put.ReturnPrevious || put.HasIncrement))
             reads.TryRead(put.Key.Memory, out previous);
@@ -124,8 +124,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         if (isNumber && sum >= long.MinValue && sum <= long.MaxValue)
             return Encoding.ASCII.GetBytes(((long)sum).ToString(CultureInfo.InvariantCulture));
         throw new TransactionRefusedException(CommandStatus.FailedPrecondition,
-            $"put.increment: the value of {KeyText.Of(put.Key.Span)} "
-            + (isNumber ? "would overflow a 64-bit integer" : "is not a 64-bit decimal integer"));
+            new(isNumber ? RefusalCode.IncrementOverflow : RefusalCode.IncrementOfText, put.Key.Span));
     }
 
     private void CheckLease(TransactionPut put)
@@ -133,9 +132,9 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         if (put.Lease == LeaseAttachments.None || mode == RunMode.Finish) return;
         var status = leases.Check(range, put.Key.Span, put.Lease, AttachedBytes);
         if (status == CommandStatus.LeaseNotFound)
-            throw new TransactionRefusedException(status, $"put.lease: {put.Lease:x} is unknown or has ended");
+            throw new TransactionRefusedException(status, new(RefusalCode.LeaseNotFound, put.Lease));
         if (status != CommandStatus.Ok)
-            throw new TransactionRefusedException(status, "put.lease: " + RefusalTexts.LeaseTableFull);
+            throw new TransactionRefusedException(status, new(RefusalCode.LeaseTableFull));
         AttachedBytes += LeaseAttachments.BytesOf(put.Key.Span);
     }
 

@@ -129,9 +129,11 @@ public sealed class BalancerTests
         var (map, range) = (world.Map, world.RangeOf("a"));
         var step = new PlannedStep(BalanceGoal.Size, range, map.Groups.Last(group => group.Id != range.Group).Id, "");
 
-        Assert.Null(ClusterMapChanges.Apply(map, step.ToCommand(map, 0)).Refusal);
+        Assert.Null(ClusterMapChanges.Apply(map, step.ToCommand(map, 0))
+                .Refusal?.Message);
         Assert.Equal("automatic balancing is paused or off",
-            ClusterMapChanges.Apply(map.Next(balancing: BalancingMode.Paused), step.ToCommand(map, 0)).Refusal);
+            ClusterMapChanges.Apply(map.Next(balancing: BalancingMode.Paused), step.ToCommand(map, 0))
+                .Refusal?.Message);
     }
 
     [Fact]

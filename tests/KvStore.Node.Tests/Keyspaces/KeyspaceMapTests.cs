@@ -25,7 +25,7 @@ public sealed class KeyspaceMapTests
     {
         while (_map.Keyspaces.Count < KeyspaceRules.KeyspacesMax) Assert.Null(Create($"k{_map.Revision}").Refusal);
 
-        Assert.Contains("limit of 256 keyspaces", Create("more").Refusal, StringComparison.Ordinal);
+        Assert.Contains("limit of 256 keyspaces", Create("more").Refusal?.Message, StringComparison.Ordinal);
         Assert.All(_map.Ranges.CountBy(range => range.Group), group => Assert.InRange(group.Value, 64, 65));
     }
 
@@ -47,7 +47,7 @@ public sealed class KeyspaceMapTests
         var id = Create(name).Number;
         var (keyspace, group) = (_map.Find(new KeyspaceId(id))!, _map.Resolve(new KeyspaceId(id), default)!.Group);
         Apply(new() { DropKeyspace = new() { KeyspaceId = id } });
-        Assert.Contains("being dropped", Create(name).Refusal, StringComparison.Ordinal);
+        Assert.Contains("being dropped", Create(name).Refusal?.Message, StringComparison.Ordinal);
         Apply(new() { ConfirmDrop = new() { KeyspaceId = id, Group = group.Value, LastRevision = lastRevision } });
         return keyspace.Origin!.RevisionFloor;
     }

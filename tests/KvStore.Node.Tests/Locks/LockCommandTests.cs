@@ -1,4 +1,3 @@
-using System.Text;
 using Google.Protobuf;
 using KvStore.Node.Tests.StateMachine;
 using KvStore.Raft;
@@ -53,7 +52,7 @@ public sealed class LockCommandTests : IDisposable
         return command;
     }
 
-    private static string Reason(CommandResult result) => Encoding.UTF8.GetString(result.Response!);
+    private static string Reason(CommandResult result) => result.DescribeRefusal();
 
     [Fact]
     public void A_lease_that_ends_with_its_keys_keeps_its_lock_when_its_key_is_overwritten()

@@ -11,7 +11,7 @@ namespace KvStore.Node.Tests.Placement;
 /// </summary>
 public class ClusterMapChangesTests
 {
-    private const string Keyless = "the node does not say which incarnation it is";
+    private const string Keyless = "the request must identify the node's data directory with an incarnation";
     private static readonly ClusterMap First = Map(version: ClusterFeature.ChangingMap.Version);
 
     [Fact]
@@ -46,8 +46,9 @@ public class ClusterMapChangesTests
     [Theory]
     [InlineData("10.0.0.1:7100", "10.0.0.9:7200", "10.0.0.1:7100 is the address of node 1")]
     [InlineData("10.0.0.9:7100", "10.0.0.2:7200", "10.0.0.2:7200 is the address of node 2")]
-    [InlineData("10.0.0.9:7100", "10.0.0.9", "'10.0.0.9' is no peer address: host:port is expected")]
-    [InlineData("10.0.0.9:70000", "10.0.0.9:7200", "'10.0.0.9:70000' is no client address: host:port is expected")]
+    [InlineData("10.0.0.9:7100", "10.0.0.9", "'10.0.0.9' is not a valid peer address; expected HOST:PORT")]
+    [InlineData("10.0.0.9:70000", "10.0.0.9:7200",
+        "'10.0.0.9:70000' is not a valid client address; expected HOST:PORT")]
     [InlineData("10.0.0.9:7100", "10.0.0.9:7100", "10.0.0.9:7100 cannot be both the client and the peer address")]
     public void An_address_belongs_to_one_node(string client, string peer, string refusal)
     {
@@ -73,7 +74,7 @@ public class ClusterMapChangesTests
         Assert.Equal(
             First.Find(new NodeId(2))! with { State = NodeState.Draining, ClientAddress = "b:7100",
             PeerAddress = "b:7200" }, moved.Find(new NodeId(2)));
-        Assert.Equal("node 2 is being drained", Refusal(moved, Move(from: 0, to: 2, group: 2)));
+        Assert.Equal("node 2 is being drained and accepts no replicas", Refusal(moved, Move(from: 0, to: 2, group: 2)));
     }
 
     [Fact]
@@ -95,11 +96,14 @@ public class ClusterMapChangesTests
         Assert.Equal("there is no group 9", Refusal(First, Move(from: 1, to: 4, group: 9)));
         Assert.Equal("there is no node 9", Refusal(First, Move(from: 1, to: 9)));
         Assert.Equal("group 1 has no replica 9", Refusal(First, Move(from: 9, to: 4)));
-        Assert.Equal("node 2 has a replica of group 1 already", Refusal(First, Move(from: 1, to: 2)));
+        Assert.Equal("node 2 already has a replica of group 1", Refusal(First, Move(from: 1, to: 2)));
         Assert.Equal(
-            "neither a replica that goes nor a node that gets one is named", Refusal(First, Move(from: 0, to: 0)));
-        Assert.Equal("replica 4 is the last one of group 2", Refusal(First, Move(from: 4, to: 0, group: 2)));
-        Assert.Equal("the change is not known", Refusal(First, new ChangeClusterMap()));
+            "a replica move must name a replica to remove, a target node, or both",
+            Refusal(First, Move(from: 0, to: 0)));
+        Assert.Equal("replica 4 cannot be removed, because it is the last voter of group 2",
+            Refusal(First, Move(from: 4, to: 0, group: 2)));
+        Assert.Equal("the cluster does not support this change of the cluster map",
+            Refusal(First, new ChangeClusterMap()));
     }
 
     [Fact]
@@ -107,7 +111,8 @@ public class ClusterMapChangesTests
     {
         var wished = Changed(First, Move(from: 1, to: 4));
         Assert.Equal([2ul, 3, 9], wished.Find(Data)!.Wanted.Select(replica => replica.Id.Value));
-        Assert.Equal("the replicas of group 1 are changing already", Refusal(wished, Move(from: 2, to: 0)));
+        Assert.Equal("the replicas of group 1 are already changing; wait until that change has finished",
+            Refusal(wished, Move(from: 2, to: 0)));
 
         var learning = Changed(wished, Copy(index: 10, voters: [1, 2, 3], learners: [9]));
         Assert.Equal((4, 3), (learning.Find(Data)!.Replicas.Count, learning.Find(Data)!.Wanted.Count));
@@ -118,7 +123,7 @@ public class ClusterMapChangesTests
         Assert.Empty(done.Find(Data)!.Wanted);
         Assert.Null(ClusterMapChanges.Apply(done, Copy(index: 10, voters: [1, 2, 3], learners: [9])).Map);
         Assert.Equal(
-            "replica 8 of group 1 is on no node that the map knows", Refusal(done, Copy(index: 20, voters: [8])));
+            "the cluster map has no node for replica 8 of group 1", Refusal(done, Copy(index: 20, voters: [8])));
         Assert.Equal("group 1 has no voter", Refusal(done, Copy(index: 20, voters: [])));
     }
 
@@ -152,10 +157,10 @@ public class ClusterMapChangesTests
         Assert.Equal([3ul, 7], replaced.Groups.SelectMany(group => group.Replicas).Where(replaced.IsLost)
             .Select(replica => replica.Id.Value).Order().ToArray());
         Assert.Equal(9ul, ClusterMapChanges.Apply(replaced, Move(from: 3, to: 3)).Number);
-        Assert.Equal("node 2 has a replica of group 1 already", Refusal(replaced, Move(from: 3, to: 2)));
+        Assert.Equal("node 2 already has a replica of group 1", Refusal(replaced, Move(from: 3, to: 2)));
         var again = ClusterMapChanges.Apply(replaced, Replace(node: 3, incarnation: 7));
         Assert.Equal((null, 3ul), (again.Map, again.Number));
-        Assert.Equal("this is node 3: it cannot take the place of node 2",
+        Assert.Equal("this data directory belongs to node 3, so it cannot replace node 2; use an empty one",
             Refusal(replaced, Replace(node: 2, incarnation: 7)));
         Assert.Equal("there is no node 9", Refusal(First, Replace(node: 9, incarnation: 7)));
         var moved = Replace(node: 3, incarnation: 7);
@@ -174,20 +179,21 @@ public class ClusterMapChangesTests
             [.. First.Nodes.Select(
             (node, i) => new ReplicaDescriptor(new ReplicaId(10 + (ulong)i), node.Id, ReplicaKind.Voter))];
         var full = First.Next(groups: [First.Find(GroupId.Meta)!, new GroupDescriptor(new GroupId(2), everywhere)]);
-        Assert.Equal("4 nodes hold 4 replicas: add a node first", Refusal(full, drain));
+        Assert.Equal("a group has 4 replicas on 4 active nodes, so no node can take over a replica: add a node first",
+            Refusal(full, drain));
         var alone = First.Next(
             nodes: [.. First.Nodes.Select(
             node => node with { State = node.Id.Value == 3 ? NodeState.Active : NodeState.Draining })]);
-        Assert.Equal("node 3 is the last one that may hold replicas: add a node first", Refusal(alone, drain));
+        Assert.Equal("node 3 is the last one that can hold replicas: add a node first", Refusal(alone, drain));
         var recovered = Changed(First, new() { GiveUpNodes = new() { LostNodes = { 1, 2, 4 } } });
-        Assert.Equal("node 3 is the last one that may hold replicas: add a node first", Refusal(recovered, drain));
+        Assert.Equal("node 3 is the last one that can hold replicas: add a node first", Refusal(recovered, drain));
     }
 
     [Fact]
     public void A_drain_does_not_take_a_removal_back()
     {
         var leaving = Changed(First, new() { SetNodeState = new() { NodeId = 3, State = (uint)NodeState.Leaving } });
-        Assert.Equal("node 3 is being removed: kvctl node undrain 3 takes that back",
+        Assert.Equal("node 3 is being removed; run kvctl node undrain 3 to cancel the removal",
             Refusal(leaving, new() { SetNodeState = new() { NodeId = 3, State = (uint)NodeState.Draining } }));
     }
 
@@ -213,7 +219,7 @@ public class ClusterMapChangesTests
     }
 
     private static string? Refusal(ClusterMap map, ChangeClusterMap change) =>
-        ClusterMapChanges.Apply(map, change).Refusal;
+        ClusterMapChanges.Apply(map, change).Refusal?.Message;
 
     private static ChangeClusterMap Add(string host, byte incarnation) =>
         new() { AddNode = new NodeRecord { ClientAddress = $"{host}:7100", PeerAddress = $"{host}:7200",

@@ -64,7 +64,7 @@ public sealed class NewGroupPlannerTests
         Assert.Equal("the cluster already has the maximum of 64 data groups", Refusal(First(groups: 64), 65, 1));
 
         static string? Refusal(ClusterMap map, ulong group, params ulong[] nodes) =>
-            GroupChanges.Add(map, new AddGroup { GroupId = group, Nodes = { nodes } }).Refusal;
+            GroupChanges.Add(map, new AddGroup { GroupId = group, Nodes = { nodes } }).Refusal?.Message;
     }
 
     [Fact]

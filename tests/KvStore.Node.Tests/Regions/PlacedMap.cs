@@ -47,7 +47,8 @@ internal sealed class PlacedMap
     /// <summary>Returns the refusal, or applies the change with all that follows from it.</summary>
     public string? Request(ChangeClusterMap change)
     {
-        if ((PolicyRules.Refusal(Map, change) ?? ClusterMapChanges.Apply(Map, change).Refusal) is { } refusal)
+        if ((PolicyRules.Refusal(Map, change) ?? ClusterMapChanges.Apply(Map, change).Refusal?.Message)
+            is { } refusal)
             return refusal;
         Apply(change);
         Settle();

@@ -152,7 +152,7 @@ public sealed class CommandValidatorTests
     private static void AssertRefused(string message, byte[] bytes)
     {
         var error = CommandValidator.Check(bytes, CommandLimits.Default, out var validated);
-        Assert.Equal(new CommandRefusal(CommandStatus.InvalidArgument, message), error);
+        Assert.Equal((CommandStatus.InvalidArgument, message), (error?.Status, error?.Message));
         Assert.Equal(default, validated);
     }
 

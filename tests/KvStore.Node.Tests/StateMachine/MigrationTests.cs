@@ -1,4 +1,3 @@
-using System.Text;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
@@ -190,7 +189,7 @@ public sealed class MigrationTests : IDisposable
     {
         (step.RangeId, step.Epoch, step.Migration) = (RangeNumber, Epoch, _migration);
         var result = Apply(new() { Migrate = step });
-        return result.Status == CommandStatus.Ok ? null : Encoding.UTF8.GetString(result.Response!);
+        return result.Status == CommandStatus.Ok ? null : result.DescribeRefusal();
     }
 
     private CommandResult Apply(GroupCommand command) => _group

@@ -75,7 +75,9 @@ public sealed class EtcdOperatorTests
         await new KV.KVClient(channel).PutAsync(new() { Key = Key });
         var refusal = await Assert.ThrowsAsync<RpcException>(
             () => new Cluster.ClusterClient(channel).MemberRemoveAsync(new() { ID = 2 }).ResponseAsync);
-        Assert.Equal("etcdserver: 2 nodes hold 2 replicas: add a node first", refusal.Status.Detail);
+        Assert.Equal(
+            "etcdserver: a group has 2 replicas on 2 active nodes, so no node can take over a replica: add a node first",
+            refusal.Status.Detail);
     }
 
     private static async Task<IEnumerable<AlarmMember>> AlarmsAsync(GrpcChannel channel, AlarmAction action) =>

@@ -266,7 +266,8 @@ internal sealed class ModelCluster
     private void Apply(ChangeClusterMap command)
     {
         var change = ClusterMapChanges.Apply(Map, command);
-        if (change.Refusal is { } reason) throw new InvalidOperationException($"the map refused {command}: {reason}");
+        if (change.Refusal is { } reason)
+            throw new InvalidOperationException($"the map refused {command}: {reason.Message}");
         Map = change.Map ?? Map;
     }
 }

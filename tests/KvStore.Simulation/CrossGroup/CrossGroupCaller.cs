@@ -155,7 +155,7 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         {
             if (status is not (CommandStatus.Fenced or CommandStatus.LeaseNotFound or CommandStatus.ResourceExhausted))
                 Run.Findings.Report("answers",
-                    $"{command} was answered with {status}: {Text(outcome.Result.Response)}");
+                    $"{command} was answered with {status}: {outcome.Result.DescribeRefusal()}");
             // A full table says nothing about an earlier attempt.
             outcome = new(status == CommandStatus.ResourceExhausted ? WriteKnowledge.Unknown : WriteKnowledge.Failed,
                 outcome.Result);

@@ -67,7 +67,8 @@ internal sealed class GroupSet : IDisposable
     }
 
     public Attempt Begin(TransactionPlan plan) =>
-        new(this, plan, new TransactionAttempt(plan, new AttemptId(plan.FirstRange.Group, 1, ++_attempts)));
+        new(this, plan, new TransactionAttempt(plan, new AttemptId(plan.FirstRange.Group, 1, ++_attempts),
+            this[plan.FirstRange.Group.Value].Version));
 
     /// <summary>Begins an attempt, and prepares all its parts.</summary>
     public Attempt Prepare(Transaction transaction, ulong second = 0)

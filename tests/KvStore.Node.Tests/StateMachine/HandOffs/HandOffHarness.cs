@@ -115,7 +115,7 @@ internal sealed class HandOffHarness : IDisposable
                 yield return result;
                 if (result.Status is CommandStatus.Ok or CommandStatus.KeyLocked) continue;
                 Assert.Equal(CommandStatus.FailedPrecondition, result.Status);
-                yield return Step(GroupId.Meta, HandOffSteps.Abort(copying, Text(result.Response)));
+                yield return Step(GroupId.Meta, HandOffSteps.Abort(copying, result.DescribeRefusal()));
                 break;
             }
         }
@@ -137,7 +137,7 @@ internal sealed class HandOffHarness : IDisposable
     private HandOff Begun(ChangeClusterMap change)
     {
         var result = Change(change);
-        Assert.True(result.Flag, Text(result.Response));
+        Assert.True(result.Flag, result.DescribeRefusal());
         return Map.FindHandOff((ulong)result.Number)!;
     }
 

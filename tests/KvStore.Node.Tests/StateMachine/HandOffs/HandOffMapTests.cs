@@ -70,7 +70,7 @@ public sealed class HandOffMapTests : IDisposable
     public void AnOlderClusterVersionRefusesHandOffs()
     {
         using var old = new HandOffHarness(version: 2);
-        Assert.Contains("kvctl cluster upgrade", Text(old.Change(HandOffOf(1, 1, 2, "")).Response),
+        Assert.Contains("kvctl cluster upgrade", old.Change(HandOffOf(1, 1, 2, "")).DescribeRefusal(),
             StringComparison.Ordinal);
     }
 
@@ -88,7 +88,7 @@ public sealed class HandOffMapTests : IDisposable
         var before = _cluster.Map;
         var result = _cluster.Change(change);
         Assert.Equal(CommandStatus.FailedPrecondition, result.Status);
-        Assert.Contains(reason, Text(result.Response), StringComparison.Ordinal);
+        Assert.Contains(reason, result.DescribeRefusal(), StringComparison.Ordinal);
         Assert.Same(before, _cluster.Map);
     }
 }

@@ -217,7 +217,7 @@ public sealed class TransactionApplyTests
         var refused =
             Assert.Throws<TransactionRefusedException>(
                 () => reads.Scan(default, default, ScanOrder.Ascending, ScanContent.KeysOnly).Count());
-        Assert.Equal("the transaction would look at more than 3 keys", refused.Message);
+        Assert.Equal("the transaction would examine more than 3 keys; use smaller intervals", refused.Message);
     }
 
     [Fact]

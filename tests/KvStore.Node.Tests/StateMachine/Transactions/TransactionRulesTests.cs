@@ -72,7 +72,8 @@ public sealed class TransactionRulesTests
     public void Crossing_a_colocation_unit_is_refused_though_one_range_holds_both_keys(string what,
         Transaction transaction) =>
         AssertRefused(transaction, CommandStatus.NotColocated,
-            what + " are not colocated: a transaction takes in only keys with the same prefix up to the first '/'");
+            what + " are not colocated: use keys with the same prefix up to the first '/', or a transaction across "
+            + "ranges");
 
     [Fact]
     public void One_unit_may_be_taken_in_up_to_its_last_key()
@@ -88,17 +89,18 @@ public sealed class TransactionRulesTests
 
     public static TheoryData<string, Transaction> Bad() => new()
     {
-        { "the transaction names no key", new Transaction() },
-        { "success[0].holds no operation", Txn.Of(new TransactionOperation()) },
+        { "the transaction must contain at least one key", new Transaction() },
+        { "success[0].operation: a get, a put, a delete or a transaction is required",
+            Txn.Of(new TransactionOperation()) },
         { "success[0].key is empty", Txn.Of(Txn.Put("", "x")) },
         { "success[0].key is empty", Txn.Of(Txn.GetAll("", "a")) },
         { "success[0].key is 4097 bytes long; the limit is 4096", Txn.Of(Txn.Put(new string('k', 4097), "x")) },
-        { "success[0].end: 'a/1' does not lie above key 'a/1'", Txn.Of(Txn.GetAll("a/1", "a/1")) },
-        { "compares[1].target: none is given",
+        { "success[0].end: 'a/1' must be greater than the key 'a/1'", Txn.Of(Txn.GetAll("a/1", "a/1")) },
+        { "compares[1].target: a comparison must have a target",
             new Transaction { Compares = { Txn.Exists("a"), new Compare { Key = Bytes("a") } } } },
         { "compares[0].relation: 6 is not known to this node",
             new Transaction { Compares = { Txn.Value("a", (CompareRelation)6, "") } } },
-        { "compares[0].relation: exists takes EQUAL only",
+        { "compares[0].relation: exists can be used only with EQUAL",
             new Transaction
             {
                 Compares = { new Compare { Key = Bytes("a"), Exists = true, Relation = CompareRelation.NotEqual } },
@@ -143,8 +145,10 @@ public sealed class TransactionRulesTests
         Transaction Deep(int depth) =>
             Txn.Of(Txn.Get("a"), depth == 1 ? Txn.Put("a", "x") : Txn.Nested(Deep(depth - 1)));
         Assert.Null(Check(Deep(8)));
-        Assert.Equal("operations[0].transaction.transactions nest more than 8 deep", Check(Deep(9))?.Message);
-        Assert.Equal("operations[0].transaction.transactions nest more than 8 deep", Check(Deep(90))?.Message);
+        Assert.Equal("operations[0].transaction.transactions can be nested at most 8 levels deep",
+            Check(Deep(9))?.Message);
+        Assert.Equal("operations[0].transaction.transactions can be nested at most 8 levels deep",
+            Check(Deep(90))?.Message);
     }
 
     [Theory]
@@ -166,6 +170,7 @@ public sealed class TransactionRulesTests
     private static void AssertRefused(Transaction transaction, CommandStatus status, string what)
     {
         using var group = WithRange(out _);
+        group.Version = ClusterVersions.Newest;
         var hash = group.Content();
         var result = group.Apply(Txn.Command(transaction));
         Assert.Equal((status, what + "; nothing changed"), (result.Status, result.Refusal()));

@@ -57,7 +57,7 @@ internal static class Txn
     public static string Refusal(this CommandResult result)
     {
         Assert.NotEqual(CommandStatus.Ok, result.Status);
-        return System.Text.Encoding.UTF8.GetString(result.Response!);
+        return result.DescribeRefusal();
     }
 
     /// <summary>Keys and values, or what else there is to say of the result.</summary>

@@ -1,0 +1,33 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Transactions;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.Refusals;
+
+/// <summary>An argument of a refusal: a number, a name, a key or another refusal. It is never prose.</summary>
+internal readonly struct RefusalArgument
+{
+    private RefusalArgument(object value) => Value = value;
+
+    /// <summary>A <c>ulong</c>, a negative <c>long</c>, a string, the bytes of a key, or a refusal.</summary>
+    public object Value { get; }
+
+    public static implicit operator RefusalArgument(ulong number) => new(number);
+    public static implicit operator RefusalArgument(long number) => number < 0 ? new(number) : new((ulong)number);
+    public static implicit operator RefusalArgument(uint number) => (ulong)number;
+    public static implicit operator RefusalArgument(int number) => (long)number;
+    public static implicit operator RefusalArgument(NodeId id) => id.Value;
+    public static implicit operator RefusalArgument(GroupId id) => id.Value;
+    public static implicit operator RefusalArgument(ReplicaId id) => id.Value;
+    public static implicit operator RefusalArgument(RangeId id) => id.Value;
+    public static implicit operator RefusalArgument(KeyspaceId id) => id.Value;
+    public static implicit operator RefusalArgument(LeaseId id) => id.Value;
+    public static implicit operator RefusalArgument(Revision revision) => revision.Value;
+    public static implicit operator RefusalArgument(string? name) => new(name ?? "");
+    public static implicit operator RefusalArgument(Refusal inner) => new(inner);
+
+    /// <summary>Keeps one byte more than a message shows, so that the message can mark a truncated key.</summary>
+    public static implicit operator RefusalArgument(ReadOnlySpan<byte> key) =>
+        new(key[..Math.Min(key.Length, KeyText.ShownMax + 1)].ToArray());
+}

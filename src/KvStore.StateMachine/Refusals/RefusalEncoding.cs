@@ -1,0 +1,92 @@
+using System.Text;
+using KvStore.Shared.Versions;
+
+namespace KvStore.StateMachine.Refusals;
+
+/// <summary>
+/// The bytes of a refusal in a result (docs/internals/formats/state.md). The first byte distinguishes a code from a
+/// text, so a reader needs no cluster version. That matters because a result outlives an upgrade in its client session,
+/// and travels to groups and nodes that learn of the upgrade at other times.
+/// </summary>
+internal static class RefusalEncoding
+{
+    /// <summary>This byte never occurs in UTF-8.</summary>
+    private const byte CodeMarker = 0xFF;
+
+    private enum Kind : byte { Number = 0, NegativeNumber = 1, Name = 2, Key = 3, Refusal = 4 }
+
+    /// <param name="clusterVersion">During apply, the version in the entry, on which all replicas agree.</param>
+    public static byte[] Encode(Refusal refusal, uint clusterVersion)
+    {
+        if (!ClusterFeature.RefusalCodes.IsEnabledAt(clusterVersion) && HasLegacyText(refusal))
+            return Encoding.UTF8.GetBytes(refusal.Format(static code => LegacyRefusals.TemplateOf(code)!));
+        using var bytes = new MemoryStream();
+        using var writer = new BinaryWriter(bytes, Encoding.UTF8);
+        writer.Write(CodeMarker);
+        Write(writer, refusal);
+        return bytes.ToArray();
+    }
+
+    public static Refusal Decode(byte[] bytes)
+    {
+        if (bytes is not [CodeMarker, ..]) return new Refusal(RefusalCode.Text, Encoding.UTF8.GetString(bytes));
+        using var reader = new BinaryReader(new MemoryStream(bytes, 1, bytes.Length - 1), Encoding.UTF8);
+        return Read(reader);
+    }
+
+    /// <summary>A newer code has no text. It arises only from a feature that every node supports.</summary>
+    private static bool HasLegacyText(Refusal refusal) => LegacyRefusals.TemplateOf(refusal.Code) is not null
+        && refusal.Arguments.All(argument => argument.Value is not Refusal inner || HasLegacyText(inner));
+
+    private static void Write(BinaryWriter writer, Refusal refusal)
+    {
+        writer.Write7BitEncodedInt((int)refusal.Code);
+        writer.Write7BitEncodedInt(refusal.Arguments.Count);
+        foreach (var argument in refusal.Arguments)
+        {
+            switch (argument.Value)
+            {
+                case ulong number:
+                    writer.Write((byte)Kind.Number);
+                    writer.Write7BitEncodedInt64((long)number);
+                    break;
+                case long negative:
+                    writer.Write((byte)Kind.NegativeNumber);
+                    writer.Write7BitEncodedInt64(negative);
+                    break;
+                case string name:
+                    writer.Write((byte)Kind.Name);
+                    writer.Write(name);
+                    break;
+                case byte[] key:
+                    writer.Write((byte)Kind.Key);
+                    writer.Write7BitEncodedInt(key.Length);
+                    writer.Write(key);
+                    break;
+                default:
+                    writer.Write((byte)Kind.Refusal);
+                    Write(writer, (Refusal)argument.Value);
+                    break;
+            }
+        }
+    }
+
+    private static Refusal Read(BinaryReader reader)
+    {
+        var code = (RefusalCode)reader.Read7BitEncodedInt();
+        var arguments = new RefusalArgument[reader.Read7BitEncodedInt()];
+        for (var i = 0; i < arguments.Length; i++)
+        {
+            arguments[i] = (Kind)reader.ReadByte() switch
+            {
+                Kind.Number => (ulong)reader.Read7BitEncodedInt64(),
+                Kind.NegativeNumber => reader.Read7BitEncodedInt64(),
+                Kind.Name => reader.ReadString(),
+                Kind.Key => new ReadOnlySpan<byte>(reader.ReadBytes(reader.Read7BitEncodedInt())),
+                Kind.Refusal => Read(reader),
+                var other => throw new InvalidDataException($"a refusal has an argument of the unknown kind {other}"),
+            };
+        }
+        return new Refusal(code, arguments);
+    }
+}

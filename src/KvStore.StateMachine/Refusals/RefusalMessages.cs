@@ -1,0 +1,83 @@
+namespace KvStore.StateMachine.Refusals;
+
+/// <summary>
+/// The error messages of refusals. Apply never uses them, so any release can reword them. A code that is not listed
+/// here uses its text in <see cref="LegacyRefusals"/>.
+/// </summary>
+internal static class RefusalMessages
+{
+    public static string TemplateOf(RefusalCode code) => code switch
+    {
+        RefusalCode.InvalidReservation => "reservation: the token was not returned by ReserveKeys",
+        RefusalCode.TransactionWithoutKey => "the transaction must contain at least one key",
+        RefusalCode.CompareWithoutTarget => "target: a comparison must have a target",
+        RefusalCode.ExistsWithRelation => "relation: exists can be used only with EQUAL",
+        RefusalCode.EmptyOperation => "operation: a get, a put, a delete or a transaction is required",
+        RefusalCode.EmptyInterval => "end: {0} must be greater than the key {1}",
+        RefusalCode.KeysNotColocated =>
+            "key: {0} and {1} are not colocated: use keys with the same prefix up to the first '/', or a "
+            + "transaction across ranges",
+        RefusalCode.IntervalNotColocated =>
+            "end: {0} and {1} are not colocated: use keys with the same prefix up to the first '/', or a "
+            + "transaction across ranges",
+        RefusalCode.OpenIntervalNotColocated =>
+            "end: the end of the keyspace and {0} are not colocated: use keys with the same prefix up to the first "
+            + "'/', or a transaction across ranges",
+        RefusalCode.NestedTooDeeply => "transactions can be nested at most {0} levels deep",
+        RefusalCode.KeyInOtherGroup => "key {0} belongs to another group",
+        RefusalCode.TooManyKeysVisited => "the transaction would examine more than {0} keys; use smaller intervals",
+        RefusalCode.ResultsTooLarge => "the results exceed the limit of {0} bytes; read fewer keys",
+        RefusalCode.EntryResultsTooLarge =>
+            "the results of the writes in the same log entry are too large; nothing changed, so retry the write",
+        RefusalCode.LeaseNotFound => "put.lease: lease {0:x} does not exist, has expired or was revoked",
+        RefusalCode.LeaseTableFull => "put.lease: the group's leases and their keys have reached LeaseMebibytesMax",
+        RefusalCode.StaleFence => "lock '{0}': token {1} no longer holds the lock; nothing changed",
+        RefusalCode.UnknownFence =>
+            "fence: token {0} was never issued for lock '{1}' or any other lock; nothing changed",
+        RefusalCode.TooManyPreparedParts => "the group holds too many prepared transactions; try again",
+        RefusalCode.LeaseIdsExhausted =>
+            "the group has used all of its lease ids; grant the lease near a key of another group",
+        RefusalCode.UnknownMapChange => "the cluster does not support this change of the cluster map",
+        RefusalCode.ReplicationFactorOutOfRange => "the number of replicas per group must be from 1 to {1}, not {0}",
+        RefusalCode.UnknownBalancingMode => "the balancing mode must be on or paused",
+        RefusalCode.NodeWithoutIncarnation => "the request must identify the node's data directory with an incarnation",
+        RefusalCode.NodeIdOutOfOrder =>
+            "node ids are assigned in order, so the next one is {0}, not {1}; omit the node id",
+        RefusalCode.NodeExists => "node {0} already exists",
+        RefusalCode.ReplacementIsOtherNode =>
+            "this data directory belongs to node {0}, so it cannot replace node {1}; use an empty one",
+        RefusalCode.NodeIsLeaving => "node {0} is being removed; run kvctl node undrain {0} to cancel the removal",
+        RefusalCode.LastActiveNode => "node {0} is the last one that can hold replicas: add a node first",
+        RefusalCode.TooFewNodesToDrain =>
+            "a group has {1} replicas on {0} active nodes, so no node can take over a replica: add a node first",
+        RefusalCode.InvalidClientAddress => "'{0}' is not a valid client address; expected HOST:PORT",
+        RefusalCode.InvalidPeerAddress => "'{0}' is not a valid peer address; expected HOST:PORT",
+        RefusalCode.ReplicasChanging =>
+            "the replicas of group {0} are already changing; wait until that change has finished",
+        RefusalCode.EmptyReplicaMove => "a replica move must name a replica to remove, a target node, or both",
+        RefusalCode.LastReplica => "replica {0} cannot be removed, because it is the last voter of group {1}",
+        RefusalCode.NoReplicaToCopy =>
+            "replica {0} cannot be rebuilt, because group {1} has no other voter to copy from",
+        RefusalCode.NodeIsDraining => "node {0} is being drained and accepts no replicas",
+        RefusalCode.NodeHasReplicaOfGroup => "node {0} already has a replica of group {1}",
+        RefusalCode.ReplicaWithoutNode => "the cluster map has no node for replica {0} of group {1}",
+        RefusalCode.TargetIsMetaGroup => "group {0} is the meta group, which cannot hold ranges; choose another group",
+        RefusalCode.SplitWithoutPart => "a split must name the part of the range that moves",
+        RefusalCode.UnknownPart => "the part that moves must be the upper or the lower one",
+        RefusalCode.BackupCannotFollow =>
+            "the continuous backup '{0}' cannot follow ranges that move; continue it with a current kvctl, or "
+            + "release its retention hold",
+        RefusalCode.CreatedAfterModification => "a key's create revision is 0 or above its mod revision",
+        RefusalCode.MapWithoutNodes => "the map has no nodes",
+        RefusalCode.DuplicateNode => "node {0} is listed twice",
+        RefusalCode.DuplicateGroup => "group {0} is listed twice",
+        RefusalCode.DuplicateReplica => "replica {0} is listed twice",
+        RefusalCode.DuplicateKeyspace => "keyspace {0} is listed twice",
+        RefusalCode.DuplicateRange => "range {0} is listed twice",
+        RefusalCode.KeyspaceStartUncovered => "no range covers the start of keyspace {0}",
+        RefusalCode.KeyspaceEndUncovered => "no range covers the end of keyspace {0}",
+        RefusalCode.RangesDoNotMeet => "ranges {0} and {1} overlap or leave a gap",
+        _ => LegacyRefusals.TemplateOf(code)
+            ?? FormattableString.Invariant($"the command was refused with code {(int)code}; upgrade this node"),
+    };
+}
