@@ -3,8 +3,10 @@ using KvStore.Client;
 using KvStore.Integrations.Tests.Support;
 using KvStore.Orleans;
 using KvStore.Testing;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.TestingHost;
 
@@ -73,6 +75,39 @@ public sealed class OrleansClusterTests(SharedNode node) : IClassFixture<SharedN
         Assert.Contains(nameof(KvInvalidArgumentException), error.ToString());
         await client.StopAsync();
         await silo.StopAsync();
+    }
+
+    [Fact]
+    public async Task The_configuration_that_Aspire_writes_selects_all_providers()
+    {
+        using var ports = new TestClusterPortAllocator();
+        var (siloPort, gatewayPort) = ports.AllocateConsecutivePortPairs(1);
+        var builder = CreateBuilder("Clustering", "Reminders", "GrainStorage:Default");
+        builder.UseOrleans(orleans => orleans.ConfigureEndpoints(IPAddress.Loopback, siloPort, gatewayPort));
+        builder.Services.AddSingleton<ReminderTicks>();
+        await using var silo = builder.Build();
+        await silo.StartAsync();
+
+        builder = CreateBuilder("Clustering");
+        builder.UseOrleansClient();
+        await using var client = builder.Build();
+        await client.StartAsync();
+        var grain = client.Services.GetRequiredService<IGrainFactory>().GetGrain<ICounterGrain>("one");
+        Assert.Equal(1, await grain.IncrementAsync());
+        Assert.NotNull(await node.Client.GetAsync("aspire/default/state/counter/one/counter"));
+        Assert.Same(typeof(KvStoreOrleans).Assembly,
+            silo.Services.GetRequiredService<IReminderTable>().GetType().Assembly);
+        await client.StopAsync();
+        await silo.StopAsync();
+
+        WebApplicationBuilder CreateBuilder(params string[] sections)
+        {
+            var host = node.CreateBuilder();
+            host.Services.AddKeyedSingleton<IKvClient>("kv", node.Client);
+            foreach (var section in sections.Select(name => host.Configuration.GetSection($"Orleans:{name}")))
+                (section["ProviderType"], section["ServiceKey"], section["Prefix"]) = ("KvStore", "kv", "aspire/");
+            return host;
+        }
     }
 
     private static TestCluster CreateCluster(KvTestCluster store)
