@@ -3,6 +3,8 @@ using KvStore.Shared;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 
 namespace KvStore.DataProtection;
@@ -25,8 +27,9 @@ public static class KvStoreDataProtection
         builder.Services.AddOptions<KeyManagementOptions>().Configure<IServiceProvider>((keyRing, provider) =>
         {
             var options = provider.GetRequiredService<IOptions<KvDataProtectionOptions>>().Value;
-            keyRing.XmlRepository =
-                new KeyRingRepository(provider.GetKvClient(options.ClientName), KeyPrefix.Validate(options.Prefix));
+            var loggers = provider.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
+            keyRing.XmlRepository = new KeyRingRepository(provider.GetKvClient(options.ClientName),
+                KeyPrefix.Validate(options.Prefix), loggers.CreateLogger("KvStore.DataProtection"));
         });
         return builder;
     }

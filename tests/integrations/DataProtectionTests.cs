@@ -5,6 +5,7 @@ using System.Xml.Linq;
 using KvStore.Client;
 using KvStore.DataProtection;
 using KvStore.Integrations.Tests.Support;
+using KvStore.Testing;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
@@ -61,6 +62,25 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
     }
 
     [Fact]
+    public async Task A_reload_in_an_outage_returns_the_last_known_keys_and_revocations()
+    {
+        await using var cluster = await KvTestCluster.StartAsync();
+        var clock = new RacingClock();
+        await using var client =
+            KvClient.Create(cluster.ConnectionString, new() { Timeout = Wait.Limit, TimeProvider = clock });
+        await using var running = Ring("outage/", client);
+        running.GetDataProtector("test").Protect("secret");
+        var keys = running.GetRequiredService<IKeyManager>();
+        keys.RevokeKey(Assert.Single(keys.GetAllKeys()).KeyId, "It has leaked.");
+
+        await cluster.Nodes[0].KillAsync();
+        clock.IsRacing = true;
+        Assert.True(Assert.Single(keys.GetAllKeys()).IsRevoked);
+        await using var starting = Ring("outage/", client);
+        Assert.ThrowsAny<KvException>(starting.GetRequiredService<IKeyManager>().GetAllKeys);
+    }
+
+    [Fact]
     public async Task Elements_are_never_overwritten_and_an_unreadable_one_fails_the_whole_read()
     {
         await using var services = Ring("elements/");
@@ -93,8 +113,8 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
         Assert.Empty(repository.GetAllElements());
     }
 
-    private ServiceProvider Ring(string prefix) =>
-        node.CreateServices(all => all.AddDataProtection().PersistKeysToKvStore(ring => ring.Prefix = prefix));
+    private ServiceProvider Ring(string prefix, IKvClient? client = null) => node.CreateServices(all =>
+        all.AddSingleton(client ?? node.Client).AddDataProtection().PersistKeysToKvStore(ring => ring.Prefix = prefix));
 
     private async Task<WebApplication> StartInstanceAsync(string prefix)
     {
@@ -109,5 +129,16 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
             user.Identity?.Name is { } name ? Results.Text(name) : Results.Unauthorized());
         await app.StartAsync();
         return app;
+    }
+
+    /// <summary>While it races, a whole timeout passes between any two readings.</summary>
+    private sealed class RacingClock : TimeProvider
+    {
+        private long _ahead;
+
+        public bool IsRacing { get; set; }
+
+        public override long GetTimestamp() => base.GetTimestamp()
+            + Interlocked.Add(ref _ahead, IsRacing ? (long)Wait.Limit.TotalSeconds * TimestampFrequency : 0);
     }
 }

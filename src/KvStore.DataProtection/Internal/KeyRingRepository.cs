@@ -3,21 +3,50 @@ using KvStore.Client;
 using KvStore.Client.Transactions;
 using KvStore.Shared;
 using Microsoft.AspNetCore.DataProtection.Repositories;
+using Microsoft.Extensions.Logging;
 
 namespace KvStore.DataProtection.Internal;
 
 /// <summary>Stores each element in its own key. The interface is synchronous, so every call blocks.</summary>
-internal sealed class KeyRingRepository(IKvOperations keys, string prefix) : IDeletableXmlRepository
+internal sealed partial class KeyRingRepository(IKvOperations keys, string prefix, ILogger log)
+    : IDeletableXmlRepository
 {
-    public IReadOnlyCollection<XElement> GetAllElements() =>
-        [.. Blocking.Run(ReadAsync).Select(stored => stored.Element)];
+    /// <summary>Held during each call, so that a slow read cannot replace a newer revocation.</summary>
+    private readonly Lock _gate = new();
+
+    /// <summary>The elements of the last read with this instance's later changes, or null before any read.</summary>
+    private List<StoredElement>? _lastKnown;
+
+    /// <summary>
+    /// Returns the last known elements in an outage, because ASP.NET Core throws the exception of a failed reload at
+    /// whichever request caused it.
+    /// </summary>
+    public IReadOnlyCollection<XElement> GetAllElements()
+    {
+        lock (_gate)
+        {
+            try
+            {
+                _lastKnown = Blocking.Run(ReadAsync);
+            }
+            catch (KvException e) when (e.IsTransient && _lastKnown is not null)
+            {
+                ReloadFailed(log, prefix, e);
+            }
+            return [.. _lastKnown.Select(stored => new XElement(stored.Element))];
+        }
+    }
 
     /// <summary>Friendly names need not be unique, so a generated name keeps elements from being overwritten.</summary>
     public void StoreElement(XElement element, string friendlyName)
     {
         ArgumentNullException.ThrowIfNull(element);
-        var xml = element.ToString(SaveOptions.DisableFormatting);
-        Blocking.Run(() => keys.PutAsync($"{prefix}{Guid.CreateVersion7():N}", xml).AsTask());
+        var key = $"{prefix}{Guid.CreateVersion7():N}";
+        lock (_gate)
+        {
+            Blocking.Run(() => keys.PutAsync(key, element.ToString(SaveOptions.DisableFormatting)).AsTask());
+            _lastKnown?.Add(new StoredElement(key, new XElement(element)));
+        }
     }
 
     /// <summary>One transaction deletes all chosen elements, so no reader can observe the order of deletion.</summary>
@@ -26,11 +55,20 @@ internal sealed class KeyRingRepository(IKvOperations keys, string prefix) : IDe
         ArgumentNullException.ThrowIfNull(chooseElements);
         var elements = Blocking.Run(ReadAsync);
         chooseElements(elements);
-        var deletions = elements.Where(stored => stored.DeletionOrder is not null)
-            .Select(stored => KvOperation.Delete(stored.Key)).ToList();
-        return deletions.Count == 0
-            || Blocking.Run(() => keys.Transaction().Then(deletions).CommitAsync().AsTask()).Succeeded;
+        var chosen = elements.Where(stored => stored.DeletionOrder is not null).Select(stored => stored.Key).ToList();
+        if (chosen.Count == 0) return true;
+        var deletion = keys.Transaction().Then(chosen.Select(key => KvOperation.Delete(key)));
+        lock (_gate)
+        {
+            Blocking.Run(() => deletion.CommitAsync().AsTask());
+            _lastKnown?.RemoveAll(stored => chosen.Contains(stored.Key));
+        }
+        return true;
     }
+
+    [LoggerMessage(1, LogLevel.Warning,
+        "The key ring '{Prefix}' could not be reloaded. Its last known keys are used until the next reload.")]
+    private static partial void ReloadFailed(ILogger logger, string prefix, Exception error);
 
     private async Task<List<StoredElement>> ReadAsync()
     {
