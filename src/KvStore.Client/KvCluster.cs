@@ -3,7 +3,6 @@ using Grpc.Core;
 using KvStore.Client.Diagnostics;
 using KvStore.Client.History;
 using KvStore.Client.Internal;
-using KvStore.Client.Internal.Routing;
 using KvStore.Client.Migration;
 using KvStore.Protocol.V1;
 
@@ -17,7 +16,7 @@ public sealed class KvCluster : IKvCluster
     private readonly Dispatcher _dispatcher;
     private readonly KvClient _client;
     private readonly RetryingCalls _calls;
-    private readonly NodeCalls _nodes;
+    private readonly DirectCalls _direct;
     private readonly RangeCalls _ranges;
 
     internal KvCluster(Dispatcher dispatcher, KvClient client)
@@ -25,7 +24,7 @@ public sealed class KvCluster : IKvCluster
         _dispatcher = dispatcher;
         _client = client;
         _calls = new RetryingCalls(client);
-        _nodes = new NodeCalls(dispatcher.Connections, dispatcher.Topology);
+        _direct = new DirectCalls(dispatcher, client);
         _ranges = new RangeCalls(client);
         History = new HistoryCalls(client);
         Migrations = new KvMigrations(client);
@@ -48,29 +47,8 @@ public sealed class KvCluster : IKvCluster
     /// node.
     /// </summary>
     /// <exception cref="KvUnavailableException">No node returned the map.</exception>
-    public async Task<KvClusterMap> MapAsync(CancellationToken cancellationToken = default)
-    {
-        var failures = new List<Failure>();
-        foreach (var address in _dispatcher.Topology.Candidates())
-        {
-            try
-            {
-                var map =
-                    await _dispatcher.Connections.To(address).Cluster.GetMapAsync(new GetMapRequest(),
-                        Options(cancellationToken)).ConfigureAwait(false);
-                if (_dispatcher.Topology.Learn(map, address) is not { } foreign) return KvClusterMap.From(map);
-                failures.Add(foreign);
-            }
-            catch (RpcException e)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                failures.Add(FailureReader.Read(e, address));
-            }
-        }
-        cancellationToken.ThrowIfCancellationRequested();
-        throw FailureTranslation.ToException(failures[0],
-            $"cluster map: {string.Join("; ", failures.Select(f => f.Message))}", KvOutcome.NotApplied);
-    }
+    public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken = default) =>
+        _direct.MapAsync(cancellationToken);
 
     /// <summary>Returns the status of one node.</summary>
     /// <param name="endpoint">The node's client address, such as <c>127.0.0.1:7101</c> or
@@ -78,24 +56,8 @@ public sealed class KvCluster : IKvCluster
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvInvalidArgumentException">The endpoint is invalid.</exception>
     /// <exception cref="KvUnavailableException">The node does not respond.</exception>
-    public async Task<KvNodeStatus> StatusAsync(string endpoint, CancellationToken cancellationToken = default)
-    {
-        var address = Endpoint.Parse(endpoint).First().Address;
-        try
-        {
-            return KvNodeStatus.From(
-                await _nodes.CallAsync(address, Options(cancellationToken),
-                    static (node, options) => node.Cluster.StatusAsync(new StatusRequest(), options),
-                    static status => status.NodeId).ConfigureAwait(false));
-        }
-        catch (RpcException e)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            var failure = FailureReader.Read(e, address);
-            failure = await _dispatcher.Topology.WrongPortAsync(failure, address).ConfigureAwait(false) ?? failure;
-            throw FailureTranslation.ToException(failure, $"status: {failure.Message}", KvOutcome.NotApplied);
-        }
-    }
+    public Task<KvNodeStatus> StatusAsync(string endpoint, CancellationToken cancellationToken = default) =>
+        _direct.StatusAsync(endpoint, cancellationToken);
 
     /// <summary>
     /// Streams a consistent snapshot of a range in key order, for backups. The total duration is not limited. Any
@@ -265,34 +227,9 @@ public sealed class KvCluster : IKvCluster
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvNotFoundException">The group or the node does not exist.</exception>
     /// <exception cref="KvUnavailableException">The group has no reachable leader.</exception>
-    public async Task TransferLeadershipAsync(ulong group, ulong targetNode,
-        CancellationToken cancellationToken = default)
-    {
-        var map = await MapAsync(cancellationToken).ConfigureAwait(false);
-        var known = map.Groups.FirstOrDefault(g => g.Id == group)
-            ?? throw new KvNotFoundException($"transfer: there is no group {group}.");
-        if (map.Nodes.All(n => n.Id != targetNode))
-            throw new KvNotFoundException($"transfer: there is no node {targetNode}.");
-        var leaderId = known.Leader;
-        // A node without a replica of the group does not know its leader, but the target does.
-        if (leaderId == 0)
-            leaderId = (await StatusAsync(map.Nodes.First(n => n.Id == targetNode).ClientAddress, cancellationToken)
-                .ConfigureAwait(false)).Replicas.FirstOrDefault(replica => replica.Group == group)?.Leader ?? 0;
-        var leader = map.Nodes.FirstOrDefault(n => n.Id == leaderId)
-            ?? throw new KvUnavailableException($"transfer: the leader of group {group} is not known.");
-        var request = new TransferLeadershipRequest { GroupId = group, TargetNode = targetNode };
-        try
-        {
-            await _nodes.CallAsync(leader.ClientAddress, Options(cancellationToken),
-                (node, options) => node.Cluster.TransferLeadershipAsync(request, options)).ConfigureAwait(false);
-        }
-        catch (RpcException e)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            var failure = FailureReader.Read(e, leader.ClientAddress);
-            throw FailureTranslation.ToException(failure, $"transfer: {failure.Message}", KvOutcome.Unknown);
-        }
-    }
+    public Task TransferLeadershipAsync(ulong group, ulong targetNode,
+        CancellationToken cancellationToken = default) =>
+        _direct.TransferLeadershipAsync(group, targetNode, cancellationToken);
 
     /// <summary>
     /// Registers a node before it starts, and returns the id that its certificate must contain. The node holds no data
@@ -409,7 +346,7 @@ public sealed class KvCluster : IKvCluster
     public async Task TakeOverAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,
         CancellationToken cancellationToken = default) =>
         await new RecoveryCalls(_dispatcher, Endpoint.Parse(endpoint).First().Address)
-            .TakeOverAsync(new() { GroupId = group, LostNodes = { lostNodes } }, Options(cancellationToken))
+            .TakeOverAsync(new() { GroupId = group, LostNodes = { lostNodes } }, _direct.Options(cancellationToken))
             .ConfigureAwait(false);
 
     /// <summary>
@@ -423,7 +360,7 @@ public sealed class KvCluster : IKvCluster
     public Task<(KvClusterMap Map, IReadOnlyList<KvRangePlace>? HeldRanges)> InspectSurvivorAsync(string endpoint,
         CancellationToken cancellationToken = default) =>
         new RecoveryCalls(_dispatcher, Endpoint.Parse(endpoint).First().Address)
-            .InspectAsync(Options(cancellationToken));
+            .InspectAsync(_direct.Options(cancellationToken));
 
     /// <summary>
     /// Verifies the checksums of all data on one node's disk, and returns when that is complete. The node starts the
@@ -434,35 +371,8 @@ public sealed class KvCluster : IKvCluster
     /// same verification.</param>
     /// <exception cref="KvPreconditionFailedException">The node runs a release without this feature.</exception>
     /// <exception cref="KvUnavailableException">The node does not respond.</exception>
-    public async Task<KvVerification> VerifyAsync(string endpoint, CancellationToken cancellationToken = default)
-    {
-        var address = Endpoint.Parse(endpoint).First().Address;
-        try
-        {
-            for (var (ticket, pause) = (0UL, 50); ; pause = Math.Min(2 * pause, 2000))
-            {
-                var request = new VerifyRequest { Ticket = ticket };
-                var answer = await _nodes.CallAsync(address, Options(cancellationToken),
-                    (node, options) => node.Cluster.VerifyAsync(request, options)).ConfigureAwait(false);
-                if (answer.Done)
-                    return new KvVerification((long)answer.Bytes,
-                        [.. answer.Corruptions.Select(each => new KvCorruption(each.Path, each.Problem, each.Remedy))]);
-                ticket = answer.Ticket;
-                await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
-            }
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            throw new KvPreconditionFailedException(
-                "verify: the node runs an earlier release, which cannot verify its data", KvOutcome.NotApplied, e);
-        }
-        catch (RpcException e)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            var failure = FailureReader.Read(e, address);
-            throw FailureTranslation.ToException(failure, $"verify: {failure.Message}", KvOutcome.NotApplied);
-        }
-    }
+    public Task<KvVerification> VerifyAsync(string endpoint, CancellationToken cancellationToken = default) =>
+        _direct.VerifyAsync(endpoint, cancellationToken);
 
     /// <summary>
     /// Sends a membership call with retries, which is safe because every membership call is idempotent.
@@ -483,8 +393,4 @@ public sealed class KvCluster : IKvCluster
                     + "first", KvOutcome.NotApplied, e);
             }
         }, cancellationToken);
-
-    private CallOptions Options(CancellationToken cancellationToken) =>
-        new CallOptions().WithDeadline(DateTime.UtcNow + _client.Options.Timeout).WithCancellationToken(
-            cancellationToken);
 }

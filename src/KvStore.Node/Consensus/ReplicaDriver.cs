@@ -6,7 +6,6 @@ using KvStore.Node.Time;
 using KvStore.Node.Transport;
 using KvStore.Raft;
 using KvStore.StateMachine.Protos.Commands;
-using KvStore.Storage.Wal;
 
 namespace KvStore.Node.Consensus;
 
@@ -27,12 +26,9 @@ internal sealed class ReplicaDriver
     private readonly LeaseRenewals _renewals = new();
     private readonly FollowerProgress _followers = new();
     private readonly CatchingUpFollowers _returning = new();
-    private readonly LogRetention _tail;
+    private readonly ReplicaLog _log;
     private readonly GroupMemory _memory;
-    private int _submissionsInFlight;
     private bool _stopped;
-    private RemovalStep _removal;
-    private readonly RemovalDetector _removalDetector = new();
     private MonotonicTime? _transferUntil;
     /// <summary>
     /// The most recent read that the replica issued to confirm that it is up to date, or null before the first read.
@@ -54,7 +50,7 @@ internal sealed class ReplicaDriver
         _reads = new ReadRounds(replica, services.Random.Next(), services.Options, services.RoundTrips);
         _leaderTasks = services.CreateLeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica, raft, _times, services);
-        _tail = new LogRetention(services.Options, services.Budgets, raft.FirstIndex.Previous);
+        _log = new ReplicaLog(this, raft, clock, services);
         _memory = new GroupMemory(replica, raft, _followers, services);
     }
 
@@ -69,7 +65,7 @@ internal sealed class ReplicaDriver
 
     /// <summary>Whether no caller is waiting here, and leadership has been transferred or cannot be.</summary>
     public bool IsDrained(MonotonicTime now) => _stopped
-        || (_proposals.IsEmpty && _renewals.IsEmpty && _reads.IsEmpty && _submissionsInFlight == 0
+        || (_proposals.IsEmpty && _renewals.IsEmpty && _reads.IsEmpty && _log.IsSynced
             && (_raft.Role != RaftRole.Leader || !HasOtherVoter() || (_transferUntil is { } until && now >= until)));
 
     /// <summary>Called when the replica is added to its loop.</summary>
@@ -180,7 +176,7 @@ internal sealed class ReplicaDriver
         _raft.SendsCommitEagerly = _services.RoundTrips.HasLongLinks;
         _raft.Tick(now);
         LeadFirst(now);
-        NoticeRemoval();
+        _log.NoticeRemoval();
         CatchUp(now);
         _proposals.FailUndecided(now);
         Replica.RecoveryPoint.Tick(Replica, now);
@@ -275,46 +271,18 @@ internal sealed class ReplicaDriver
         Applied(index, turn.Now);
         var slowest = _raft.Role == RaftRole.Leader
             ? _followers.Slowest(_raft.Configuration, Replica.Id) : (LogIndex?)null;
-        var toForget = _services.IndexToForget(Replica.Group);
-        var until = _tail.Checkpointed(index, slowest, toForget, _returning.RetentionFloor(turn.Now));
-        // The WAL may contain entries from before the start of the Raft core's log (see Recovery.Start).
-        var least = toForget == LogIndex.None ? _raft.FirstIndex : _raft.FirstIndex.Previous;
-        if (until > index || until < least || until == LogIndex.None) return;
-        turn.Wal.Records.Add(WalRecord.Compacted(Replica.Group, until, _raft.TermAt(until)));
-        _raft.Compact(until);
-        NodeLog.Checkpointed(_services.Logger, Replica.Group, index, _raft.FirstIndex);
+        _log.Truncate(index, slowest, _returning.RetentionFloor(turn.Now), turn);
     }
 
-    private void NoticeRemoval()
-    {
-        if (_removal != RemovalStep.None || !_removalDetector.IsRemoved(Replica, _raft, _services.Map())) return;
-        _removal = RemovalStep.Told;
-        _services.Removal.Begin(Replica);
-    }
+    /// <inheritdoc cref="ReplicaLog.Forget"/>
+    public void Forget() => _log.Forget();
 
-    /// <summary>
-    /// Discards the log and the votes of a removed replica from the WAL, after all its pending writes.
-    /// </summary>
-    public void Forget() => _removal = RemovalStep.Wanted;
-
-    /// <summary>Whether the WAL has discarded the replica's log and votes.</summary>
-    public bool IsForgotten => _removal == RemovalStep.Written && _submissionsInFlight == 0;
-
-    private void ForgetLog(LoopIteration turn)
-    {
-        if (_removal != RemovalStep.Wanted || _submissionsInFlight > 0) return;
-        _removal = RemovalStep.Written;
-        _submissionsInFlight++;
-        turn.Wal.Records.Add(WalRecord.Removed(Replica.Group));
-        turn.Wal.Acknowledgements.Add(new WalSubmission.Acknowledgement(this, LogIndex.None, Term.None, null, []));
-    }
-
-    private enum RemovalStep { None, Told, Wanted, Written }
+    /// <inheritdoc cref="ReplicaLog.IsForgotten"/>
+    public bool IsForgotten => _log.IsForgotten;
 
     public void Durable(WalSubmission.Acknowledgement durable, LoopIteration turn)
     {
-        _submissionsInFlight--;
-        if (IsForgotten) _services.Removal.Forgotten(Replica);
+        _log.Acknowledge();
         if (_stopped) return;
         if (durable.Last > LogIndex.None)
         {
@@ -333,7 +301,7 @@ internal sealed class ReplicaDriver
     {
         if (_stopped)
         {
-            ForgetLog(turn);
+            _log.SubmitRemoval(turn);
             return;
         }
         NoticeRole(turn.Now);
@@ -372,42 +340,12 @@ internal sealed class ReplicaDriver
     private void CarryOut(Ready ready, LoopIteration turn)
     {
         _messages.Send(ready.Messages, turn);
-        Submit(ready, turn);
+        if (!_log.TrySubmit(ready, turn)) _messages.Send(ready.MessagesAfterSync, turn);
         if (ready.Committed.Count > 0) Apply(ready.Committed, turn.Now);
         foreach (var state in ready.ReadStates)
             if (_reads.Answer(state) is { Count: > 0 } answered)
                 Replica.ApplyWorker.Post(ApplyJob.Read(Applier, answered));
         foreach (var follower in ready.SnapshotsToSend) StartSnapshot(follower, turn.Now);
-    }
-
-    private void Submit(Ready ready, LoopIteration turn)
-    {
-        if (ready.HardState is { } state) turn.Wal.HardStates.Add((Replica.Group, state));
-        if (ready.InstalledSnapshot is { } installed)
-        {
-            turn.Wal.Records.Add(WalRecord.Reset(Replica.Group, installed.Index, installed.Term));
-            _tail.Reset(installed.Index);
-            _services.Observer?.Reset(Replica, installed.Index, installed.Term);
-        }
-        if (ready.Entries.Count > 0)
-        {
-            turn.Wal.Records.Add(WalRecord.Append(Replica.Group, ready.Entries));
-            _clock.Observe(ready.Entries, turn.Now);
-            _tail.Appended(ready.Entries);
-            _services.Observer?.Logged(Replica, ready.Entries);
-        }
-        if (ready.HardState is null && ready.Entries.Count == 0 && ready.InstalledSnapshot is null
-            && (ready.MessagesAfterSync.Count == 0 || _submissionsInFlight == 0))
-        {
-            _messages.Send(ready.MessagesAfterSync, turn);
-            return;
-        }
-        _submissionsInFlight++;
-        var (last, term) = ready.Entries.Count > 0 ? (ready.Entries[^1].Index, ready.Entries[^1].Term)
-            : ready.InstalledSnapshot is { } snapshot ? (snapshot.Index, snapshot.Term)
-            : (LogIndex.None, Term.None);
-        turn.Wal.Acknowledgements.Add(
-            new WalSubmission.Acknowledgement(this, last, term, ready.HardState, ready.MessagesAfterSync));
     }
 
     private void Apply(IReadOnlyList<Entry> committed, MonotonicTime now)

@@ -2,7 +2,6 @@ using KvStore.Node.Admission;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.Storage.Scrubbing;
-using KvStore.Storage.Wal;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Scrubbing;

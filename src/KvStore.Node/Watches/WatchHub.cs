@@ -83,15 +83,7 @@ internal sealed class WatchHub : NodeWorker
         try
         {
             var expires = _time.Now + RangeFeed.HoldMax;
-            Revision? from = query.From is { } first
-                ? owned.StoredRevision(new KeyBounds(query.Start, query.End), new Revision(first.Value - 1)).Next
-                : null;
-            if (from < owned.ReadFloor && owned.ReadFloor > owned.Store.CompactRevision)
-                throw new NodeException(Compacted(from.Value, new Revision(owned.ReadFloor.Value - 1)));
-            // A watch with a future start revision follows the range from now on, and skips the events before that
-            // revision.
-            var cursor = query.AllowsFuture && from > owned.Store.Revision.Next
-                ? OpenCursorBefore(owned.Store, from.Value) : OpenCursor(owned.Store, from);
+            var cursor = WatchCursors.Open(query, owned);
             var watch = new Watch(query, owned.Descriptor, query.From ?? cursor.Position.Next, sink, _budget)
             {
                 NewestAtStart = query.From is null ? cursor.Position : owned.Store.Revision,
@@ -120,43 +112,6 @@ internal sealed class WatchHub : NodeWorker
     /// Ends all watches during a graceful shutdown, so that their consumers move to another node. Thread-safe.
     /// </summary>
     public void EndAll(NodeError error) => _inbox.Post(new Work(WorkKind.EndAll, null, Error: error));
-
-    /// <summary>
-    /// Opens a cursor before a future revision, even if the range reaches that revision while the cursor is being
-    /// opened.
-    /// </summary>
-    private static WriteCursor OpenCursorBefore(RangeReader store, Revision first)
-    {
-        var cursor = OpenCursor(store, null);
-        if (cursor.Position < first) return cursor;
-        cursor.Dispose();
-        return OpenCursor(store, first);
-    }
-
-    private static WriteCursor OpenCursor(RangeReader store, Revision? from)
-    {
-        while (true)
-        {
-            var newest = store.Revision;
-            if (from is { } asked && asked.Value > newest.Value + 1)
-                throw new NodeException(
-                    new NodeError(NodeErrorCode.FutureRevision,
-                        $"from_revision: revision {asked} has not been reached; the newest is {newest}"));
-            try
-            {
-                return store.ReadWrites(from is { } first ? new Revision(first.Value - 1) : newest);
-            }
-            catch (CompactedException) when (from is null)
-            {
-                // A concurrent compaction has passed that revision, so retry with the current revision.
-                continue;
-            }
-            catch (CompactedException gone)
-            {
-                throw new NodeException(Compacted(from!.Value, gone.Compacted));
-            }
-        }
-    }
 
     protected override MonotonicTime? Turn()
     {
@@ -361,7 +316,7 @@ internal sealed class WatchHub : NodeWorker
         }
         catch (CompactedException gone)
         {
-            End(feed, watcher, Compacted(watcher.Position.Next, gone.Compacted));
+            End(feed, watcher, WatchCursors.Compacted(watcher.Position.Next, gone.Compacted));
         }
         catch (Exception ended) when (ended is SnapshotEndedException or ObjectDisposedException
             && watcher.Reader is { Cursor.HasEnded: true })
@@ -372,13 +327,6 @@ internal sealed class WatchHub : NodeWorker
         }
         return true;
     }
-
-    private static NodeError Compacted(Revision asked, Revision compacted) =>
-        new(NodeErrorCode.Compacted,
-            $"revision {asked} has been compacted; the oldest revision that can be watched is {compacted.Next}")
-        {
-            CompactRevision = compacted,
-        };
 
     /// <summary>
     /// While the budget is exhausted, ends the watches whose consumers have stopped reading. Once the budget has room

@@ -25,16 +25,11 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
 
     private readonly Queue<string> _lists = new(source.Lists);
     private readonly List<JobCandidate> _candidates = [];
-
-    /// <summary>
-    /// The candidates already tried in the current pass. Later listings of the pass omit them, so that the pass
-    /// terminates.
-    /// </summary>
-    private readonly HashSet<(KvBytes Key, ulong Revision)> _tried = [];
+    private JobPass _pass = new(isExhaustive: false);
     private long _listedAt;
     private long? _sweptAt;
     private volatile bool _isSweepDue, _hasBacklog;
-    private bool _isContended, _isExhaustive, _hasSwept, _hasSkipped, _hasSeenOwnJob;
+    private bool _isContended, _hasSeenOwnJob;
 
     /// <summary>Whether the last listing has candidates left.</summary>
     public bool HasBacklog => _hasBacklog;
@@ -47,7 +42,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     /// released locks.
     /// </summary>
     public TimeSpan NextSweepIn => _isSweepDue || _sweptAt is not { } swept ? TimeSpan.Zero
-        : (_hasSkipped || timeToLive < IdleSweepInterval ? IdleSweepInterval : timeToLive)
+        : (_pass.HasSkipped || timeToLive < IdleSweepInterval ? IdleSweepInterval : timeToLive)
             - time.GetElapsedTime(swept);
 
     /// <summary>Makes the next listing include the started jobs.</summary>
@@ -57,8 +52,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     /// <param name="isExhaustive">Whether the pass has to try the started jobs before it ends without a result.</param>
     public void BeginPass(bool isExhaustive)
     {
-        _tried.Clear();
-        (_isExhaustive, _hasSwept, _hasSkipped) = (isExhaustive, false, false);
+        _pass = new JobPass(isExhaustive);
         if (time.GetElapsedTime(_listedAt) > ListingLifetime) _candidates.Clear();
     }
 
@@ -74,7 +68,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
                 listing();
                 await ListAsync().ConfigureAwait(false);
                 // A job that this feed seems to hold is available if an operator has revoked its lease.
-                if (_candidates.Count == 0 && _isExhaustive && _hasSeenOwnJob
+                if (_candidates.Count == 0 && _pass.IsExhaustive && _hasSeenOwnJob
                     && await locks.FindRevokedAsync().ConfigureAwait(false))
                 {
                     Sweep();
@@ -84,7 +78,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
             }
             var next = await TakeLoadedAsync(count).ConfigureAwait(false);
             _hasBacklog = _candidates.Count > 0;
-            _tried.UnionWith(next.Select(IdentityOf));
+            _pass.Tried.UnionWith(next.Select(IdentityOf));
             next = [.. next.DistinctBy(job => job.LockName).Where(job => !locks.Holds(job.LockName))];
             if (next.Count > 0) return next;
         }
@@ -94,7 +88,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     public void LostRace()
     {
         // The winner may release the lock without starting the job.
-        _isContended = _hasSkipped = true;
+        _isContended = _pass.HasSkipped = true;
         Discard();
     }
 
@@ -137,11 +131,11 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
         else if (isSweepDue || NeedsSweep(isIdle: fresh.Count == 0))
         {
             _candidates.AddRange(started);
-            (_sweptAt, _hasSwept) = (_listedAt, true);
+            (_sweptAt, _pass.HasSwept) = (_listedAt, true);
         }
         else
         {
-            _hasSkipped |= started.Count > 0;
+            _pass.HasSkipped |= started.Count > 0;
         }
         var start = _isContended && Random.Shared.Next(RunsPerOldest) != 0 ? Random.Shared.Next(fresh.Count) : 0;
         _candidates.AddRange(fresh.Skip(start).Concat(fresh.Take(start)));
@@ -149,7 +143,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     }
 
     private bool NeedsSweep(bool isIdle) => _sweptAt is not { } swept
-        || (isIdle && _isExhaustive && !_hasSwept)
+        || (isIdle && _pass.IsExhaustive && !_pass.HasSwept)
         || time.GetElapsedTime(swept) >= (isIdle ? IdleSweepInterval : timeToLive);
 
     private async Task ScanAsync(string prefix, List<JobCandidate> fresh, List<JobCandidate> started)
@@ -167,7 +161,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
             }
             var isOwn = locks.Holds(job.LockName);
             _hasSeenOwnJob |= isOwn;
-            if (isOwn || _tried.Contains(IdentityOf(job))) continue;
+            if (isOwn || _pass.Tried.Contains(IdentityOf(job))) continue;
             (job.IsStarted ? started : fresh).Add(job);
             if (!job.IsStarted && --left == 0) return;
         }

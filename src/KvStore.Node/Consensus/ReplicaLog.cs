@@ -1,0 +1,104 @@
+using KvStore.Node.Disk;
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.Storage.Wal;
+
+namespace KvStore.Node.Consensus;
+
+/// <summary>
+/// One replica's part of the WAL. It submits entries and votes, truncates the log after checkpoints, and discards the
+/// log of a removed replica. It runs on the replica's loop.
+/// </summary>
+internal sealed class ReplicaLog(ReplicaDriver driver, RaftNode raft, GroupClock clock, DriverServices services)
+{
+    private readonly LogRetention _tail = new(services.Options, services.Budgets, raft.FirstIndex.Previous);
+    private readonly RemovalDetector _removalDetector = new();
+    private int _submissionsInFlight;
+    private RemovalStep _removal;
+
+    private enum RemovalStep { None, Told, Wanted, Written }
+
+    /// <summary>Whether everything that was submitted is durable.</summary>
+    public bool IsSynced => _submissionsInFlight == 0;
+
+    /// <summary>Whether the WAL has discarded the replica's log and votes.</summary>
+    public bool IsForgotten => _removal == RemovalStep.Written && IsSynced;
+
+    private GroupReplica Replica => driver.Replica;
+
+    /// <summary>
+    /// Adds the state of a Ready to the iteration's WAL submission. Returns false if no sync is needed before its
+    /// messages are sent.
+    /// </summary>
+    public bool TrySubmit(Ready ready, LoopIteration turn)
+    {
+        if (ready.HardState is { } state) turn.Wal.HardStates.Add((Replica.Group, state));
+        if (ready.InstalledSnapshot is { } installed)
+        {
+            turn.Wal.Records.Add(WalRecord.Reset(Replica.Group, installed.Index, installed.Term));
+            _tail.Reset(installed.Index);
+            services.Observer?.Reset(Replica, installed.Index, installed.Term);
+        }
+        if (ready.Entries.Count > 0)
+        {
+            turn.Wal.Records.Add(WalRecord.Append(Replica.Group, ready.Entries));
+            clock.Observe(ready.Entries, turn.Now);
+            _tail.Appended(ready.Entries);
+            services.Observer?.Logged(Replica, ready.Entries);
+        }
+        if (ready.HardState is null && ready.Entries.Count == 0 && ready.InstalledSnapshot is null
+            && (ready.MessagesAfterSync.Count == 0 || IsSynced))
+            return false;
+        _submissionsInFlight++;
+        var (last, term) = ready.Entries.Count > 0 ? (ready.Entries[^1].Index, ready.Entries[^1].Term)
+            : ready.InstalledSnapshot is { } snapshot ? (snapshot.Index, snapshot.Term)
+            : (LogIndex.None, Term.None);
+        turn.Wal.Acknowledgements.Add(
+            new WalSubmission.Acknowledgement(driver, last, term, ready.HardState, ready.MessagesAfterSync));
+        return true;
+    }
+
+    /// <summary>Records that the oldest submission is durable.</summary>
+    public void Acknowledge()
+    {
+        _submissionsInFlight--;
+        if (IsForgotten) services.Removal.Forgotten(Replica);
+    }
+
+    /// <inheritdoc cref="ReplicaDriver.Checkpointed"/>
+    public void Truncate(LogIndex index, LogIndex? slowest, LogIndex? retentionFloor, LoopIteration turn)
+    {
+        var toForget = services.IndexToForget(Replica.Group);
+        var until = _tail.Checkpointed(index, slowest, toForget, retentionFloor);
+        // The WAL may contain entries from before the start of the Raft core's log (see Recovery.Start).
+        var least = toForget == LogIndex.None ? raft.FirstIndex : raft.FirstIndex.Previous;
+        if (until > index || until < least || until == LogIndex.None) return;
+        turn.Wal.Records.Add(WalRecord.Compacted(Replica.Group, until, raft.TermAt(until)));
+        raft.Compact(until);
+        NodeLog.Checkpointed(services.Logger, Replica.Group, index, raft.FirstIndex);
+    }
+
+    /// <summary>Begins to delete the replica once it has been removed from its group.</summary>
+    public void NoticeRemoval()
+    {
+        if (_removal != RemovalStep.None || !_removalDetector.IsRemoved(Replica, raft, services.Map())) return;
+        _removal = RemovalStep.Told;
+        services.Removal.Begin(Replica);
+    }
+
+    /// <summary>
+    /// Discards the log and the votes of a removed replica from the WAL, after all its pending writes.
+    /// </summary>
+    public void Forget() => _removal = RemovalStep.Wanted;
+
+    /// <summary>Submits the record that <see cref="Forget"/> has requested, once no write is pending.</summary>
+    public void SubmitRemoval(LoopIteration turn)
+    {
+        if (_removal != RemovalStep.Wanted || !IsSynced) return;
+        _removal = RemovalStep.Written;
+        _submissionsInFlight++;
+        turn.Wal.Records.Add(WalRecord.Removed(Replica.Group));
+        turn.Wal.Acknowledgements.Add(new WalSubmission.Acknowledgement(driver, LogIndex.None, Term.None, null, []));
+    }
+}
