@@ -15,11 +15,7 @@ namespace KvStore.StateMachine.Leases;
 internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, bool> hasClaim)
 {
     private readonly Dictionary<LeaseId, Lease> _leases = [];
-    /// <summary>
-    /// Each lease that has a deadline is queued once, at that deadline or an earlier one. Ties are ordered by id,
-    /// because the order of expiry affects the replicated state.
-    /// </summary>
-    private readonly PriorityQueue<Lease, (ulong, LeaseId)> _deadlines = new();
+    private readonly LeaseExpiryQueue _deadlines = new();
     /// <summary>The ended leases that still have keys in this group.</summary>
     private readonly SortedSet<LeaseId> _collecting = [];
     /// <summary>The ended leases of this group that other groups have yet to release.</summary>
@@ -280,7 +276,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     public int EndDue()
     {
         var ended = 0;
-        while (ended < LeaseLimits.EndsPerEntryMax && PeekDeadline() is { } lease && lease.Deadline <= Now)
+        while (ended < LeaseLimits.EndsPerEntryMax && _deadlines.Peek() is { } lease && lease.Deadline <= Now)
         {
             _deadlines.Dequeue();
             End(lease);
@@ -420,7 +416,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         Bytes += lease.Bytes;
         _agendaIsOld = true;
         if (lease.Phase == LeasePhase.Live && lease.Id.Owner != group) _known[lease.Id] = true;
-        if (HasDeadline(lease)) _deadlines.Enqueue(lease, (lease.Deadline, lease.Id));
+        _deadlines.Add(lease);
     }
 
     private void Collect(Lease lease)
@@ -441,40 +437,10 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         hash.Change(StateChangeKind.LeaseRemoved, lease.Id.Value, 0, 0);
     }
 
-    /// <summary>
-    /// The deadline queue may contain stale entries of renewed and ended leases. It is rebuilt when it exceeds twice
-    /// the number of leases by more than this.
-    /// </summary>
-    private const int StaleDeadlinesMax = 1024;
-
-    private void DropStaleDeadlines()
-    {
-        if (_deadlines.Count <= 2 * _leases.Count + StaleDeadlinesMax) return;
-        _deadlines.Clear();
-        foreach (var lease in _leases.Values.Where(HasDeadline)) _deadlines.Enqueue(lease, (lease.Deadline, lease.Id));
-    }
-
-    private static bool HasDeadline(Lease lease) =>
-        !lease.IsGone && lease.Phase != LeasePhase.Ending && lease.Deadline != ulong.MaxValue;
-
-    /// <summary>
-    /// Returns the live lease or announcement with the earliest deadline, and leaves it at the head of the queue.
-    /// </summary>
-    private Lease? PeekDeadline()
-    {
-        while (_deadlines.TryPeek(out var lease, out var place))
-        {
-            if (HasDeadline(lease) && lease.Deadline == place.Item1) return lease;
-            _deadlines.Dequeue();
-            if (HasDeadline(lease)) _deadlines.Enqueue(lease, (lease.Deadline, lease.Id));
-        }
-        return null;
-    }
-
     private PendingLeaseWork BuildAgenda()
     {
         _agendaIsOld = false;
-        DropStaleDeadlines();
+        _deadlines.DropStale(_leases.Values);
         var releases = new SortedDictionary<GroupId, List<LeaseId>>();
         foreach (var id in _releasing.Take(LeaseLimits.LeasesPerCommandMax))
             foreach (var user in _leases[id].Users)
@@ -482,7 +448,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
                 if (!releases.TryGetValue(user, out var told)) releases.Add(user, told = []);
                 told.Add(id);
             }
-        return new PendingLeaseWork(PeekDeadline()?.Deadline ?? ulong.MaxValue, IsCollecting,
+        return new PendingLeaseWork(_deadlines.Peek()?.Deadline ?? ulong.MaxValue, IsCollecting,
             [.. releases.Select(release => new LeaseRelease(release.Key, release.Value))])
         {
             ExtendedIn = _extendedTerm > 0 && _keyspaceLeases > 0
