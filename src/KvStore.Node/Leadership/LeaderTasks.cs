@@ -53,7 +53,7 @@ internal sealed class LeaderTasks : ILeaderTasks
         _versions = new KnownVersions(services.Options.Id, services.Options.ElectionTimeoutMax);
         _duties = new LeaderProposals(replica, services, _versions, leader.FoundersVersion);
         _members = new MembershipTasks(replica, services, followers, leader.Calls);
-        _placement = new PlacementTasks(replica, services, followers, leader.Balancer);
+        _placement = new PlacementTasks(replica, services, followers, leader.Balancer, leader.Calls);
         _leases = new LeaseTasks(replica, leader.Calls);
         _expiry = new ExpiryTasks(replica);
         _fences = new FenceRemovals(replica, leader.Calls);

@@ -1,4 +1,5 @@
 using KvStore.Node.Balancing;
+using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
@@ -14,13 +15,14 @@ namespace KvStore.Node.Membership;
 /// alongside (<see cref="BalancingTasks"/>).
 /// </summary>
 internal sealed class PlacementTasks(GroupReplica replica, DriverServices services, FollowerProgress followers,
-    Balancer balancer)
+    Balancer balancer, GroupCalls calls)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
     /// <summary>The deadline of a proposal. A failed proposal is repeated, and apply makes that safe.</summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
 
     private readonly BalancingTasks _balancing = new(replica, services, followers, balancer);
+    private readonly LeaseOwners _leaseOwners = new(calls);
     private MonotonicTime _next;
     private ulong _proposedAt;
 
@@ -47,11 +49,19 @@ internal sealed class PlacementTasks(GroupReplica replica, DriverServices servic
     private ChangeClusterMap? Next(ClusterMap map, MonotonicTime now)
     {
         var options = services.Options;
-        return map.ReplicasPerGroup == 0
-            ? new ChangeClusterMap { ReplicasPerGroup = (uint)options.ReplicasPerGroup }
-            : MapChangePlanner.Of(
-                map, new NodeLiveness(node => SilenceOf(map, node, now), options.ElectionTimeoutMax,
-                    options.MoveBackAfter, options.ReplaceSilentAfter));
+        if (map.ReplicasPerGroup == 0)
+            return new ChangeClusterMap { ReplicasPerGroup = (uint)options.ReplicasPerGroup };
+        var isAwaitingAnswer = false;
+        var liveness = new NodeLiveness(node => SilenceOf(map, node, now), options.ElectionTimeoutMax,
+            options.MoveBackAfter, options.ReplaceSilentAfter);
+        var change = MapChangePlanner.Of(map, liveness, group =>
+        {
+            var owns = _leaseOwners.Owns(group, map, now);
+            isAwaitingAnswer |= owns is null;
+            return owns ?? true;
+        });
+        // Groups are never removed, so none is added while an empty one may turn out to be reusable.
+        return isAwaitingAnswer && change?.AddGroup is not null ? null : change;
     }
 
     /// <summary>

@@ -8,6 +8,7 @@ using KvStore.Node.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -84,6 +85,9 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, NodeKeys
             {
                 Ranges = { machine.Owned.All.Select(range => range.Descriptor.ToRecord()) },
                 LastEndedHandOff = machine.HandOffs.LastEnded,
+                // A lease without keys may get its first key in any group.
+                OwnsNoSharedLeases = !machine.Leases.All.Any(lease => lease is { IsOwn: true, Keyspace.Value: 0 }
+                    and { Phase: LeasePhase.Live } and ({ Users.Count: > 0 } or { Keys.Count: 0 })),
             };
             return new CommandResult(CommandStatus.Ok, default) { Response = owned.ToByteArray() };
         }, CancellationToken.None);

@@ -230,10 +230,10 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         if (choice?.Map != map)
         {
             // A lease that is not granted near a key follows the placement policy of the keyspace "system".
-            var placement = map.Find(map.Resolve(KeyspaceId.System, default)!.Group)!.Placement;
+            var system = map.Resolve(KeyspaceId.System, default)!.Group;
             var groups = map.Ranges.Where(range => !range.HasOwnGroup).Select(range => range.Group).Distinct();
             _choice = choice = new GroupChoice(map,
-                [.. groups.Where(id => map.Find(id)!.Placement == placement).Order()]);
+                [.. groups.Where(id => id == system || map.Policies.Serves(map.Find(id)!, map.Policies.OfLocks)).Order()]);
         }
         return choice.Groups[(uint)Interlocked.Increment(ref _nextGroup) % (uint)choice.Groups.Length];
     }

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
@@ -6,7 +7,8 @@ namespace KvStore.StateMachine.Placement;
 /// <summary>
 /// Derives the placement policies of groups from the policies of keyspaces. If all ranges of a group have the same
 /// policy, the group adopts it and its replicas move accordingly. Otherwise the misplaced ranges move to a group with
-/// their policy. A range that can never move determines the policy of its group. Immutable.
+/// their policy. They also move if their policy would endanger the group's leases (<see cref="LeaseSurvival"/>). A
+/// range that can never move determines the policy of its group. Immutable.
 /// </summary>
 internal sealed class GroupPolicies
 {
@@ -29,6 +31,11 @@ internal sealed class GroupPolicies
             var intended = pinned.Count > 0 ? pinned.Find(policy => !policy.IsNone) ?? PlacementPolicy.None
                 : movable is [var common] ? common
                 : movable.Count > 0 || policies.ContainsValue(group.Placement) ? group.Placement : PlacementPolicy.None;
+            if (pinned.Count == 0 && !LeaseSurvival.AllowsChange(map, group.Placement, intended))
+                intended = group.Placement;
+            if (group.Id == LockGroup && intended.IsNone && map.Supports(ClusterFeature.LockSurvival)
+                && LeaseSurvival.StrongestGoal(map) is var goal && goal > LeaseSurvival.GoalOf(map, intended))
+                intended = new PlacementPolicy { Survive = goal };
             _intended[group.Id] = intended;
             _misplaced.AddRange(ranges[false].Where(range => policies[range.Keyspace] != intended));
         }
@@ -41,6 +48,11 @@ internal sealed class GroupPolicies
     public bool IsOutOfGroups => _map.Groups.Count - 1 >= GroupChanges.DataGroupsMax
         && Needed.Count(policy => !_map.Groups.Any(group => Serves(group, policy))) > _map.Groups.Count(IsSpare);
 
+    /// <summary>The policy that the locks, and the leases that are not granted near a key, will have.</summary>
+    public PlacementPolicy OfLocks => IntendedFor(_map.Find(LockGroup)!);
+
+    private GroupId LockGroup => _map.Resolve(KeyspaceId.System, default)!.Group;
+
     private IEnumerable<PlacementPolicy> Needed =>
         _misplaced.Select(range => _map.Find(range.Keyspace)!.Placement).Distinct();
 
@@ -52,16 +64,19 @@ internal sealed class GroupPolicies
     public bool IsSettled(GroupDescriptor group) => group.Placement == IntendedFor(group) && !HasMisplaced(group);
 
     /// <summary>Returns the next change of a group's policy, or the next group to add, or null.</summary>
-    public ChangeClusterMap? Next(Func<NodeId, bool> isLive)
+    /// <param name="isLive">Whether a node responds.</param>
+    /// <param name="ownsLeases">Whether a group may own leases for the keys of other groups.</param>
+    public ChangeClusterMap? Next(Func<NodeId, bool> isLive, Func<GroupId, bool> ownsLeases)
     {
         // Misplaced ranges must leave first, because the group's new policy may give them fewer replicas than their own
         // policy does. A range that is still arriving may also turn out to be misplaced.
         if (_map.Groups.FirstOrDefault(group => group.Placement != IntendedFor(group) && !HasMisplaced(group)
-            && _map.HandOffOf(group.Id) is null) is { } outdated)
+            && _map.HandOffOf(group.Id) is null && MayAdopt(group, IntendedFor(group), ownsLeases)) is { } outdated)
             return Place(outdated, IntendedFor(outdated));
         if (Needed.FirstOrDefault(policy => !_map.Groups.Any(group => Serves(group, policy))) is not { } needed)
             return null;
-        if (_map.Groups.FirstOrDefault(IsSpare) is { } spare) return Place(spare, needed);
+        if (_map.Groups.FirstOrDefault(group => IsSpare(group) && MayAdopt(group, needed, ownsLeases)) is { } spare)
+            return Place(spare, needed);
         if (_map.Groups.Count - 1 >= GroupChanges.DataGroupsMax) return null;
         // Add the group only if all its voters can be placed now, because it could not accept ranges otherwise.
         var added = NewGroupPlanner.Place(_map, isLive, needed);
@@ -69,6 +84,12 @@ internal sealed class GroupPolicies
             true, needed).Nodes.Count
             ? new ChangeClusterMap { AddGroup = added } : null;
     }
+
+    /// <summary>
+    /// Whether the group's leases allow a policy. <see cref="PolicyRules"/> checks the policy of the locks' group.
+    /// </summary>
+    public bool MayAdopt(GroupDescriptor group, PlacementPolicy policy, Func<GroupId, bool> ownsLeases) =>
+        group.Id == LockGroup || LeaseSurvival.AllowsChange(_map, group.Placement, policy) || !ownsLeases(group.Id);
 
     private PlacementPolicy IntendedFor(GroupDescriptor group) =>
         _intended.GetValueOrDefault(group.Id, group.Placement);

@@ -17,15 +17,18 @@ internal static class MapChangePlanner
 
     /// <param name="map">The newest cluster map.</param>
     /// <param name="silence">How long each node has been unresponsive.</param>
+    /// <param name="ownsLeases">Whether a group may own leases for other groups' keys. By default none does.</param>
     /// <returns>The next change, or null if none is needed now.</returns>
-    public static ChangeClusterMap? Of(ClusterMap map, NodeLiveness silence)
+    public static ChangeClusterMap? Of(ClusterMap map, NodeLiveness silence, Func<GroupId, bool>? ownsLeases = null)
     {
+        ownsLeases ??= static _ => false;
         if (TakeBack(map, silence) is { } back) return new ChangeClusterMap { TakeMoveBack = back };
         if (MetaGroupPlanner.Of(map, silence) is { } change) return change;
-        if (map.Policies.Next(silence.IsLive) is { } placed) return placed;
+        if (map.Policies.Next(silence.IsLive, ownsLeases) is { } placed) return placed;
         // No group is added while another needs a repair. An empty group fills new nodes more cheaply than a move.
         if (map.Balancing == BalancingMode.On && NewGroupPlanner.Next(map, silence.IsLive) is { } added)
-            return NewGroupPlanner.Spare(map, silence.IsLive) is { } spare
+            return NewGroupPlanner.Spare(map, silence.IsLive, PlacementPolicy.FromRecord(added.Placement), ownsLeases)
+                is { } spare
                 ? new ChangeClusterMap { PlaceGroup = new() { Id = spare.Id.Value, Placement = added.Placement } }
                 : new ChangeClusterMap { AddGroup = added };
         var data = map.Groups.Where(group => group.Id != GroupId.Meta).ToList();

@@ -35,9 +35,9 @@ internal static class NewGroupPlanner
     /// Returns an empty group that is not needed for its placement policy and can be reused, or null. Groups are never
     /// removed, so each policy change would otherwise leave more empty groups behind.
     /// </summary>
-    public static GroupDescriptor? Spare(ClusterMap map, Func<NodeId, bool> isLive) =>
-        map.Groups.FirstOrDefault(group =>
-            EtcdGroups.IsFree(map, group.Id) && ExcessOf(map, isLive, group.Placement) > 0);
+    public static GroupDescriptor? Spare(ClusterMap map, Func<NodeId, bool> isLive, PlacementPolicy policy,
+        Func<GroupId, bool> ownsLeases) => map.Groups.FirstOrDefault(group => EtcdGroups.IsFree(map, group.Id)
+        && ExcessOf(map, isLive, group.Placement) > 0 && map.Policies.MayAdopt(group, policy, ownsLeases));
 
     /// <summary>
     /// Chooses the id and the nodes of one more group: first by layout, then by the number of replicas on each node.

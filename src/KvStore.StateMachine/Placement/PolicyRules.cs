@@ -72,9 +72,25 @@ internal static class PolicyRules
             return $"the keyspaces '{keyspace.Name}' and '{neighbour.Name}' cannot leave their common group, so they "
                 + $"cannot have different policies. Remove the policy of '{neighbour.Name}' first";
         var placed = PolicyChanges.PlaceKeyspace(map, new() { Id = id.Value, Placement = policy.ToRecord() }).Map;
+        if (placed is not null && LockRefusal(placed, keyspace, policy) is { } weakLocks) return weakLocks;
         return placed?.Policies.IsOutOfGroups == true
             ? $"the policy needs a group of its own, but the cluster has the maximum of {GroupChanges.DataGroupsMax} "
                 + "data groups. Use the policy of another keyspace, or move all ranges out of one group"
+            : null;
+    }
+
+    /// <summary>Why the new policy would leave the locks less durable than keys that depend on them, or null.</summary>
+    private static string? LockRefusal(ClusterMap placed, KeyspaceDescriptor keyspace, PlacementPolicy policy)
+    {
+        var system = PinnedNeighbours(placed, keyspace.Id).FirstOrDefault(other => other.Id == KeyspaceId.System);
+        if (system is { Placement.IsNone: true } && placed.VotersOf(policy) < placed.VotersOf(PlacementPolicy.None))
+            return $"the keyspace '{keyspace.Name}' shares its group with 'system', so the locks and leases of all "
+                + "keyspaces would lose replicas too. If that is intended, give 'system' this policy first";
+        var goal = system is not null || keyspace.Id == KeyspaceId.System
+            ? LeaseSurvival.StrongestGoal(placed) : policy.Survive;
+        return placed.Policies.OfLocks is { IsNone: false } locks && LeaseSurvival.GoalOf(placed, locks) < goal
+            ? $"a keyspace would survive the loss of a {VoterLayout.NameOf(goal)}, but its locks and leases would not, "
+                + "because they follow the policy of 'system'. Give 'system' at least that survival goal"
             : null;
     }
 

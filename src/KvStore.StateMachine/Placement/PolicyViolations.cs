@@ -16,7 +16,8 @@ internal static class PolicyViolations
         if (PolicyRules.Shortage(map, policy, PolicyRules.Hosts(map)) is { } shortage) return shortage;
         var ranges = map.Ranges.Where(range => range.Keyspace == keyspace.Id).ToList();
         if (ranges.Find(range => map.Find(range.Group)!.Placement != policy) is { } misplaced)
-            return $"range {misplaced.Id} is still in group {misplaced.Group}, which has another policy";
+            return $"range {misplaced.Id} is still in group {misplaced.Group}, which has another policy"
+                + (keyspace.IsEtcd ? ", and keeps it while it owns leases that other keyspaces may use" : "");
         var groups = ranges.Select(range => range.Group).Distinct().Select(id => map.Find(id)!).ToList();
         foreach (var group in groups)
             if ((OfVoters(map, group) ?? OfReadReplicas(map, group)) is { } problem)

@@ -51,6 +51,7 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature SpaceAlarms = new(4, "raising an alarm");
     public static readonly ClusterFeature Turns = new(4, "a turn on a contended key");
 
+    public static readonly ClusterFeature LockSurvival = new(5, "giving locks the strongest survival goal");
     public static readonly ClusterFeature RefusalCodes = new(5, "storing refusals as numeric codes");
 
     public uint Version => version;

@@ -43,6 +43,35 @@ public sealed class PlacedClusterTests
     }
 
     [Fact]
+    public void A_group_takes_a_weaker_policy_only_if_it_owns_no_lease()
+    {
+        using var world = Start("eu us ap", groups: 4);
+        var (owner, groups) = (world.Map.Groups.Last(HasOnlyDefaultRanges).Id, world.Map.Groups.Count);
+        var grant = new GroupCommand { GrantLease = new() { TimeToLiveUs = 3_600_000_000 } };
+        world.Nodes[0].Node.Writes.Propose(owner, grant, world.SoonEnough, CallRetry.UntilAnswered,
+            static (_, _, error) => Assert.Null(error));
+        world.RunFor(TimeSpan.FromSeconds(1));
+        var others = world.Map.Groups.Count(HasOnlyDefaultRanges) - 1;
+
+        // The first policy needs a new group. Each later one is weaker than that of the empty groups, too.
+        Place(world, Policy("eu", replicas: 1));
+        foreach (var region in new[] { "us", "ap" }) PlaceNewKeyspace(region);
+
+        Assert.Equal(3, world.Map.Find(owner)!.Voters.Count());
+        Assert.Equal(groups + 3 - Math.Min(others, 2), world.Map.Groups.Count);
+
+        bool HasOnlyDefaultRanges(GroupDescriptor group) => group.Id != GroupId.Meta
+            && world.Map.Ranges.All(range => range.Group != group.Id || range.Keyspace == KeyspaceId.Default);
+
+        void PlaceNewKeyspace(string region)
+        {
+            var wanted = new KeyspaceRecord { Name = region, Origin = new() { RequestId = region[0] } };
+            var created = world.Run(world.Nodes[0].Node.Keyspaces.CreateAsync(wanted, world.SoonEnough));
+            Place(world, Policy(region, replicas: 1), created.Id);
+        }
+    }
+
+    [Fact]
     public void A_read_replica_stays_is_rebuilt_and_becomes_a_voter()
     {
         using var world = Start("eu us ap");
@@ -99,22 +128,23 @@ public sealed class PlacedClusterTests
         Assert.Equal(term, preferred.Node.TermOf(group));
     }
 
-    private static VirtualCluster Start(string nodes)
+    private static VirtualCluster Start(string nodes, int? groups = null)
     {
         var regions = nodes.Split(' ');
         var world = VirtualCluster.Started(seed: 1, regions.Length, options => options with
         {
             Founders = [.. options.Founders.Select((founder, i) => founder with { Region = regions[i] })],
-            MoveBackAfter = TimeSpan.FromSeconds(3),
+            MoveBackAfter = TimeSpan.FromSeconds(3), DataGroups = groups ?? options.DataGroups,
         });
         world.Network.Regions = new RegionLayout(["eu", "us", "ap"], TimeSpan.FromMilliseconds(60));
         return world;
     }
 
-    private static void Place(VirtualCluster world, PlacementPolicy policy)
+    private static void Place(VirtualCluster world, PlacementPolicy policy, KeyspaceId? keyspace = null)
     {
-        world.Run(world.Nodes[0].Node.Keyspaces.PlaceAsync(KeyspaceId.Default, policy, world.SoonEnough));
-        for (var end = world.Clock.Now + Enough; ViolationOf(world) is { } violation;)
+        var id = keyspace ?? KeyspaceId.Default;
+        world.Run(world.Nodes[0].Node.Keyspaces.PlaceAsync(id, policy, world.SoonEnough));
+        for (var end = world.Clock.Now + Enough; ViolationOf(world, id) is { } violation;)
         {
             Assert.True(world.Clock.Now < end, violation);
             world.RunFor(TimeSpan.FromMilliseconds(100));
@@ -122,6 +152,6 @@ public sealed class PlacedClusterTests
         world.RunFor(TimeSpan.FromSeconds(1));
     }
 
-    private static string? ViolationOf(VirtualCluster world) => PolicyViolations.Of(
-        world.Map, world.Map.Find(KeyspaceId.Default)!, group => world.LeaderOf(group)?.Id ?? NodeId.None);
+    private static string? ViolationOf(VirtualCluster world, KeyspaceId? id = null) => PolicyViolations.Of(
+        world.Map, world.Map.Find(id ?? KeyspaceId.Default)!, group => world.LeaderOf(group)?.Id ?? NodeId.None);
 }

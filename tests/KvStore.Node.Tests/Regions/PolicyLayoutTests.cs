@@ -74,6 +74,28 @@ public sealed class PolicyLayoutTests
     }
 
     [Fact]
+    public void Locks_cannot_be_placed_below_the_survival_goal_of_a_keyspace()
+    {
+        var cluster = new PlacedMap("eu eu eu us ap", groups: 1);
+        Assert.Contains("shares its group with 'system'", cluster.Place(Policy("", replicas: 1), KeyspaceId.Etcd));
+        Assert.Null(cluster.Place(Policy("eu", Zone), KeyspaceId.System));
+        Assert.Contains("its locks and leases would not", cluster.Place(Policy("eu", Region)));
+        Assert.Null(cluster.Place(PlacementPolicy.None, KeyspaceId.System));
+        Assert.Null(cluster.Place(Policy("eu", Region)));
+        Assert.Equal("ap eu us", cluster.LayoutOf(KeyspaceId.System));
+        Assert.Contains("its locks and leases would not", cluster.Place(Policy("eu", Zone), KeyspaceId.System));
+    }
+
+    [Fact]
+    public void Locks_get_the_strongest_survival_goal_if_groups_have_one_replica_by_default()
+    {
+        var cluster = new PlacedMap("eu us ap");
+        Assert.Null(cluster.Request(new() { ReplicasPerGroup = 1 }));
+        Assert.Null(cluster.Place(Policy("eu", Region)));
+        Assert.Equal("ap eu us", cluster.LayoutOf(KeyspaceId.System));
+    }
+
+    [Fact]
     public void Repeated_changes_reuse_groups_and_ranges_stay_among_groups_with_their_policy()
     {
         var cluster = new PlacedMap("eu us ap", groups: 1);
@@ -129,7 +151,7 @@ public sealed class PolicyLayoutTests
             },
         });
         Change(new() { PlaceKeyspace = new() { Id = KeyspaceId.Default.Value, Placement = new() { Replicas = 1 } } });
-        while (cluster.Map.Policies.Next(static _ => true) is { } next) Change(next);
+        while (cluster.Map.Policies.Next(static _ => true, static _ => false) is { } next) Change(next);
         Assert.True(cluster.Map.Find(target)!.Placement.IsNone);
 
         cluster.Settle();
