@@ -29,6 +29,11 @@ public sealed record KvBackupInfo
     /// <summary>The keyspaces that the backup covers.</summary>
     public IReadOnlyList<string> Keyspaces { get; init; } = [];
 
+    /// <summary>
+    /// The keyspaces that a partial backup lacks because they were unavailable. It is empty for any other backup.
+    /// </summary>
+    public IReadOnlyList<string> MissingKeyspaces { get; init; } = [];
+
     /// <summary>The number of keys.</summary>
     public long Keys { get; init; }
 

@@ -11,6 +11,12 @@ public sealed record KvBackupOptions
     /// </summary>
     public IReadOnlyList<string>? Keyspaces { get; init; }
 
+    /// <summary>
+    /// Whether to leave out the keyspaces that are unavailable when the backup starts, instead of failing. The backup
+    /// then lists them in <see cref="KvBackupInfo.MissingKeyspaces"/>. A continuous backup does not accept this option.
+    /// </summary>
+    public bool AllowPartial { get; init; }
+
     /// <summary>The maximum bytes of keys and values to read per second. The default, 0, sets no limit.</summary>
     public long BytesPerSecondMax { get; init; }
 

@@ -88,23 +88,31 @@ public sealed class KvBackupStore : IDisposable
     /// Ends the continuous backup of this location permanently by releasing its retention hold. The files remain.
     /// </summary>
     /// <exception cref="KvBackupException">The cluster has no retention hold for this location.</exception>
-    public async Task StopContinuousBackupAsync(IKvClient client, CancellationToken cancellationToken = default) =>
-        await ReleaseRetentionHoldAsync(client,
-            await RetentionHoldName.FindAsync(_storage, cancellationToken).ConfigureAwait(false), cancellationToken)
+    public async Task StopContinuousBackupAsync(IKvClient client, CancellationToken cancellationToken = default)
+    {
+        var name = await RetentionHoldName.FindAsync(_storage, cancellationToken).ConfigureAwait(false);
+        var last = (await LogCatalog.ReadAsync(_storage, [], cancellationToken).ConfigureAwait(false)).Newest?.Last;
+        var keyspaces = last is { AllKeyspaces: false, Definitions: { IsComplete: false } set } ? set.Live : [];
+        await ReleaseAsync(client, name, keyspaces.ConvertAll(keyspace => keyspace.Name), cancellationToken)
             .ConfigureAwait(false);
+    }
 
     /// <summary>Ends a continuous backup whose location is no longer accessible.</summary>
     /// <param name="client">A client of the cluster.</param>
     /// <param name="name">The name of the continuous backup: the label <c>backup</c> of the nodes' metrics.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="KvBackupException">The cluster has no retention hold with that name.</exception>
-    public static async Task ReleaseRetentionHoldAsync(IKvClient client, string name,
-        CancellationToken cancellationToken = default)
+    public static Task ReleaseRetentionHoldAsync(IKvClient client, string name,
+        CancellationToken cancellationToken = default) => ReleaseAsync(client, name, [], cancellationToken);
+
+    private static async Task ReleaseAsync(IKvClient client, string name, List<string> keyspaces,
+        CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(client);
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         map.Require(ClusterFeature.HoldingHistory);
-        if (!await client.Cluster.History.ReleaseAsync(name, cancellationToken).ConfigureAwait(false))
+        var history = client.Cluster.History;
+        if (!await history.ReleaseInKeyspacesAsync(name, keyspaces, cancellationToken).ConfigureAwait(false))
             throw new KvBackupException(KvBackupError.NotFound,
                 $"the cluster has no retention hold for a continuous backup named '{name}'");
     }
@@ -129,6 +137,7 @@ public sealed class KvBackupStore : IDisposable
         var newest = catalog.RequireNewest();
         catalog.WarnOfUnreadable(_notices);
         await newest.Folder.ReadManifestAsync(_key, cancellationToken).ConfigureAwait(false);
+        newest.WarnIfPartial(_notices);
         return newest.ToInfo();
     }
 
@@ -149,8 +158,12 @@ public sealed class KvBackupStore : IDisposable
     /// </summary>
     /// <returns>The newest full backup.</returns>
     /// <exception cref="KvBackupException">A file is missing or corrupt. The message names it.</exception>
-    public async Task<KvBackupInfo> VerifyAsync(CancellationToken cancellationToken = default) =>
-        (await BackupVerifier.RunAsync(_storage, _key, cancellationToken).ConfigureAwait(false)).ToInfo();
+    public async Task<KvBackupInfo> VerifyAsync(CancellationToken cancellationToken = default)
+    {
+        var newest = await BackupVerifier.RunAsync(_storage, _key, cancellationToken).ConfigureAwait(false);
+        newest.WarnIfPartial(_notices);
+        return newest.ToInfo();
+    }
 
     /// <summary>
     /// Deletes old full backups and the log segments that only they needed. The retention period of a continuous backup

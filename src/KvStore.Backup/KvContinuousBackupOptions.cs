@@ -29,6 +29,9 @@ public sealed record KvContinuousBackupOptions
     internal void Validate()
     {
         FullBackup.Validate();
+        if (FullBackup.AllowPartial)
+            throw new ArgumentException(
+                "A log cannot build on a partial backup. Select the available keyspaces instead.", nameof(FullBackup));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(Interval, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(Interval, TimeSpan.FromHours(1));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(FullBackupInterval, TimeSpan.Zero);

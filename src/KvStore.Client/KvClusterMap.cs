@@ -41,7 +41,7 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
             g => new KvGroup(g.GroupId, g.LeaderNode, g.Term, [.. g.Replicas.Select(KvReplica.From)])
             {
                 Wanted = [.. g.Wanted.Select(KvReplica.From)],
-                DesiredVoters = g.DesiredVoters == 0 ? null : (int)g.DesiredVoters,
+                DesiredVoters = g.DesiredVoters == 0 ? null : (int)g.DesiredVoters, IsUnreachable = g.Unreachable,
             })],
         [.. map.Ranges.Select(KvRangePlace.From)
             .OrderBy(r => r.Keyspace, StringComparer.Ordinal).ThenBy(r => Convert.ToHexString(r.Keys.Start.Memory.Span),
@@ -101,6 +101,9 @@ public sealed record KvGroup(ulong Id, ulong Leader, ulong Term, IReadOnlyList<K
 
     /// <summary>The number of voters that a placement policy asks for, or null if the default applies.</summary>
     public int? DesiredVoters { get; init; }
+
+    /// <summary>Whether the responding node has not reached a quorum of the voters for several seconds.</summary>
+    public bool IsUnreachable { get; init; }
 }
 
 /// <summary>A replica of a group on one node.</summary>
@@ -112,10 +115,13 @@ public sealed record KvReplica(ulong Id, ulong Node, KvReplicaKind Kind)
     /// <summary>Whether the replica is a permanent learner that a placement policy keeps for nearby reads.</summary>
     public bool IsReadReplica { get; init; }
 
+    /// <summary>Whether the replica is gone, because its node was replaced or declared lost in a recovery.</summary>
+    public bool IsLost { get; init; }
+
     internal static KvReplica From(ReplicaDescriptor replica) =>
         new(replica.ReplicaId, replica.NodeId, replica.Learner ? KvReplicaKind.Learner : KvReplicaKind.Voter)
         {
-            IsReadReplica = replica.ReadReplica,
+            IsReadReplica = replica.ReadReplica, IsLost = replica.Lost,
         };
 }
 

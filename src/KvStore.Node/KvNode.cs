@@ -282,6 +282,11 @@ public sealed class KvNode : IDisposable
     /// </summary>
     public bool Hears(GroupId group) => _replicas.View.Find(group) is { StoppedReason: null };
 
+    /// <summary>Whether a quorum of the group's voters may be running, as far as this node can tell.</summary>
+    internal bool ReachesQuorumOf(ClusterMap map, GroupDescriptor group) => group.Voters.Count() / 2 < group.Voters
+        .Count(voter => !map.IsLost(voter) && (voter.Node != Id ? !RoundTrips.Unresponsive.Contains(voter.Node)
+            : _replicas.View.Find(group.Id)?.StoppedReason is null));
+
     /// <summary>The groups whose replica on this node is a good choice for reads and watches.</summary>
     internal IEnumerable<GroupId> CurrentGroups(MonotonicTime now) => _replicas.View.Replicas
         .Where(replica => !_runtime.IsStopping && Readiness.IsCurrent(replica, now)).Select(replica => replica.Group);

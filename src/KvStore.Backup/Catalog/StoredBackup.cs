@@ -1,4 +1,5 @@
 using KvStore.Backup.Files;
+using KvStore.Backup.Progress;
 
 namespace KvStore.Backup.Catalog;
 
@@ -11,7 +12,15 @@ internal sealed record StoredBackup(BackupFolder Folder, BackupManifest Manifest
         State = Manifest.Finished is null ? KvBackupState.Unfinished : KvBackupState.Finished,
         Started = Manifest.Started, Finished = Manifest.Finished, Keyspaces = [.. Manifest.Keyspaces],
         Keys = Manifest.Keys, Bytes = Manifest.Bytes, Ranges = Manifest.Ranges.ConvertAll(ToInfo),
+        MissingKeyspaces = Manifest.MissingKeyspaces ?? [],
     };
+
+    public void WarnIfPartial(Notices notices)
+    {
+        if (Manifest.MissingKeyspaces is { } missing)
+            notices.Warn($"{Folder.Path} is a partial backup: it lacks the keyspaces that were unavailable "
+                + $"({string.Join(',', missing)}). Only another backup can restore them.");
+    }
 
     private KvBackupRangeInfo ToInfo(BackupRange range)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using KvStore.Client;
 
 namespace KvStore.Backup.Clusters;
@@ -13,15 +14,14 @@ internal sealed record ClusterSurvey(string ClusterId, IReadOnlyDictionary<ulong
 
     public bool IsEmpty => Ranges.Values.All(part => part.RangeKeys == 0);
 
+    /// <summary>Surveys the ranges, except those whose groups <paramref name="outages"/> skips.</summary>
     public static async Task<ClusterSurvey> TakeAsync(IBackupCluster cluster, string clusterId,
-        IEnumerable<KvRangePlace> ranges, CancellationToken cancellationToken)
+        IEnumerable<KvRangePlace> ranges, GroupOutages outages, CancellationToken cancellationToken)
     {
-        var parts = new Dictionary<ulong, KvRangePart>();
+        var parts = new ConcurrentDictionary<ulong, KvRangePart>();
         foreach (var some in ranges.Chunk(RangesAtOnce))
-        {
-            var read = await Task.WhenAll(some.Select(ReadAsync)).ConfigureAwait(false);
-            foreach (var (range, part) in some.Zip(read)) parts[range.Id] = part;
-        }
+            await Task.WhenAll(some.Select(range => outages.RunAsync(range.Group,
+                async () => parts[range.Id] = await ReadAsync(range).ConfigureAwait(false)))).ConfigureAwait(false);
         return new ClusterSurvey(clusterId, parts);
 
         // The read starts at the end of the range, because the node would otherwise send keys that the survey does not

@@ -29,8 +29,8 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         CancellationToken cancellationToken) =>
         _client.Cluster.ReadRangeAsync(range, revision, start, cancellationToken);
 
-    public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken) =>
-        _client.Leases.ListAsync(cancellationToken);
+    public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(ulong group, CancellationToken cancellationToken) =>
+        _client.Leases.ListInGroupAsync(group, cancellationToken);
 
     public IKvEtcdLeases LeasesOf(string keyspace) => _client.Leases.InKeyspace(keyspace);
 

@@ -17,7 +17,8 @@ internal interface IBackupCluster
     IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
         CancellationToken cancellationToken);
 
-    IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken);
+    /// <summary>Lists the ordinary leases that a data group owns.</summary>
+    IAsyncEnumerable<KvLeaseId> ListLeasesAsync(ulong group, CancellationToken cancellationToken);
 
     /// <summary>The leases that belong to an etcd keyspace.</summary>
     Client.Leases.IKvEtcdLeases LeasesOf(string keyspace);

@@ -33,7 +33,8 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
         var logs = await CheckLocationAsync(map, ranges, cancellationToken).ConfigureAwait(false);
         var run = (ulong)(time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds;
         if (abandoned is not null)
-            await cluster.History.ReleaseAsync(abandoned.Name, cancellationToken).ConfigureAwait(false);
+            await cluster.History.ReleaseInKeyspacesAsync(abandoned.Name, keyspaces ?? [], cancellationToken)
+                .ConfigureAwait(false);
         else if (logs.Newest is var (found, last))
         {
             var folder = found.WithKey(userKey);
@@ -66,14 +67,22 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
         var logs = await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false);
         if (backups.Finished.Count > 0 || logs.Newest is not null)
             LocationOwner.CheckForContinuousBackup(backups, logs,
-                await ClusterSurvey.TakeAsync(cluster, map.ClusterId, ranges, cancellationToken).ConfigureAwait(false));
+                await ClusterSurvey.TakeAsync(cluster, map.ClusterId, ranges, SkipReported(map), cancellationToken)
+                    .ConfigureAwait(false));
         return logs;
     }
+
+    /// <summary>A log resumes without the ranges that are known to be unavailable, and saves them later.</summary>
+    private static GroupOutages SkipReported(KvClusterMap map) =>
+        new(map, isRequired: group => !GroupOutages.IsReported(map, group));
 
     /// <summary>Starts a log, which inherits the hold's name and the retention period from the previous log.</summary>
     private async Task<OpenedLog> BeginAsync(KvClusterMap map, List<KvRangePlace> ranges, SegmentManifest? previous,
         ulong run, CancellationToken cancellationToken)
     {
+        // A failed start would leave retention holds on the other ranges.
+        await ClusterSurvey.TakeAsync(cluster, map.ClusterId, ranges.DistinctBy(range => range.Group),
+            new GroupOutages(map, isRequired: static _ => true), cancellationToken).ConfigureAwait(false);
         await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
         var definitions = KeyspaceSet.Of(map, ranges, isComplete: keyspaces is null);
         var hold = new KvHistoryHold(previous?.Name ?? RetentionHoldName.Derive(storage), run, run)
@@ -122,6 +131,7 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
         try
         {
             foreach (var (range, saved) in RangeSelection.WithoutDropping(log.Map).Ranges
+                .Where(range => !GroupOutages.IsReported(log.Map, range.Group))
                 .Join(layout.Ranges, range => range.Id, saved => saved.Range, (range, saved) => (range, saved)))
             {
                 var mark =

@@ -152,6 +152,12 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
 
     private async Task<KvHistoryMark?> AdvanceAsync(LogRange saved, CancellationToken cancellationToken)
     {
+        // Waiting for the call to time out would delay the other ranges at every step.
+        if (_places[saved.Range].Group is var group && GroupOutages.IsReported(_map, group))
+        {
+            warn($"range {saved.Range} of the keyspace '{saved.Keyspace}' is not saved: group {group} is unavailable");
+            return null;
+        }
         try
         {
             var asked = time.GetUtcNow().ToUnixTimeSeconds();
@@ -171,6 +177,10 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
             // The next map shows whether the keyspace has been dropped.
             _unheld[saved.KeyspaceId] = true;
             return null;
+        }
+        catch (KvNotFoundException e) when (_map.Recoveries.Count > log.Map.Recoveries.Count)
+        {
+            throw new KvCompactedException($"range {saved.Range} has lost its history in a recovery", inner: e);
         }
         catch (KvException e) when (e.IsTransient && e is not KvFutureRevisionException)
         {
@@ -209,19 +219,24 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         CancellationToken cancellationToken)
     {
         var recorded = new List<(string, KvLeaseId)>();
-        try
+        foreach (var leases in _leases.Chunk(LeasesPerBatch))
         {
-            foreach (var leases in _leases.Chunk(LeasesPerBatch))
+            var asked = Array.ConvertAll(leases, lease => FindLeaseAsync(lease.Keyspace, lease.Id, cancellationToken));
+            KvException? failure = null;
+            foreach (var (id, answer) in leases.Zip(asked))
             {
-                var asked = leases.Select(lease => FindLeaseAsync(lease.Keyspace, lease.Id, cancellationToken));
-                foreach (var lease in await Task.WhenAll(asked).ConfigureAwait(false))
-                    if (lease is not null) SegmentLines.Write(file, lease);
-                recorded.AddRange(leases);
+                try
+                {
+                    if (await answer.ConfigureAwait(false) is { } lease) SegmentLines.Write(file, lease);
+                    recorded.Add(id);
+                }
+                catch (KvException e) when (e.IsTransient)
+                {
+                    failure = e;
+                }
             }
-        }
-        catch (KvException e) when (e.IsTransient)
-        {
-            warn(e.Message);
+            if (failure is not null) warn(failure.Message);
+            if (!Array.Exists(asked, answer => answer.IsCompletedSuccessfully)) break;
         }
         return recorded;
     }

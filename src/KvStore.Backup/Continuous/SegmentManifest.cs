@@ -42,6 +42,13 @@ internal sealed record SegmentManifest(int Format, string ClusterId, string Name
     [JsonIgnore]
     public long Latest => Ranges.Max(range => Math.Max(range.Second, range.LatestSecond));
 
+    /// <summary>
+    /// Returns the segment with only the ranges of one keyspace, or unchanged if it has no such range. A transaction
+    /// stays within one keyspace, so that keyspace can be restored beyond the time at which another one has stalled.
+    /// </summary>
+    public SegmentManifest Of(string? keyspace) =>
+        Ranges.FindAll(range => range.Keyspace == keyspace) is { Count: > 0 } own ? this with { Ranges = own } : this;
+
     public bool IsWellFormed() =>
         PromisedSeconds >= 0 && PromisedSeconds <= KvPruneOptions.KeepForMax.TotalSeconds && File.IsWellFormed()
         && Ranges.Count > 0 && Definitions?.IsWellFormed() != false

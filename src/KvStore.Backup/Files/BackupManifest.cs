@@ -32,6 +32,10 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     /// <summary>The definitions of the keyspaces. Absent in format 1.</summary>
     public KeyspaceSet? Definitions { get; init; }
 
+    /// <summary>The requested keyspaces that were unavailable. Only a partial backup has this field.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public List<string>? MissingKeyspaces { get; init; }
+
     /// <summary>
     /// The newest lease ids of the source cluster. For format 1, this is the lease counter, which the nodes accept in
     /// place of an id.

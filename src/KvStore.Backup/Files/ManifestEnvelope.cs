@@ -37,9 +37,9 @@ internal static class ManifestEnvelope
                 throw Corruption.Of(path, "its checksum does not match");
             // The format is checked first, because a newer format may have different fields.
             var format = inner.GetProperty("format").GetInt32();
-            if (format > BackupFormat.Current)
+            if (format > BackupFormat.Newest)
                 throw new KvBackupException(KvBackupError.UnsupportedFormat,
-                    $"{path} has backup format {format}, but this release reads formats up to {BackupFormat.Current}. "
+                    $"{path} has backup format {format}, but this release reads formats up to {BackupFormat.Newest}. "
                     + "Use a newer release.");
             var manifest = JsonSerializer.Deserialize(text, type);
             if (format < 1 || manifest is null || !manifest.IsWellFormed()

@@ -30,9 +30,6 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     /// </summary>
     private List<ulong> _created = [];
 
-    /// <summary>The keyspaces of the current attempt that have leases of their own.</summary>
-    private List<string> _withLeases = [];
-
     /// <summary>Takes a backup on a user's request, after checking that the location suits the cluster.</summary>
     /// <exception cref="KvBackupException">The location belongs to another cluster, or an option is wrong.</exception>
     public Task<StoredBackup> CreateAsync(CancellationToken cancellationToken) =>
@@ -82,38 +79,36 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         var logs = await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false);
         // The cluster is surveyed after the catalog is read, so that no backup in the catalog has newer revisions than
         // the survey.
-        var (map, survey) = await SurveyAsync(cancellationToken).ConfigureAwait(false);
+        var scope = await SurveyAsync(cancellationToken).ConfigureAwait(false);
         catalog.WarnOfUnreadable(notices);
-        LocationOwner.CheckForFullBackup(catalog, logs, survey, notices);
-        return await WriteAsync(map, survey, catalog.Unfinished, cancellationToken).ConfigureAwait(false);
+        LocationOwner.CheckForFullBackup(catalog, logs, scope.Survey, notices);
+        return await WriteAsync(scope, catalog.Unfinished, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task<StoredBackup> TryCreateBaseAsync(DateTimeOffset logStarted, CancellationToken cancellationToken)
     {
         var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
-        var (map, survey) = await SurveyAsync(cancellationToken).ConfigureAwait(false);
+        var scope = await SurveyAsync(cancellationToken).ConfigureAwait(false);
         var resumable = catalog.Unfinished.Where(backup => backup.Manifest.Started >= logStarted);
-        return await WriteAsync(map, survey, resumable, cancellationToken).ConfigureAwait(false);
+        return await WriteAsync(scope, resumable, cancellationToken).ConfigureAwait(false);
     }
 
-    private Task<(KvClusterMap Map, ClusterSurvey Survey)> SurveyAsync(CancellationToken cancellationToken) =>
+    private Task<BackupScope> SurveyAsync(CancellationToken cancellationToken) =>
         ClusterMapRetry.UseAsync(cluster, time, async current =>
         {
             // Other nodes are asked too, because a partitioned node returns an outdated map, and the backup would then
             // silently lack the newer keyspaces.
             var nodes = await cluster.SurveyVersionAsync(current, cancellationToken).ConfigureAwait(false);
             var map = RangeSelection.WithoutDropping(nodes.NewerMap ?? current);
-            return (map, await ClusterSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, cancellationToken)
-                .ConfigureAwait(false));
+            return await BackupScope.FindAsync(cluster, map, options, cancellationToken).ConfigureAwait(false);
         }, cancellationToken);
 
-    private async Task<StoredBackup> WriteAsync(KvClusterMap map, ClusterSurvey survey,
-        IEnumerable<StoredBackup> unfinished, CancellationToken cancellationToken)
+    private async Task<StoredBackup> WriteAsync(BackupScope scope, IEnumerable<StoredBackup> unfinished,
+        CancellationToken cancellationToken)
     {
-        var ranges = RangeSelection.Of(map, options.Keyspaces);
-        var definitions = KeyspaceSet.Of(map, ranges, isComplete: ranges.Count == map.Ranges.Count);
+        var (map, survey, outages, ranges, missing) = scope;
+        var definitions = KeyspaceSet.Of(map, ranges, scope.IsComplete);
         _created = [.. definitions?.Live.Select(keyspace => keyspace.Id).Where(id => id != 0) ?? []];
-        _withLeases = [.. KeyspaceLeases.Keyspaces(map).Intersect(ranges.Select(range => range.Keyspace))];
         await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
         // A backup that is ahead of the cluster was taken before the cluster was rebuilt with the same id.
         var resumable = unfinished.Where(stopped => stopped.Manifest.Ranges.TrueForAll(range =>
@@ -126,20 +121,23 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         {
             var isOneSnapshot = ClusterFeature.Snapshots.IsEnabledAt(map.ClusterVersion)
                 || (await cluster.SurveyVersionAsync(map, cancellationToken).ConfigureAwait(false)).HasSnapshots;
-            await (isOneSnapshot ? WriteSnapshotAsync(backup, ranges, survey, cancellationToken)
+            await (isOneSnapshot ? WriteSnapshotAsync(backup, scope, cancellationToken)
                 : WriteRangesAsync(backup, ranges, survey, cancellationToken)).ConfigureAwait(false);
             if (!isOneSnapshot) await ConfirmNoUpgradeAsync(map, cancellationToken).ConfigureAwait(false);
             BackupFile?[] files =
             [
                 isOneSnapshot ? backup.Manifest.LeasesFile
-                    : await WriteLeasesAsync(backup, cancellationToken).ConfigureAwait(false),
-                ranges.Count < map.Ranges.Count ? null
-                    : await WriteUsersAsync(backup, cancellationToken).ConfigureAwait(false),
+                    : await WriteLeasesAsync(backup, scope, cancellationToken).ConfigureAwait(false),
+                scope.HasUsers ? await WriteUsersAsync(backup, cancellationToken).ConfigureAwait(false) : null,
             ];
-            var newestLeases = await GrantProbeLeasesAsync(map, cancellationToken).ConfigureAwait(false);
-            var stored = await backup.FinishAsync(files.OfType<BackupFile>(), newestLeases, cancellationToken)
+            var newestLeases = await GrantProbeLeasesAsync(scope, cancellationToken).ConfigureAwait(false);
+            var stored = await backup.FinishAsync(files.OfType<BackupFile>(), newestLeases, missing, cancellationToken)
                 .ConfigureAwait(false);
-            if (isOneSnapshot && ranges.Count == map.Ranges.Count) await RecordAsync().ConfigureAwait(false);
+            stored.WarnIfPartial(notices);
+            if (outages.Skipped is { Count: > 0 } skipped)
+                notices.Warn($"the backup lacks the leases of the unavailable groups ({string.Join(", ", skipped)}). "
+                    + "If saved keys use such a lease, a restore gives them a new lease of one minute.");
+            if (isOneSnapshot && scope.IsComplete) await RecordAsync().ConfigureAwait(false);
             return stored;
         }
         catch (Exception e) when (e is not KvBackupException { Error: KvBackupError.Corrupt })
@@ -185,20 +183,20 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     /// Stores the leases and keys of one snapshot. After a failure the hold is left to expire, so that the backup can
     /// be resumed at the same revisions.
     /// </summary>
-    private async Task WriteSnapshotAsync(PendingBackup backup, List<KvRangePlace> ranges, ClusterSurvey survey,
-        CancellationToken cancellationToken)
+    private async Task WriteSnapshotAsync(PendingBackup backup, BackupScope scope, CancellationToken cancellationToken)
     {
-        var scope = new KvSnapshotScope([.. backup.Manifest.Keyspaces], KvRange.All) { IsBackup = true };
+        var ranges = scope.Ranges;
+        var keys = new KvSnapshotScope([.. backup.Manifest.Keyspaces], KvRange.All) { IsBackup = true };
         for (var attempt = 1; ; attempt++)
         {
             var resumed = attempt == 1 ? backup.Manifest.Snapshot : null;
             var id = resumed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) >> 1;
             await using var hold = await KvSnapshotHold
-                .PlaceAsync(cluster.History, scope, id, HoldTimeToLive, time, notices.Warn, cancellationToken)
+                .PlaceAsync(cluster.History, keys, id, HoldTimeToLive, time, notices.Warn, cancellationToken)
                 .ConfigureAwait(false);
             if (resumed is null)
             {
-                var snapshot = await cluster.History.SnapshotAsync(scope, cancellationToken).ConfigureAwait(false);
+                var snapshot = await cluster.History.SnapshotAsync(keys, cancellationToken).ConfigureAwait(false);
                 // The snapshot selects keyspaces by name, so it would be wrong if a keyspace of the manifest had been
                 // dropped and recreated with the same name.
                 if (!await AreKeyspacesLiveAsync(cancellationToken).ConfigureAwait(false))
@@ -208,11 +206,11 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
                 ranges = backup.Manifest.Ranges.ConvertAll(range => places[range.Range]);
             }
             if (backup.Manifest.LeasesFile is null
-                && await WriteLeasesAsync(backup, cancellationToken).ConfigureAwait(false) is { } leases)
+                && await WriteLeasesAsync(backup, scope, cancellationToken).ConfigureAwait(false) is { } leases)
                 backup.RecordLeases(leases);
             try
             {
-                await WriteRangesAsync(backup, ranges, survey, cancellationToken).ConfigureAwait(false);
+                await WriteRangesAsync(backup, ranges, scope.Survey, cancellationToken).ConfigureAwait(false);
                 await hold.ReleaseAsync().ConfigureAwait(false);
                 return;
             }
@@ -261,13 +259,16 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     /// Stores the leases. It runs after the last snapshot is taken, so that the lease of every key is stored unless it
     /// has expired or was revoked.
     /// </summary>
-    private async Task<BackupFile?> WriteLeasesAsync(PendingBackup backup, CancellationToken cancellationToken)
+    private async Task<BackupFile?> WriteLeasesAsync(PendingBackup backup, BackupScope scope,
+        CancellationToken cancellationToken)
     {
         using var writer = new BackupFileWriter(backup.Folder, backup.Key);
         var count = 0L;
-        await WriteAllAsync(cluster.ListLeasesAsync(cancellationToken),
-            id => cluster.FindLeaseAsync(id, cancellationToken)).ConfigureAwait(false);
-        foreach (var keyspace in _withLeases)
+        // Any group can own the lease of a saved key.
+        foreach (var group in GroupOutages.DataGroups(scope.Map))
+            await scope.Outages.RunAsync(group, () => WriteAllAsync(cluster.ListLeasesAsync(group, cancellationToken),
+                id => cluster.FindLeaseAsync(id, cancellationToken))).ConfigureAwait(false);
+        foreach (var keyspace in KeyspaceLeases.Keyspaces(scope.Map).Intersect(backup.Manifest.Keyspaces))
             await WriteAllAsync(cluster.LeasesOf(keyspace).ListAsync(cancellationToken),
                 id => KeyspaceLeases.FindAsync(cluster, keyspace, id, cancellationToken)).ConfigureAwait(false);
         return count == 0 ? null
@@ -300,11 +301,15 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     /// <summary>
     /// Grants a short lease in each group to learn the newest lease ids. A restored cluster issues only greater ids.
     /// </summary>
-    private async Task<List<ulong>> GrantProbeLeasesAsync(KvClusterMap map, CancellationToken cancellationToken)
+    private async Task<List<ulong>> GrantProbeLeasesAsync(BackupScope scope, CancellationToken cancellationToken)
     {
-        var grants = map.Ranges.DistinctBy(place => place.Group).Select(place => cluster.GrantAsync(
+        var granted = new ConcurrentBag<ulong>();
+        await Task.WhenAll(scope.Map.Ranges.DistinctBy(place => place.Group)
+            .Select(place => scope.Outages.RunAsync(place.Group, () => GrantAsync(place)))).ConfigureAwait(false);
+        return [.. granted.Order()];
+
+        async Task GrantAsync(KvRangePlace place) => granted.Add((await cluster.GrantAsync(
             Client.Leases.KvLeases.TimeToLiveMin, place.Keyspace, place.Keys.Start.Length > 0 ? place.Keys.Start : "\0",
-            cancellationToken));
-        return [.. (await Task.WhenAll(grants).ConfigureAwait(false)).Select(lease => lease.Value)];
+            cancellationToken).ConfigureAwait(false)).Value);
     }
 }

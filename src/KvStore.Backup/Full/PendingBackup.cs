@@ -149,7 +149,7 @@ internal sealed class PendingBackup : IAsyncDisposable
     /// <summary>Writes the manifest, after all ranges are complete.</summary>
     /// <exception cref="KvBackupException">A file that was stored earlier has disappeared.</exception>
     public async Task<StoredBackup> FinishAsync(IEnumerable<BackupFile> otherFiles, List<ulong> newestLeases,
-        CancellationToken cancellationToken)
+        List<string> missingKeyspaces, CancellationToken cancellationToken)
     {
         var rangeFiles = _manifest.Files.ToLookup(file => file.Range);
         var manifest = _manifest with
@@ -157,6 +157,8 @@ internal sealed class PendingBackup : IAsyncDisposable
             Files = [.. _manifest.Ranges.SelectMany(range => rangeFiles[range.Range]), .. otherFiles],
             Finished = _time.GetUtcNow(), Updated = null, NewestLeases = newestLeases,
         };
+        if (missingKeyspaces.Count > 0)
+            manifest = manifest with { Format = BackupFormat.Partial, MissingKeyspaces = missingKeyspaces };
         if (await Folder.FindMissingFileAsync(manifest, cancellationToken).ConfigureAwait(false) is { } missing)
             throw new KvBackupException(KvBackupError.Corrupt,
                 $"{missing.Message}. The backup was moved or deleted while it was being written.");

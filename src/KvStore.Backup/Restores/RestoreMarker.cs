@@ -74,7 +74,8 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
         var needed = target.IsWholeCluster ? source.KeyspaceNames : [target.Into!];
         RangeSelection.Of(map, [.. needed.Except(KeyspaceRestorer.FindMissing(source, target, map))]);
         var omitted = map.Ranges.Select(range => range.Keyspace).Except(source.KeyspaceNames).ToList();
-        if (target.IsWholeCluster && omitted.Count > 0 && source.Full.Definitions is not { IsComplete: true })
+        if (target.IsWholeCluster && omitted.Count > 0
+            && source.Full is { Definitions: not { IsComplete: true }, MissingKeyspaces: null })
             notices.Warn($"the backup is partial: it has neither the keyspaces {string.Join(',', omitted)} nor users. "
                 + "To choose another backup, restore from its folder.");
     }

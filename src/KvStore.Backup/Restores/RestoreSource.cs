@@ -38,11 +38,17 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     /// <summary>The newest lease ids that the source cluster is known to have issued, at any time.</summary>
     public required List<KvLeaseId> Leases { get; init; }
 
+    /// <summary>The only keyspace that is restored, or null for all.</summary>
+    public string? OnlyKeyspace { get; init; }
+
+    /// <summary>The part of the last segment that is restored, or null for a full backup alone.</summary>
+    public SegmentManifest? Last => Segments.LastOrDefault()?.Of(OnlyKeyspace);
+
     /// <summary>The second before which all writes are restored, or null for a full backup alone.</summary>
-    public long? RecoveryPoint => At ?? Segments.LastOrDefault()?.Until;
+    public long? RecoveryPoint => At ?? Last?.Until;
 
     /// <summary>The logged writes to restore. There must be at least one segment.</summary>
-    public RecoveryCut Cut => At is { } at ? new RecoveryCut(at) : RecoveryCut.Newest(Segments[^1].Ranges);
+    public RecoveryCut Cut => At is { } at ? new RecoveryCut(at) : RecoveryCut.Newest(Last!.Ranges);
 
     /// <summary>
     /// Reads the changes in a segment that are newer than the full backup and precede the recovery point.

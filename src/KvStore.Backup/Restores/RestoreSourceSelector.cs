@@ -20,11 +20,13 @@ internal sealed class RestoreSourceSelector
 
     private readonly BackupCatalog _backups;
     private readonly LogCatalog _logs;
+    private readonly RestoreTarget _target;
     private readonly byte[]? _userKey;
     private readonly Notices _notices;
 
-    private RestoreSourceSelector(BackupCatalog backups, LogCatalog logs, byte[]? userKey, Notices notices) =>
-        (_backups, _logs, _userKey, _notices) = (backups, logs, userKey, notices);
+    private RestoreSourceSelector(BackupCatalog backups, LogCatalog logs, RestoreTarget target, byte[]? userKey,
+        Notices notices) =>
+        (_backups, _logs, _target, _userKey, _notices) = (backups, logs, target, userKey, notices);
 
     /// <param name="storage">A backup location, or the folder of one backup.</param>
     /// <param name="target">The keys to restore. Backups without their keyspace are not considered.</param>
@@ -48,15 +50,18 @@ internal sealed class RestoreSourceSelector
         var unknown = new KvBackupException(KvBackupError.NotFound,
             $"{newest.Folder.Path} has no keyspace '{target.Keyspace}'. If it was dropped, choose an earlier recovery "
             + "point (kvctl: --at).");
+        if (newest.Manifest.MissingKeyspaces?.Exists(target.Includes) == true && !target.IsWholeCluster)
+            newest.WarnIfPartial(notices);
         if (eligible.Count == 0) throw unknown;
         var logs = await LogCatalog.ReadAsync(storage, eligible, cancellationToken).ConfigureAwait(false);
         logs.WarnOfCorruption(notices);
-        var candidates = at is { } point ? Covering(logs, point, storage)
+        var candidates = at is { } point ? Covering(logs, point, target, storage)
             : NewestFirst(eligible, logs).FindAll(candidate => candidate.Keyspaces.Any(target.Includes));
         if (candidates.Count == 0) throw unknown;
-        var selector = new RestoreSourceSelector(backups, logs, userKey, notices);
+        var selector = new RestoreSourceSelector(backups, logs, target, userKey, notices);
         var source = await selector.OpenFirstIntactAsync(candidates, at, cancellationToken).ConfigureAwait(false);
         selector.CheckKeyspaces(source, target);
+        if (target.IsWholeCluster) new StoredBackup(source.Folder, source.Full).WarnIfPartial(notices);
         if (at is null) selector.CheckForLaterWrites(source);
         if (at is null) selector.WarnOfOmittedWrites(source);
         selector.WarnOfDoubts(source, now);
@@ -76,12 +81,13 @@ internal sealed class RestoreSourceSelector
             .DistinctBy(candidate => candidate.Backup.Folder),
     ];
 
-    private static List<Candidate> Covering(LogCatalog logs, long point, IBackupStorage storage)
+    private static List<Candidate> Covering(LogCatalog logs, long point, RestoreTarget target, IBackupStorage storage)
     {
-        var covering = logs.Windows.FindAll(window => window.From <= point && point <= window.Until);
+        var all = logs.Windows.ConvertAll(window => window with { Last = window.Last.Of(target.Keyspace) });
+        var covering = all.FindAll(window => window.From <= point && point <= window.Until);
         if (covering.Count > 0)
             return [.. Enumerable.Reverse(covering).Select(found => new Candidate(found.Base, found))];
-        var windows = RecoveryWindow.Merge(logs.Windows)
+        var windows = RecoveryWindow.Merge(all)
             .ConvertAll(window => $"{RecoveryPoints.Format(window.From)} to {RecoveryPoints.Format(window.Until)}");
         throw new KvBackupException(KvBackupError.NotFound,
             $"{storage.PathOf("")} does not cover {RecoveryPoints.Format(point)}: " + (windows.Count > 0
@@ -123,6 +129,7 @@ internal sealed class RestoreSourceSelector
             Revision = manifests.SelectMany(other => other.Ranges).Select(range => range.Revision)
                 .Concat(logged.Select(range => range.Through)).Max(),
             Leases = [.. manifests.SelectMany(other => other.KnownLeases).Distinct()],
+            OnlyKeyspace = _target.Keyspace,
         };
     }
 
@@ -135,8 +142,8 @@ internal sealed class RestoreSourceSelector
         var last = at is null
             ? (await log.ListSegmentsAsync(cancellationToken).ConfigureAwait(false)).Select(found => found.Number)
                 .Append(window.Last.Number).Max()
-            : (await log.SearchAsync(window.First, window.Last, segment => segment.Until >= at, cancellationToken)
-                .ConfigureAwait(false)).Number;
+            : (await log.SearchAsync(window.First, window.Last, segment => segment.Of(_target.Keyspace).Until >= at,
+                cancellationToken).ConfigureAwait(false)).Number;
         var segments = await log.CheckAsync(window.First, last, cancellationToken).ConfigureAwait(false);
         return source.Through(segments, at) with { Log = log, LogKey = key };
     }
@@ -171,7 +178,7 @@ internal sealed class RestoreSourceSelector
 
     private void WarnOfOmittedWrites(RestoreSource source)
     {
-        if (source.Segments is not [.., var last] || last.Latest - source.Cut.Before <= OmittedSecondsMax) return;
+        if (source.Last is not { } last || last.Latest - source.Cut.Before <= OmittedSecondsMax) return;
         _notices.Warn($"the writes from {RecoveryPoints.Format(source.Cut.Before)} to "
             + $"{RecoveryPoints.Format(last.Latest)} are not restored, because they may contain parts of transactions: "
             + $"range {last.Ranges.MinBy(range => range.Second)!.Range} is not stored beyond the first of these times");

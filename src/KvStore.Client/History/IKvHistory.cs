@@ -44,6 +44,13 @@ public interface IKvHistory
     Task<bool> ReleaseAsync(string name, CancellationToken cancellationToken = default);
 
     /// <summary>
+    /// Releases the retention holds of a backup of some keyspaces. The groups of other keyspaces may be unavailable.
+    /// </summary>
+    /// <returns>False if no hold had that name.</returns>
+    Task<bool> ReleaseInKeyspacesAsync(string name, IEnumerable<string> keyspaces,
+        CancellationToken cancellationToken = default) => ReleaseAsync(name, cancellationToken);
+
+    /// <summary>
     /// Takes one snapshot of several ranges and keyspaces. It includes every write that was acknowledged before the
     /// call, and every transaction entirely or not at all.
     /// </summary>

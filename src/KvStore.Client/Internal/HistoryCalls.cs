@@ -56,9 +56,13 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
         }
     }
 
-    public async Task<bool> ReleaseAsync(string name, CancellationToken cancellationToken = default) =>
+    public Task<bool> ReleaseAsync(string name, CancellationToken cancellationToken = default) =>
+        ReleaseInKeyspacesAsync(name, [], cancellationToken);
+
+    public async Task<bool> ReleaseInKeyspacesAsync(string name, IEnumerable<string> keyspaces,
+        CancellationToken cancellationToken = default) =>
         (await CallAsync("release", "release history", group: 0,
-            (node, options) => node.ReleaseHistoryAsync(new ReleaseHistoryRequest { Name = name }, options),
+            (node, options) => node.ReleaseHistoryAsync(new() { Name = name, Keyspaces = { keyspaces } }, options),
             cancellationToken).ConfigureAwait(false)).Released;
 
     public Task RecordBackupAsync(CancellationToken cancellationToken = default) =>

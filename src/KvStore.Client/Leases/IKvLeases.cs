@@ -24,6 +24,10 @@ public interface IKvLeases
     /// <inheritdoc cref="KvLeases.ListAsync"/>
     IAsyncEnumerable<KvLeaseId> ListAsync(CancellationToken cancellationToken = default);
 
+    /// <inheritdoc cref="KvLeases.ListInGroupAsync"/>
+    IAsyncEnumerable<KvLeaseId> ListInGroupAsync(ulong group, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(ListInGroupAsync)}.");
+
     /// <inheritdoc cref="KvLeases.InKeyspace"/>
     IKvEtcdLeases InKeyspace(string keyspace) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(InKeyspace)}.");

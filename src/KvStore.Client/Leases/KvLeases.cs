@@ -105,13 +105,20 @@ public sealed class KvLeases : IKvLeases
     /// snapshot.
     /// </summary>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
-    public async IAsyncEnumerable<KvLeaseId> ListAsync(
+    public IAsyncEnumerable<KvLeaseId> ListAsync(CancellationToken cancellationToken = default) =>
+        ListInGroupAsync(0, cancellationToken);
+
+    /// <summary>Lists the live leases that one Raft group owns. Other groups may be unavailable.</summary>
+    /// <param name="group">The id of a data group, or 0 for all groups.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <exception cref="KvUnavailableException">The group did not respond before the timeout.</exception>
+    public async IAsyncEnumerable<KvLeaseId> ListInGroupAsync(ulong group,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var resume = ByteString.Empty;
         do
         {
-            var request = new LeaseListRequest { Resume = resume };
+            var request = new LeaseListRequest { Resume = resume, Group = group };
             var page =
                 await _calls.CallAsync("list", "list leases", 0, null,
                     (leases, options) => leases.ListAsync(request, options).ResponseAsync, cancellationToken)

@@ -55,27 +55,38 @@ internal sealed class NodeBackups(ReplicaRegistry replicas, ReadPath reads, Writ
         };
     }
 
+    /// <summary>Releases a backup's retention holds in the groups of some keyspaces, or by default of all.</summary>
     /// <returns>Whether a retention hold with that name existed.</returns>
-    public async Task<bool> ReleaseAsync(string name, MonotonicTime deadline)
+    public async Task<bool> ReleaseAsync(string name, MonotonicTime deadline,
+        IReadOnlyCollection<string>? keyspaces = null)
     {
         RequireName(name);
         var command = new GroupCommand { ReleaseHistory = new ReleaseHistory { Name = name } };
         var map = Require(ClusterFeature.HoldingHistory);
-        var results = await ProposeToAllAsync(map, command, deadline);
+        var results = await ProposeToAllAsync(Holders(map), command, deadline);
         var isRefused = results.Exists(IsRefused);
         // A range that was closed before the command reached it takes the hold to its new group.
-        if (Map is { } now && (now.HandOffs.Count > 0 || HasRangeMoved(map)))
+        if (Map is { } now && (HandOffs(now).Any() || HasRangeMoved(map)))
         {
             var until = deadline + SecondReleaseTime.Negate();
-            foreach (var handOff in now.HandOffs) await handOffs.WaitAsync(handOff.Id, until);
+            foreach (var handOff in HandOffs(now)) await handOffs.WaitAsync(handOff.Id, until);
             // Until its hand-off has ended, a closed range can move to a group that has already applied the command.
-            isRefused &= now.HandOffs.Any(handOff => Map?.HandOffs.Any(other => other.Id == handOff.Id) == true);
-            var repeated = await ProposeToAllAsync(now, command, deadline);
+            isRefused &= HandOffs(now).Any(handOff => Map?.HandOffs.Any(other => other.Id == handOff.Id) == true);
+            var repeated = await ProposeToAllAsync(Holders(now), command, deadline);
             isRefused |= repeated.Exists(IsRefused);
             results.AddRange(repeated);
         }
         if (isRefused) throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
         return results.Any(result => result.HasChanged);
+
+        bool IsSelected(ClusterMap known, RangeDescriptor range) =>
+            keyspaces is not { Count: > 0 } || keyspaces.Contains(known.Find(range.Keyspace)?.Name);
+
+        IEnumerable<HandOff> HandOffs(ClusterMap known) => known.HandOffs.Where(each => IsSelected(known, each.Source));
+
+        IEnumerable<GroupId> Holders(ClusterMap known) => known.Ranges.Where(range => IsSelected(known, range))
+            .Concat(HandOffs(known).SelectMany(each => each.Sources.Append(each.Moved)))
+            .Select(range => range.Group).Distinct();
 
         static bool IsRefused(CommandResult result) => result.Status == CommandStatus.EpochNotMatch;
     }
@@ -94,7 +105,7 @@ internal sealed class NodeBackups(ReplicaRegistry replicas, ReadPath reads, Writ
         RequireAtMost("lease_number", leaseNumber, CounterLimits.LeaseNumberMax);
         var map = Require(ClusterFeature.Restoring);
         var command = new GroupCommand { StartAbove = new StartAbove { Number = number, LeaseNumber = leaseNumber } };
-        var results = await ProposeToAllAsync(map, command, deadline);
+        var results = await ProposeToAllAsync(map.Groups.Select(group => group.Id), command, deadline);
         // A range may have moved from a group that had not applied the command yet to a group that already had.
         if (results.Any(result => result.Status == CommandStatus.ResourceExhausted) || HasRangeMoved(map))
             throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
@@ -117,11 +128,13 @@ internal sealed class NodeBackups(ReplicaRegistry replicas, ReadPath reads, Writ
     private ClusterMap Require(ClusterFeature feature) =>
         Map?.Require(feature) ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
 
-    private async Task<List<CommandResult>> ProposeToAllAsync(ClusterMap map, GroupCommand command,
+    /// <summary>Proposes to all groups at once, so that an unavailable group does not hold back the others.</summary>
+    private async Task<List<CommandResult>> ProposeToAllAsync(IEnumerable<GroupId> groups, GroupCommand command,
         MonotonicTime deadline)
     {
         var results = new List<CommandResult>();
-        foreach (var group in map.Groups) results.Add(await ProposeAsync(group.Id, command, deadline));
+        foreach (var proposal in groups.Select(group => ProposeAsync(group, command, deadline)).ToList())
+            results.Add(await proposal);
         return results;
     }
 

@@ -22,10 +22,11 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
     private const int SamplesMin = 3;
 
     /// <summary>
-    /// A peer that misses this many pings is forgotten, so that its old samples do not lengthen any timeout.
+    /// A peer that misses this many pings loses its samples, so that they do not lengthen any timeout.
     /// </summary>
     private const int MissesMax = 10;
 
+    private const int MissesUntilUnresponsive = 3;
     private const int RoundTripsPerElectionTimeout = 5;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -43,8 +44,12 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
         lock (_lock)
         {
             _pingedAt = now;
-            foreach (var (node, samples) in _peers.ToList())
-                if (++samples.Misses > MissesMax || !others.Contains(node)) _peers.Remove(node);
+            foreach (var node in _peers.Keys.Except(others).ToList()) _peers.Remove(node);
+            foreach (var node in others)
+            {
+                if (!_peers.TryGetValue(node, out var samples)) _peers.Add(node, samples = new Samples());
+                if (++samples.Misses > MissesMax) samples.Times.Clear();
+            }
             Publish();
         }
         foreach (var node in others) transport.Send(node, new PeerFrame { Ping = IdOf(now) });
@@ -59,8 +64,7 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
         lock (_lock)
         {
             if (_pingedAt is not { } sent || frame.PingAnswer != IdOf(sent) || now - sent > Interval) return;
-            if (!_peers.TryGetValue(from, out var samples)) _peers.Add(from, samples = new Samples());
-            else if (samples.Misses == 0) return;
+            if (!_peers.TryGetValue(from, out var samples) || samples.Misses == 0) return;
             samples.Misses = 0;
             if (samples.Times.Count == SamplesMax) samples.Times.Dequeue();
             samples.Times.Enqueue(now - sent);
@@ -80,7 +84,8 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
             peers.Add(new PeerRoundTrip(node, sorted[(sorted.Count - 1) / 2], sorted[0]));
             if (sorted.Count == SamplesMax) CheckElectionTimeout(peers[^1]);
         }
-        published.Publish(peers);
+        published.Publish(peers,
+            [.. _peers.Where(peer => peer.Value.Misses > MissesUntilUnresponsive).Select(peer => peer.Key)]);
     }
 
     /// <summary>

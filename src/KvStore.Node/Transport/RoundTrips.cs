@@ -22,10 +22,13 @@ internal sealed class RoundTrips
     /// </summary>
     private const int OverlapMax = 200;
 
-    private volatile RoundTripSummary _measured = new([], TimeSpan.Zero, TimeSpan.Zero);
+    private volatile RoundTripSummary _measured = new([], TimeSpan.Zero, TimeSpan.Zero, []);
 
     /// <summary>Sorted by node.</summary>
     public IReadOnlyList<PeerRoundTrip> Peers => _measured.Peers;
+
+    /// <summary>The nodes that have not answered their last three pings.</summary>
+    public IReadOnlyList<NodeId> Unresponsive => _measured.Unresponsive;
 
     /// <summary>Every sample since the node's start, by peer.</summary>
     public ConcurrentDictionary<NodeId, DurationHistogram> Samples { get; } = [];
@@ -48,9 +51,10 @@ internal sealed class RoundTrips
     public TimeSpan Stretch(TimeSpan timeout, int steps = 1) =>
         TimeSpan.FromTicks(Math.Max(timeout.Ticks, _measured.Greatest.Ticks * PerTimeout * steps));
 
-    public void Publish(IReadOnlyList<PeerRoundTrip> peers) => _measured = new RoundTripSummary(peers,
-        peers.Select(peer => peer.Smoothed).DefaultIfEmpty().Max(),
-        peers.Select(peer => peer.Least).DefaultIfEmpty().Max());
+    public void Publish(IReadOnlyList<PeerRoundTrip> peers, IReadOnlyList<NodeId>? unresponsive = null) =>
+        _measured = new RoundTripSummary(peers, peers.Select(peer => peer.Smoothed).DefaultIfEmpty().Max(),
+            peers.Select(peer => peer.Least).DefaultIfEmpty().Max(), unresponsive ?? []);
 
-    private sealed record RoundTripSummary(IReadOnlyList<PeerRoundTrip> Peers, TimeSpan Greatest, TimeSpan Distance);
+    private sealed record RoundTripSummary(IReadOnlyList<PeerRoundTrip> Peers, TimeSpan Greatest, TimeSpan Distance,
+        IReadOnlyList<NodeId> Unresponsive);
 }

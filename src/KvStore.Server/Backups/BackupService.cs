@@ -130,7 +130,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     public override Task<ReleaseHistoryResponse> ReleaseHistory(ReleaseHistoryRequest request,
         ServerCallContext context) => AnswerAsync(async () => new ReleaseHistoryResponse
     {
-        Released = await _backups.ReleaseAsync(request.Name, CallTime.Deadline(context, time)).ConfigureAwait(false),
+        Released = await _backups.ReleaseAsync(request.Name, CallTime.Deadline(context, time), request.Keyspaces)
+            .ConfigureAwait(false),
     });
 
     public override Task<RecordBackupResponse> RecordBackup(RecordBackupRequest request, ServerCallContext context) =>

@@ -232,8 +232,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             // A lease that is not granted near a key follows the placement policy of the keyspace "system".
             var system = map.Resolve(KeyspaceId.System, default)!.Group;
             var groups = map.Ranges.Where(range => !range.HasOwnGroup).Select(range => range.Group).Distinct();
-            _choice = choice = new GroupChoice(map,
-                [.. groups.Where(id => id == system || map.Policies.Serves(map.Find(id)!, map.Policies.OfLocks)).Order()]);
+            groups = groups.Where(id => id == system || map.Policies.Serves(map.Find(id)!, map.Policies.OfLocks));
+            _choice = choice = new GroupChoice(map, [.. groups.Order()]);
         }
         return choice.Groups[(uint)Interlocked.Increment(ref _nextGroup) % (uint)choice.Groups.Length];
     }

@@ -82,7 +82,9 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             var group = new V1.GroupDescriptor
             {
                 GroupId = g.Id.Value, LeaderNode = node.LeaderOf(g.Id).Value, Term = node.TermOf(g.Id).Value,
-                Replicas = { g.Replicas.Select(ToProto) }, Wanted = { g.Wanted.Select(ToProto) },
+                Replicas = { g.Replicas.Select(replica => ToProto(replica, map)) },
+                Wanted = { g.Wanted.Select(replica => ToProto(replica, map)) },
+                Unreachable = !node.ReachesQuorumOf(map, g),
                 DesiredVoters = (uint)(g.Id == GroupId.Meta ? MetaVoters.Of(map, static _ => false)?.Count ?? 0
                     : g.Placement.IsNone ? 0 : map.VotersOf(g.Placement)),
             };
@@ -210,9 +212,10 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             Router.Options(context)).ResponseAsync.ConfigureAwait(false);
     }
 
-    private static V1.ReplicaDescriptor ToProto(StateMachine.Placement.ReplicaDescriptor replica) => new()
+    private static V1.ReplicaDescriptor ToProto(StateMachine.Placement.ReplicaDescriptor replica,
+        StateMachine.Placement.ClusterMap map) => new()
     {
-        ReplicaId = replica.Id.Value, NodeId = replica.Node.Value,
+        ReplicaId = replica.Id.Value, NodeId = replica.Node.Value, Lost = map.IsLost(replica),
         Learner = replica.Kind == StateMachine.Placement.ReplicaKind.Learner, ReadReplica = replica.IsReadReplica,
     };
 

@@ -146,12 +146,12 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
     private static HandOff? FindRequest(ClusterMap map, ulong id) =>
         map.HandOffs.Concat(map.EndedHandOffs).FirstOrDefault(handOff => handOff.RequestId == id);
 
-    /// <summary>Prefers an idle group, and then the one with the fewest ranges.</summary>
-    private static GroupId ChooseTarget(ClusterMap map, RangeDescriptor range) =>
+    /// <summary>Prefers a reachable group, then an idle one, and then the one with the fewest ranges.</summary>
+    private GroupId ChooseTarget(ClusterMap map, RangeDescriptor range) =>
         map.Groups.Where(group => group.Id != range.Group
                 && map.Policies.Serves(group, map.Find(range.Keyspace)!.Placement))
-            .MinBy(group => (map.HandOffOf(group.Id) is not null, map.Ranges.Count(each => each.Group == group.Id)))
-            ?.Id
+            .MinBy(group => (!node.ReachesQuorumOf(map, group), map.HandOffOf(group.Id) is not null,
+                map.Ranges.Count(each => each.Group == group.Id)))?.Id
         ?? throw Error(NodeErrorCode.FailedPrecondition,
             "a split hands one part to another group, but the cluster has only one data group"
             + (map.Groups.All(group => group.Placement.IsNone) ? "" : " with the keyspace's placement policy"));

@@ -11,7 +11,9 @@ public sealed class ClusterSurveyTests
         foreach (var key in (string[])["a", "h", "z"])
             BackupScene.Done(scene.Cluster.PutAsync("default", key, "1", null, default));
 
-        var survey = BackupScene.Done(ClusterSurvey.TakeAsync(scene.Cluster, "", scene.Cluster.Ranges, default));
+        var map = BackupScene.Done(scene.Cluster.MapAsync(default));
+        var survey = BackupScene.Done(
+            ClusterSurvey.TakeAsync(scene.Cluster, "", map.Ranges, new GroupOutages(map, static _ => true), default));
 
         Assert.InRange(survey.Ranges.Values.Sum(part => part.RangeKeys), 3, long.MaxValue);
         Assert.Empty(survey.Ranges.Values.SelectMany(part => part.Entries));

@@ -80,11 +80,10 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         return AsyncEnumerable.Repeat(Read(range, revision, start), 1);
     }
 
-    public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken)
+    public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(ulong group, CancellationToken cancellationToken)
     {
-        BeforeListingLeases?.Invoke();
-        return Ranges.Select(range => new GroupId(range.Group)).Distinct()
-            .SelectMany(group => Ask(node => node.Leases.ListAsync(group, default, int.MaxValue, null, default)))
+        if (group == Ranges[0].Group) BeforeListingLeases?.Invoke();
+        return Ask(node => node.Leases.ListAsync(new GroupId(group), default, int.MaxValue, null, default))
             .Select(lease => new KvLeaseId(lease.Value)).ToAsyncEnumerable();
     }
 
