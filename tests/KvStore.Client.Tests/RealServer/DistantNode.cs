@@ -25,6 +25,9 @@ internal sealed class DistantNode : Interceptor
     /// <summary>The requests of watch streams are held back until this task is complete.</summary>
     public Task WatchesWaitFor { get; set; } = Task.CompletedTask;
 
+    /// <summary>The responses of watch streams are counted, and then held back until this task is complete.</summary>
+    public Task EventsWaitFor { get; set; } = Task.CompletedTask;
+
     public int WatchResponses => Volatile.Read(ref _watchResponses);
 
     public int Gets => Volatile.Read(ref _gets);
@@ -84,6 +87,7 @@ internal sealed class DistantNode : Interceptor
         {
             var hasNext = await call.ResponseStream.MoveNext(cancellationToken);
             Interlocked.Increment(ref node._watchResponses);
+            await node.EventsWaitFor;
             return hasNext;
         }
     }

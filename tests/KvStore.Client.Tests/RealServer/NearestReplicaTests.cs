@@ -89,6 +89,30 @@ public sealed class NearestReplicaTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_watch_stays_at_the_replica_whose_confirmation_is_on_its_way_during_a_compaction()
+    {
+        var (far, near) = (_links[Group.Leader - 1], _links[Group.Leader % 3]);
+        TaskCompletionSource compacted = new(), refused = new();
+        (near.ProbesWaitFor, far.EventsWaitFor) = (compacted.Task, refused.Task);
+        foreach (var link in _links.Where(link => link != near)) link.RoundTrip = Far;
+        var first = (await _client.PutAsync(Key, "1")).Revision;
+        await _client.PutAsync(Key, "2");
+        var last = (await _client.PutAsync(Key, "3")).Revision;
+        await using var watch = _client.WatchAsync(KvRange.Single(Key), new KvWatchOptions { FromRevision = first })
+            .GetAsyncEnumerator();
+        var next = watch.MoveNextAsync();
+
+        await Patiently.UntilAsync(() => far.WatchResponses > 0, "the leader has accepted the watch");
+        await _client.CompactAsync(last, Key);
+        compacted.SetResult();
+        await Patiently.UntilAsync(() => near.WatchResponses > 0, "the near node has responded");
+        refused.SetResult();
+
+        Assert.True(await next);
+        Assert.Equal(first, watch.Current.Events[0].Revision);
+    }
+
+    [Fact]
     public async Task A_read_replica_serves_reads_and_watches()
     {
         (_links[0].RoundTrip, _links[1].RoundTrip) = (Far, Far);

@@ -68,15 +68,29 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchR
 
     /// <summary>
     /// Returns the request with which another replica can take over, or null if the attempt has ended. An attempt that
-    /// is not yet established has no position to preserve, so this method ends it.
+    /// has no position yet has nothing to preserve, so this method ends it. Any other attempt continues even if it is
+    /// not established, because its node may already have pinned history that is compacted everywhere else.
     /// </summary>
     public WatchCreate? PrepareMove()
     {
         lock (_gate)
         {
-            if (!IsEstablished) End(WatchOutcome.Interrupted);
-            return _isOver ? null : part.Request(place.Route);
+            if (_isOver) return null;
+            if (part.Request(place.Route) is { FromRevision: > 0 } request) return request;
+            End(WatchOutcome.Interrupted);
+            return null;
         }
+    }
+
+    /// <summary>Closes a successor unless it has taken over. It cannot take over afterwards.</summary>
+    public void CloseUnlessEstablished()
+    {
+        lock (_gate)
+        {
+            if (IsEstablished) return;
+            End(WatchOutcome.Interrupted);
+        }
+        Close();
     }
 
     public void Lost(Failure failure) => End(new WatchOutcome(failure));

@@ -216,10 +216,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         successor.Open(request);
         await Task.WhenAny(current.Outcome, successor.Outcome, Task.Delay(EstablishTimeout, session.Time))
             .ConfigureAwait(false);
-        // If the successor takes over between this check and Close, it ends as interrupted, and the watch resumes as
-        // usual.
-        if (!current.Outcome.IsCompleted || (await current.Outcome.ConfigureAwait(false)).Successor != successor)
-            successor.Close();
+        successor.CloseUnlessEstablished();
     }
 
     public WatchCreate Request(RangeRoute route) => new()
