@@ -27,6 +27,7 @@ internal static class ExitCodes
         KvBackupException { Error: KvBackupError.InvalidArgument } => ExitCode.Usage,
         KvBackupException { Error: KvBackupError.NotFound } => ExitCode.NotFound,
         KvBackupException { Error: KvBackupError.PermissionDenied } => ExitCode.Permission,
+        KvInvalidArgumentException { Reason: KvErrorReason.MemoryFull } => ExitCode.Unavailable,
         KvInvalidArgumentException or KvNotColocatedException => ExitCode.Usage,
         KvNotFoundException or KvLockNotFoundException or KvLeaseNotFoundException => ExitCode.NotFound,
         KvUnavailableException or KvResourceExhaustedException => ExitCode.Unavailable,

@@ -147,7 +147,8 @@ public static class KvOperationsExtensions
     /// Deletes the keys in an interval. Keys that share the prefix up to and including the first <c>/</c> are deleted
     /// in one transaction, which can cover at most 1,000,000 keys. An interval with several such prefixes is deleted in
     /// several steps, so keys that are written concurrently may or may not be deleted. The same applies to a
-    /// larger prefix if it is spread or its keyspace is sharded anywhere.
+    /// larger prefix if it is spread or its keyspace is sharded anywhere, and to any prefix that a node has too little
+    /// memory to delete at once.
     /// </summary>
     /// <param name="keys">The client or keyspace.</param>
     /// <param name="range">The interval. Use <see cref="KvRange.Prefix"/> for a prefix.</param>

@@ -2,7 +2,7 @@ namespace KvStore.Client;
 
 /// <summary>
 /// The cluster kept rejecting the call until its deadline, because a rate limit was reached or its queues, memory or
-/// disk are full.
+/// disk are full. A deletion that needs more memory than a node has free fails without waiting for the deadline.
 /// </summary>
 public sealed class KvResourceExhaustedException : KvException
 {

@@ -113,7 +113,8 @@ internal static class DeleteCommand
                 .Delete(0).Deleted;
         }
         // An invalid interval remains an error. For a valid interval, the exception can mean that it has too many keys.
-        catch (KvException e) when (e is KvNotColocatedException || (e is KvInvalidArgumentException
+        catch (KvException e) when (e is KvNotColocatedException
+            or { Reason: KvErrorReason.MemoryFull, OutcomeUnknown: false } || (e is KvInvalidArgumentException
             && (range.End.Length == 0 || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)))
         {
             return null;

@@ -32,8 +32,12 @@ internal sealed record Failure(ErrorCode Code, string Message)
     /// <summary>Whether the request was refused before it was proposed, because of the cluster version.</summary>
     public bool IsVersionRefusal => Reason == KvErrorReason.ClusterVersionTooLow;
     /// <summary>Whether another attempt may succeed. Every retry loop of the SDK uses this decision.</summary>
-    public bool IsTransient => !IsFinal && Code is ErrorCode.Unavailable or ErrorCode.NotLeader
+    public bool IsTransient => !IsFinal && !ExceedsFreeMemory && Code is ErrorCode.Unavailable or ErrorCode.NotLeader
         or ErrorCode.EpochNotMatch or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
+
+    /// <summary>Whether a deletion must be split. A node names a delay with every other refusal for memory.</summary>
+    private bool ExceedsFreeMemory =>
+        Code == ErrorCode.ResourceExhausted && Reason == KvErrorReason.MemoryFull && RetryAfter == TimeSpan.Zero;
     /// <summary>
     /// Whether the client's credentials, endpoints or request are wrong, so that every node would return the same
     /// error.

@@ -5,14 +5,12 @@ namespace KvStore.Client.Internal;
 /// <summary>
 /// Deletes an interval of keys. Each non-empty colocation unit is deleted with one transaction, and keys without a '/'
 /// are deleted individually and concurrently. A prefix that is spread, or sharded at any key, can be too large for one
-/// transaction, and is then deleted in pieces.
+/// transaction, and is then deleted in pieces. So is any unit that a node has too little memory to delete at once.
 /// </summary>
 internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? options)
 {
     private static readonly KvScanOptions NextKeys = new() { Content = KvScanContent.KeysOnly, Limit = 256 };
 
-    /// <summary>The smallest piece. A node deletes this many keys even when it has reached its memory limit.</summary>
-    private const int PieceKeysMin = 100;
 
     /// <summary>The number of keys per piece. The nodes allow a transaction to examine twenty times as many.</summary>
     public int PieceKeys { get; init; } = 50_000;
@@ -62,12 +60,14 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
         {
             return await DeleteAtomicallyAsync(range, cancellationToken).ConfigureAwait(false);
         }
-        catch (KvInvalidArgumentException) when (IsDivisible(range))
+        catch (KvException e) when (LacksMemory(e) || (e is KvInvalidArgumentException && IsDivisible(range)))
         {
             // If the number of keys was not the cause, the first piece fails in the same way.
             return await DeleteInPiecesAsync(range, cancellationToken).ConfigureAwait(false);
         }
     }
+
+    private static bool LacksMemory(KvException e) => e is { Reason: KvErrorReason.MemoryFull, OutcomeUnknown: false };
 
     private bool IsDivisible(KvRange range) =>
         (keys is KvClient client ? client.Keyspace(client.Options.DefaultKeyspace) : keys as KvKeyspace)
@@ -89,10 +89,9 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
                 deleted += await DeleteAtomicallyAsync(isLast ? range : range with { End = next }, cancellationToken)
                     .ConfigureAwait(false);
             }
-            catch (KvException e) when (e is { Reason: KvErrorReason.MemoryFull, OutcomeUnknown: false }
-                && count > PieceKeysMin)
+            catch (KvException e) when (LacksMemory(e) && count > 1)
             {
-                pieceKeys = count / 4;
+                pieceKeys = Math.Max(1, count / 4);
                 continue;
             }
             if (isLast) return deleted;

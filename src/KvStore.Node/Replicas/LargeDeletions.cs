@@ -82,6 +82,8 @@ internal sealed class LargeDeletions
         // A batch is always retried, and the server then proposes each of its commands alone.
         if (commands.Count > 1) _hasRefusedBatch = true;
         var isFinal = commands.Count == 1 && keys > finalAbove;
+        // Without a delay, the SDK does not repeat the request, and splits it if it can.
+        var retryAfter = commands.Count == 1 && keys > room ? default : Window / 4;
         var remedy = keys <= room ? "try again later"
             : $"delete at most {room} keys at once (fewer if they exceed {DeletionMemory.ShortKeyBytes} bytes, or if "
                 + "the request returns them or has other writes among them)";
@@ -89,7 +91,7 @@ internal sealed class LargeDeletions
             $"a node of group {replica.Group} has too little memory for this deletion now; {remedy}, or raise its "
             + "memory limit")
         {
-            Reason = NodeErrorReason.MemoryFull, RetryAfter = isFinal ? default : Window / 4,
+            Reason = NodeErrorReason.MemoryFull, RetryAfter = retryAfter,
         };
     }
 

@@ -1,5 +1,5 @@
 using KvStore.Client;
-using KvStore.Client.Internal;
+using KvStore.Client.Transactions;
 using KvStore.Node.Tests.Memory;
 using KvStore.Server.Tests.EndToEnd;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -31,7 +31,7 @@ public sealed class PagedDeletionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_interval_that_does_not_fit_is_refused_but_can_be_deleted_in_pieces()
+    public async Task An_interval_that_does_not_fit_is_refused_as_a_transaction_but_deleted_in_pieces()
     {
         await using var client = await _home.ConnectAsync();
         var (prefix, padding) = (KvRange.Prefix("a/"), new string('k', 990));
@@ -39,11 +39,11 @@ public sealed class PagedDeletionTests : IAsyncLifetime
             await Task.WhenAll(some.Select(number => client.PutAsync($"a/{number}{padding}", "").AsTask()));
         await Patiently.UntilAsync(() => _server.Node!.UncachedIndexBytes > 0, "some keys are only on disk");
 
-        var refusal = await Assert.ThrowsAsync<KvInvalidArgumentException>(() => client.DeleteAsync(prefix));
+        var refusal = await Assert.ThrowsAsync<KvInvalidArgumentException>(async () =>
+            await client.Transaction().Then(KvOperation.Delete(prefix)).CommitAsync());
 
         Assert.Equal(KvErrorReason.MemoryFull, refusal.Reason);
         Assert.Matches(@"delete at most \d+ keys at once .* or raise its memory limit", refusal.Message);
-        Assert.Equal(Keys,
-            await new IntervalDeletion(client, null).DeleteInPiecesAsync(prefix, CancellationToken.None));
+        Assert.Equal(Keys, await client.DeleteAsync(prefix));
     }
 }
