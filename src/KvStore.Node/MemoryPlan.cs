@@ -2,7 +2,7 @@ namespace KvStore.Node;
 
 /// <summary>
 /// Derives a node's budgets from its memory limit. The budgets keep ordinary load well below the limit, and are seldom
-/// all used at once. Keys with a TTL, leases, connections and garbage have no budget, so
+/// all used at once. Keys with a TTL, leases and garbage have no budget, so
 /// <see cref="Memory.MemoryMonitor"/> enforces the overall limit by measuring the process.
 /// </summary>
 internal sealed record MemoryPlan
@@ -41,11 +41,6 @@ internal sealed record MemoryPlan
     /// entries.
     /// </summary>
     public long GroupBytes => Math.Clamp(LimitBytes / 64, GroupBytesMin, DefaultGroupBytes);
-
-    /// <summary>
-    /// The budget for large etcd responses that are being built or sent. Sending a response doubles its memory use.
-    /// </summary>
-    public long ResponseBytes => LimitBytes / 8;
 
     /// <summary>
     /// The maximum number of concurrent calls that may start while the node is <see cref="Memory.MemoryLevel.Full"/>.

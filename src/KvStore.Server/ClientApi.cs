@@ -5,7 +5,6 @@ using KvStore.Server.Access;
 using KvStore.Server.Backups;
 using KvStore.Server.Configuration;
 using KvStore.Server.Etcd;
-using KvStore.Server.Etcd.Gateway;
 using KvStore.Server.Grpc;
 using KvStore.Server.Keys;
 using KvStore.Server.Keyspaces;
@@ -41,15 +40,17 @@ internal sealed class ClientApi(
     public void MapTo(WebApplication web, IEnumerable<ServerServiceDefinition> reports, MetricReader metrics,
         DiskSpace disk)
     {
-        var (services, gateway) = Create(reports, disk, web.Lifetime.ApplicationStopping);
+        var (services, etcd) = Create(reports, disk, web.Lifetime.ApplicationStopping);
+        web.Use(CallMemory.Attach(new MemoryBudget(node.MemoryPlan.LimitBytes, node.Memory, time), etcd.Authenticator,
+            RequestLimits.MessageBytesMax(options)));
         foreach (var service in services) web.MapGrpcService(_streams.Count(service));
-        gateway.MapTo(web, metrics, access.Metrics);
+        etcd.Gateway.MapTo(web, metrics, access.Metrics);
         web.MapGrpcHealthChecksService();
     }
 
     /// <summary>Creates the native and the etcd services, which need no web host. It is called once.</summary>
     /// <param name="reports">The services that report on this node, and that a caller can address to any node.</param>
-    public (List<ServerServiceDefinition> Services, JsonGateway Gateway) Create(
+    public (List<ServerServiceDefinition> Services, EtcdApi Etcd) Create(
         IEnumerable<ServerServiceDefinition> reports, DiskSpace disk, CancellationToken stopping)
     {
         var counted = new LocalServices();
@@ -63,7 +64,7 @@ internal sealed class ClientApi(
         // The watch service and the health service close their streams themselves.
         services.Add(whenFull.Wrap(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches)))));
         var etcd = new EtcdApi(options, node, ranges, router, access, counted, whenFull, disk, calls, time, stopping);
-        return ([.. services, .. etcd.Services], etcd.Gateway);
+        return ([.. services.Select(BudgetedResponses.Wrap), .. etcd.Services], etcd);
     }
 
     public void CloseWatches() => _watches.Close();

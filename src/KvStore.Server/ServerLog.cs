@@ -31,7 +31,7 @@ internal static partial class ServerLog
 
     [LoggerMessage(8, LogLevel.Warning,
         "{Port}: the limit of {Max} connections is reached, and {Refused} more were refused since the last warning. To "
-        + "allow more, raise the open-file limit (ulimit -n, LimitNOFILE).")]
+        + "allow more, raise the open-file limit (ulimit -n, LimitNOFILE) or the memory limit.")]
     public static partial void ConnectionsRefused(ILogger logger, string port, int max, long refused);
 
     [LoggerMessage(9, LogLevel.Warning,

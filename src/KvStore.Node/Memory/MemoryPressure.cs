@@ -6,12 +6,20 @@ namespace KvStore.Node.Memory;
 internal sealed class MemoryPressure(NodeId node)
 {
     private volatile MemoryLevel _level;
-    private long _freeBytes = long.MaxValue;
+    private long _freeBytes = long.MaxValue, _callBytes, _unsentBytes;
 
     public MemoryLevel Level { get => _level; set => _level = value; }
 
     /// <summary>How much more the process may allocate before it is <see cref="MemoryLevel.Full"/>.</summary>
     public long FreeBytes { get => Volatile.Read(ref _freeBytes); set => Volatile.Write(ref _freeBytes, value); }
+
+    /// <summary>The memory that the messages of client calls have reserved.</summary>
+    public long CallBytes { get => Volatile.Read(ref _callBytes); set => Volatile.Write(ref _callBytes, value); }
+
+    /// <summary>The size of the messages of streams that wait for such a reservation.</summary>
+    public long UnsentBytes => Volatile.Read(ref _unsentBytes);
+
+    public void AddUnsentBytes(long bytes) => Interlocked.Add(ref _unsentBytes, bytes);
 
     /// <param name="node">The node that is short of memory.</param>
     /// <param name="consequence">What is refused, and what the caller can do.</param>

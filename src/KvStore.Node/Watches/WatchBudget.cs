@@ -18,8 +18,10 @@ internal sealed class WatchBudget(int bytesPerWatch, long bytesMax, MemoryPressu
     /// </summary>
     public int BytesPerWatch { get; } = bytesPerWatch;
 
-    /// <summary>Whether queues that are not empty may grow.</summary>
-    public bool HasRoom => Volatile.Read(ref _bytes) < bytesMax;
+    /// <summary>
+    /// Whether queues that are not empty may grow. Events that a stream has taken count until it can send them.
+    /// </summary>
+    public bool HasRoom => Volatile.Read(ref _bytes) + memory.UnsentBytes < bytesMax;
 
     /// <summary>
     /// Whether even empty queues accept no events. This also requires a memory shortage, because the budget

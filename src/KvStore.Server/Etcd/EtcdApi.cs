@@ -46,14 +46,12 @@ internal sealed class EtcdApi
         var callers = new EtcdCallers(access.Gate, access.Callers, access.EtcdTokens, keyspaces);
         var passwords =
             new EtcdPasswords(access.Gate, access.Passwords, access.EtcdTokens, native, options.EtcdBcryptCost);
-        var large = new LargeResponses(node.Memory, node.MemoryPlan.ResponseBytes);
         inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
             new EtcdWatchService(node, keyspaces, revisions, headers, access.ForWatches, stopping)))));
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.
         ServerServiceDefinition[] services =
         [
-            inner.Add(relay.Wrap(KV.BindService(
-                new EtcdKvService(native, keyspaces, headers, large, options.ValueBytesMax)))),
+            inner.Add(relay.Wrap(KV.BindService(new EtcdKvService(native, keyspaces, headers, options.ValueBytesMax)))),
             inner.Add(relay.Wrap(Lease.BindService(new EtcdLeaseService(native, keyspaces, revisions, headers)))),
             Watch.BindService(new WatchSignIn(inner, access.Gate, keyspaces, headers)),
             access.Calls.Wrap(relay.WrapStreams(Maintenance.BindService(maintenance))),
@@ -66,13 +64,17 @@ internal sealed class EtcdApi
         var calls = new CallMetrics();
         Services =
         [
-            .. services.Select(whenFull.Wrap).Select(service =>
+            .. services.Select(whenFull.Wrap).Select(BudgetedResponses.Wrap).Select(service =>
                 EtcdCalls.Wrap(StreamShutdownBinder.Wrap(InvalidCallFilter.Wrap(service), stopping), callers, calls)),
         ];
-        var methods = new GatewayMethods(Services, new GatewayAdmission(access.Gate, callers, options.ValueBytesMax));
+        Authenticator = new EarlyAuthenticator(access.Gate, access.Callers, callers);
+        var methods = new GatewayMethods(Services, new GatewayAdmission(Authenticator, options.ValueBytesMax));
         Gateway = new JsonGateway(methods, new EtcdProbes(node, keyspaces, alarms),
             new EtcdMetrics(node, keyspaces, revisions, alarms, disk, calls));
     }
+
+    /// <summary>Authenticates the callers of both the native and the etcd services.</summary>
+    public EarlyAuthenticator Authenticator { get; }
 
     /// <summary>The same services as JSON over HTTP.</summary>
     public JsonGateway Gateway { get; }

@@ -8,8 +8,9 @@ internal sealed class ConnectionLimits(int connectionsMax, ITimeSource time, ILo
 {
     public SortedDictionary<string, ConnectionLimit> ByPurpose { get; } = new(StringComparer.Ordinal);
 
-    public ConnectionLimit ForClientPort(string purpose, string setting) =>
-        ByPurpose[purpose] = new ConnectionLimit(setting, OpenFiles.ClientPortMax(connectionsMax), time, logger);
+    /// <param name="byMemory">The connections that the node's memory limit allows.</param>
+    public ConnectionLimit ForClientPort(string purpose, string setting, int byMemory) => ByPurpose[purpose] =
+        new ConnectionLimit(setting, Math.Min(OpenFiles.ClientPortMax(connectionsMax), byMemory), time, logger);
 
     /// <summary>Creates the limit of the peer port or the HTTP port.</summary>
     public ConnectionLimit ForSmallPort(string purpose, string setting) =>

@@ -2,6 +2,7 @@ using KvStore.Node;
 using KvStore.Server.Configuration;
 using KvStore.Server.Grpc;
 using KvStore.Server.Health;
+using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Builder;
@@ -31,22 +32,26 @@ internal sealed class WebHostFactory(
         builder.Services.AddNodeHealth(() => node.NotReadyReason);
         // Streams close when the host stops, so the timeout applies only to callers that do not read their response.
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = shutdownTimeout);
-        builder.Services.Configure<SocketTransportOptions>(sockets => sockets.CreateBoundListenSocket = ports.Take);
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => ConfigureClientPort(kestrel, node));
+        var memory = new ConnectionMemory(node.MemoryPlan.LimitBytes);
+        builder.Services.Configure<SocketTransportOptions>(sockets =>
+        {
+            sockets.CreateBoundListenSocket = ports.Take;
+            // HTTP/1.1 has no window, so an unread request stays in this buffer.
+            sockets.MaxReadBufferSize = memory.StreamWindowBytes / 4;
+        });
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => ConfigureClientPort(kestrel, node, memory));
         builder.Services.AddSingleton<IConnectionListenerFactory>(new SocketlessListener());
         return builder.Build();
     }
 
-    private void ConfigureClientPort(KestrelServerOptions kestrel, KvNode node)
+    private void ConfigureClientPort(KestrelServerOptions kestrel, KvNode node, ConnectionMemory memory)
     {
         kestrel.AddServerHeader = false;
         kestrel.UseGrpcLimits();
-        // The server stops reading a session whose caller reads no responses. The unread requests must leave room in
-        // the connection's window for its other streams. A stream's window bounds the bytes written per round trip.
-        kestrel.Limits.Http2.InitialConnectionWindowSize = 16 << 20;
-        kestrel.Limits.Http2.InitialStreamWindowSize = 4 << 20;
+        kestrel.Limits.Http2.InitialConnectionWindowSize = memory.ConnectionWindowBytes;
+        kestrel.Limits.Http2.InitialStreamWindowSize = memory.StreamWindowBytes;
         var versions = new HttpVersionSwitch(kestrel);
-        var limit = limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting);
+        var limit = limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting, memory.ConnectionsMax);
         foreach (var endPoint in options.EtcdEndPoints.Prepend(options.ClientEndPoint))
         {
             kestrel.Listen(endPoint, listen =>

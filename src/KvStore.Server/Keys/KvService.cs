@@ -7,6 +7,7 @@ using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 using KvStore.Server.Access;
 using KvStore.Server.Grpc;
+using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
@@ -247,7 +248,9 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         GetAnswer answer;
         try
         {
-            answer = await node.Reads.GetAsync(query, context.CancellationToken).ConfigureAwait(false);
+            answer = await BudgetedReads
+                .GetAsync(node, query, CallMemory.Of(context).Response, context.CancellationToken)
+                .ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -271,7 +274,9 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         using var recorded = calls.Begin("scan", CallOrigins.Of(context), range, request.Start.Memory);
         try
         {
-            return await _scans.PageAsync(range, request, recorded, context.CancellationToken).ConfigureAwait(false);
+            return await _scans
+                .PageAsync(range, request, recorded, CallMemory.Of(context).Response, context.CancellationToken)
+                .ConfigureAwait(false);
         }
         catch (Exception e)
         {

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Protocol.V1;
+using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
@@ -39,7 +40,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     }
 
     public async ValueTask<ScanResponse> PageAsync(RangeDescriptor range, ScanRequest request, RecordedCall recorded,
-        CancellationToken cancellationToken)
+        Reservation memory, CancellationToken cancellationToken)
     {
         var position = ScanPosition.Of(request);
         if (request.Revision != 0 && position.Revision != request.Revision && !Covers(range, request))
@@ -55,7 +56,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         (start, end) = new KeyBounds(start, end).Within(range.Keys);
         var revision = request.Revision == 0 ? position.Revision : request.Revision;
         var at = revision == 0 ? (Revision?)null : new Revision(revision);
-        var answer = await node.Scans.ScanAsync(new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
+        var query = new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
             request.Limit == 0 ? PageKeysMax : (int)Math.Min(request.Limit, PageKeysMax),
             PageBytes.For(request.PageBytes),
             request.KeysOnly ? ScanContent.KeysOnly : ScanContent.KeysAndValues,
@@ -65,7 +66,8 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
             {
                 Selection = selection, After = isSorted && !request.Resume.IsEmpty ? position.Key : default,
                 Counted = request.TotalCount ? (request.Start.Memory, request.End.Memory) : null, Trace = recorded,
-            }, cancellationToken).ConfigureAwait(false);
+            };
+        var answer = await BudgetedReads.ScanAsync(node, query, memory, cancellationToken).ConfigureAwait(false);
         var response = new ScanResponse
         {
             Header = new ResponseHeader

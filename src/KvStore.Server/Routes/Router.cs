@@ -9,6 +9,7 @@ using KvStore.Protocol;
 using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Grpc;
+using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Telemetry;
 using KvStore.Server.Tls;
@@ -31,8 +32,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     private const string Header = "kvstore-forwarded";
     /// <summary>The largest response is that of a relayed etcd Range.</summary>
     private const int ResponseBytesMax = 1 << 30;
-    /// <summary>Smaller than the SDK's, because a node buffers a window for each relayed reader that stalls.</summary>
-    private const int StreamWindowBytes = 1 << 20;
+
     private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
     private readonly PreferredNodes _guesses = new();
     private readonly ConcurrentDictionary<GroupId, int> _turns = [];
@@ -118,9 +118,13 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         }
     }
 
-    /// <summary>Returns the headers, deadline and cancellation token for a forwarded request.</summary>
+    /// <summary>
+    /// Returns the headers, deadline and cancellation token for a forwarded request, and charges its responses to the
+    /// memory of the client's call.
+    /// </summary>
     public static CallOptions Options(ServerCallContext context)
     {
+        ForwardedResponses.ChargeTo(context);
         var headers = new Metadata { { Header, "1" } };
         if (Caller.Of(context) is { Address.Length: > 0 } caller)
             headers.Add(CallerAuthenticator.Header, CallerAuthenticator.TextOf(caller));
@@ -160,8 +164,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 
     private GrpcChannel Open(NodeId id, string address, bool hasTls) =>
         NodeChannel.Open($"{(hasTls ? "https" : "http")}://{address}", ResponseBytesMax,
-            hasTls ? tls!.ClientTo(id) : null, clusterId: () => _clusterId, source: Source,
-            streamWindow: StreamWindowBytes);
+            hasTls ? tls!.ClientTo(id) : null, new ForwardedResponses(), () => _clusterId, source: Source,
+            streamWindow: new ConnectionMemory(node.MemoryPlan.LimitBytes).ForwardedWindowBytes);
 }
 
 /// <summary>How a request is routed.</summary>

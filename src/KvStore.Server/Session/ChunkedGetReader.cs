@@ -28,6 +28,9 @@ internal sealed class ChunkedGetReader(ReadOnlyMemory<byte> batch, SessionOutput
     /// </summary>
     public ReadOnlyMemory<byte> Answered => batch[_from.._next];
 
+    /// <summary>The size of the last chunk.</summary>
+    public int Bytes => _buffer!.Length;
+
     /// <summary>The keys that remain to be read. They are collected only when the result is enumerated.</summary>
     public IEnumerable<KeySpan> Keys()
     {
@@ -73,6 +76,13 @@ internal sealed class ChunkedGetReader(ReadOnlyMemory<byte> batch, SessionOutput
         return (buffer, _gets);
     }
 
+    /// <summary>Drops the last chunk, so that the next read repeats it.</summary>
+    public void Discard()
+    {
+        _buffer?.Release();
+        _buffer = null;
+    }
+
     private List<KeySpan> RemainingKeys()
     {
         var keys = new List<KeySpan>(Left);
@@ -82,11 +92,5 @@ internal sealed class ChunkedGetReader(ReadOnlyMemory<byte> batch, SessionOutput
                 keys.Add(new KeySpan(batch.Slice(start, get.Key.Length)));
         }
         return keys;
-    }
-
-    private void Discard()
-    {
-        _buffer?.Release();
-        _buffer = null;
     }
 }

@@ -3,6 +3,7 @@ using KvStore.Node;
 using KvStore.Node.Measures;
 using KvStore.Node.Memory;
 using KvStore.Protocol.Wire;
+using KvStore.Server.Memory;
 using KvStore.StateMachine.Commands;
 
 namespace KvStore.Server.Session;
@@ -49,16 +50,23 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     /// The size of the responses in <see cref="_queue"/>, plus <see cref="PieceBytesMax"/> for each reservation.
     /// </summary>
     private int _queuedBytes;
+    /// <summary>The size of the responses that are queued or being written.</summary>
+    private int _unsentBytes;
+    private Reservation? _unsent;
     private TaskCompletionSource? _drained;
     private TaskCompletionSource? _room;
-    // Only the running PumpAsync call accesses this field.
+    // Only the running PumpAsync call accesses these fields.
     private readonly RawResponse _response = new();
+    private int _responseBytes;
 
     /// <summary>Whether the client has opened the session for a bulk load.</summary>
     public bool IsBulk { get; init; }
 
     /// <summary>The node's memory pressure. When memory is short, the queue limit is lower.</summary>
     public MemoryPressure? Memory { get; init; }
+
+    /// <summary>Counts the unsent responses against the node's memory budget.</summary>
+    public CallMemory Call { get; init; } = CallMemory.None;
 
     /// <summary>The session's user and client.</summary>
     public CallOrigin Origin { get; init; }
@@ -133,6 +141,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
                 bytes += _writeResults.Length - before;
             }
             _queuedBytes += bytes;
+            CountUnsent(bytes);
         }
         answered?.Invoke(bytes);
     }
@@ -239,6 +248,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
 
             _queue.Enqueue(piece);
             _queuedBytes += piece.Length;
+            CountUnsent(piece.Length);
             if (_pumping || (_isHolding && where == WriterThreadChoice.ThisThread && _queuedBytes < HeldBytesMax))
                 return;
             _pumping = true;
@@ -281,6 +291,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     {
         lock (_lock)
         {
+            CountUnsent(-_responseBytes);
             var bytes = 0;
             while (_response.Pieces.Count < PiecesPerMessageMax && _queue.TryPeek(out var piece)
                 && (bytes == 0 || bytes + piece.Length <= MessageBytesMax))
@@ -290,7 +301,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
                 if (piece == _writeResults) _writeResults = null;
             }
 
-            _queuedBytes -= bytes;
+            (_queuedBytes, _responseBytes) = (_queuedBytes - bytes, bytes);
             if (HasRoom) SignalRoom();
             if (_response.Pieces.Count > 0) return true;
             _pumping = false;
@@ -298,6 +309,9 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
             return false;
         }
     }
+
+    /// <summary>The caller must hold the lock.</summary>
+    private void CountUnsent(int bytes) => (_unsent ??= Call.NewResponse()).Transfer(_unsentBytes += bytes);
 
     /// <summary>Wakes the producers that wait for room. The caller must hold the lock.</summary>
     private void SignalRoom()

@@ -8,6 +8,7 @@ using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 using KvStore.Server.Access;
 using KvStore.Server.Keys;
+using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
@@ -36,13 +37,15 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     {
         var answered = 0;
         RecordedCall? recorded = null;
+        // It admits each large result, which the output counts from then on.
+        var memory = output.Call.NewResponse();
         try
         {
             var range = ranges.Find(header.Range, header.Epoch);
             if (!Plain(batch.Span, header))
             {
-                await OneByOneAsync(Batch.Parser.ParseFrom(batch.Span), range, telemetry, output, cancellationToken)
-                    .ConfigureAwait(false);
+                await OneByOneAsync(Batch.Parser.ParseFrom(batch.Span), range, telemetry, output, memory,
+                    cancellationToken).ConfigureAwait(false);
                 return;
             }
 
@@ -73,6 +76,12 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                     continue;
                 }
 
+                if (piece.Bytes is var bytes && !memory.TryHold(bytes))
+                {
+                    piece.Discard();
+                    await memory.HoldAsync(bytes, cancellationToken).ConfigureAwait(false);
+                    continue;
+                }
                 var requests = piece.Answered;
                 var (buffer, gets) = piece.Take();
                 SessionWire.Require(gets > 0);
@@ -83,6 +92,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 answered += gets;
                 if (answered < header.Count) output.PostPart(buffer);
                 else output.PostAndWrite(buffer);
+                memory.Release();
             }
         }
         catch (Exception e)
@@ -94,6 +104,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
         }
         finally
         {
+            memory.Release();
             recorded?.Dispose();
         }
     }
@@ -141,7 +152,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     }
 
     private async Task OneByOneAsync(Batch batch, RangeDescriptor range, BatchTelemetry telemetry,
-        SessionOutput output, CancellationToken cancellationToken)
+        SessionOutput output, Reservation memory, CancellationToken cancellationToken)
     {
         // A scan can take long without giving up this thread.
         output.EndHold();
@@ -159,11 +170,12 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 if (buffer.Length >= SessionOutput.PieceBytesMax)
                 {
                     output.PostPart(buffer);
+                    memory.Release();
                     buffer = new ResultBuffer(SessionOutput.PieceBytesMax);
                 }
 
                 if (!output.HasRoom) await output.RoomAsync(cancellationToken).ConfigureAwait(false);
-                await AnswerAsync(operation, batch.TimeoutMs, range, result, recorded, cancellationToken)
+                await AnswerAsync(operation, batch.TimeoutMs, range, result, recorded, memory, cancellationToken)
                     .ConfigureAwait(false);
             }
             catch (Exception e)
@@ -180,16 +192,17 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     }
 
     private async ValueTask AnswerAsync(Operation operation, uint timeoutMilliseconds, RangeDescriptor range,
-        OperationResult result, RecordedCall recorded, CancellationToken cancellationToken)
+        OperationResult result, RecordedCall recorded, Reservation memory, CancellationToken cancellationToken)
     {
         switch (operation.OperationCase)
         {
             case Operation.OperationOneofCase.Get:
-                result.Get = await GetAsync(operation.Get, range, recorded, cancellationToken).ConfigureAwait(false);
+                result.Get =
+                    await GetAsync(operation.Get, range, recorded, memory, cancellationToken).ConfigureAwait(false);
                 break;
             case Operation.OperationOneofCase.Scan:
-                result.Scan =
-                    await _scans.PageAsync(range, operation.Scan, recorded, cancellationToken).ConfigureAwait(false);
+                result.Scan = await _scans.PageAsync(range, operation.Scan, recorded, memory, cancellationToken)
+                    .ConfigureAwait(false);
                 break;
             case Operation.OperationOneofCase.OpenSession:
                 result.OpenSession =
@@ -204,13 +217,13 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     }
 
     private async ValueTask<GetResponse> GetAsync(GetRequest get, RangeDescriptor range, RecordedCall recorded,
-        CancellationToken cancellationToken)
+        Reservation memory, CancellationToken cancellationToken)
     {
         if (GetBatchReader.KeyError(get.Key.Span, range.IsEtcd) is { } error) throw new NodeException(error);
         var query = new GetQuery(new RangeRoute(range.Id, range.Epoch), get.Key.Memory,
             (ReadConsistency)get.Consistency, TimeSpan.FromMilliseconds(get.MaxStalenessMs),
             get.Revision == 0 ? null : new Revision(get.Revision)) { Trace = recorded };
-        var answer = await node.Reads.GetAsync(query, cancellationToken).ConfigureAwait(false);
+        var answer = await BudgetedReads.GetAsync(node, query, memory, cancellationToken).ConfigureAwait(false);
         recorded.Bytes = answer.Value?.Value.Length ?? 0;
         var clock = new TtlClock(node, range.Group);
         return new GetResponse

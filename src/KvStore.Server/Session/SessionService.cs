@@ -3,10 +3,12 @@ using KvStore.Node;
 using KvStore.Node.Routing;
 using KvStore.Node.Time;
 using KvStore.Protocol;
+using KvStore.Protocol.Wire;
 using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Hosting.Workers;
 using KvStore.Server.Keys;
+using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
@@ -32,7 +34,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         var output = new SessionOutput(responses, gate.IsOn ? bytes => gate.Shares?.Answered(caller, bytes) : null)
         {
             IsBulk = context.RequestHeaders.Get(CallHeaders.Bulk) is not null, Memory = node.Memory,
-            Origin = CallOrigins.Of(context),
+            Origin = CallOrigins.Of(context), Call = CallMemory.Of(context),
         };
         var (reads, access) =
             (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));
@@ -180,6 +182,16 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     private void Write(ReadOnlyMemory<byte> batch, in BatchHeader header, MonotonicTime now,
         in BatchTelemetry telemetry, SessionOutput output)
     {
+        // The result of a write cannot wait for memory, and waiting here would delay the session's other batches.
+        if (output.Call.Budget is { IsOverdrawn: true } && header.Kinds.Take(header.Count)
+            .Any(static kind => kind is OperationKind.Transaction or OperationKind.CompareAndSwap))
+        {
+            Refuse(header, node.Memory.Error("clients have not read large results yet; try again later") with
+            {
+                RetryAfter = TimeSpan.FromMilliseconds(100),
+            }, telemetry, output);
+            return;
+        }
         var range = node.Map?.Find(new RangeId(header.Range));
         if (limits.Check(batch, range, out var validated) is { } refusal)
         {

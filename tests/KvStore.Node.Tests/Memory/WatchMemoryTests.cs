@@ -50,6 +50,22 @@ public sealed class WatchMemoryTests : IDisposable
     }
 
     [Fact]
+    public void Events_that_streams_cannot_send_yet_count_against_the_budget()
+    {
+        _hub.Memory.Level = MemoryLevel.Tight;
+        _hub.Memory.AddUnsentBytes(5000);
+        var watch = _hub.OpenKey("a");
+        _hub.WriteAndPublish(("a", "1"));
+        _hub.RunUntilQuiet();
+        Assert.Equal(0, watch.Take(int.MaxValue));
+
+        _hub.Memory.AddUnsentBytes(-5000);
+        Tick(1);
+        watch.Take(int.MaxValue);
+        Assert.Single(watch.Told);
+    }
+
+    [Fact]
     public void A_stalled_watcher_stays_while_the_node_has_memory()
     {
         var stalled = _hub.OpenKey("a");

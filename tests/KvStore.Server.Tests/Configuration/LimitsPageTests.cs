@@ -45,6 +45,10 @@ public sealed class LimitsPageTests
         yield return ("Size of a transaction's response",
             $"{Size(CommandLimits.BatchBytesMax)} minus {Size(rest)}, or "
             + $"{Size(TransactionLimits.EtcdResponseBytesMax)} through the etcd API", Invalid);
+        yield return ("Results of the writes in one log entry", Size(RangeCommandsApplier.AnswerBytesMax),
+            "Further transactions, increments and swaps fail with `RESOURCE_EXHAUSTED`, and the SDK retries them.");
+        yield return ("Size of an etcd list or read-only `Txn`",
+            "An eighth of the node's memory limit, or a twentieth as JSON", Invalid);
         yield return ("Keys examined by a transaction", $"{Count(TransactionLimits.KeysVisitedMax)}, or "
             + $"{Count(TransactionLimits.EtcdKeysVisitedMax)} in an etcd keyspace", Invalid);
         yield return ("Nesting depth of transactions",

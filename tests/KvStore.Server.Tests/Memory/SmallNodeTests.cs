@@ -79,15 +79,18 @@ public sealed class SmallNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Large_etcd_responses_share_one_budget()
+    public async Task Lists_wait_for_memory_and_one_that_can_never_fit_says_so()
     {
         for (var i = 0; i < 15; i++) await Etcd.PutAsync($"large/{i}", new string('x', 1 << 20));
-        Assert.Equal(15, (await Etcd.RangeAsync(Folder("large"))).Kvs.Count);
-        var reads = Enumerable.Repeat(Get(Key("large/0")), 40).ToArray();
-        AssertShort(await Assert.ThrowsAsync<RpcException>(() => Etcd.TxnAsync(reads)), "32 MiB together");
+        var lists = await Task.WhenAll(Enumerable.Range(0, 8)
+            .Select(async _ => (await Etcd.RangeAsync(Folder("large"))).Kvs.Count));
+        Assert.All(lists, count => Assert.Equal(15, count));
+        await FailsAsync(StatusCode.InvalidArgument, "the response would exceed 32 MiB, which is the most that this "
+            + "node's memory limit allows; read the interval in pages with a limit, or raise the memory limit",
+            Etcd.TxnAsync([.. Enumerable.Repeat(Get(Key("large/0")), 40)]));
 
         await FillAsync(0.85, MemoryLevel.NearlyFull);
-        AssertShort(await Assert.ThrowsAsync<RpcException>(() => Etcd.RangeAsync(Folder("large"))), "8 MiB together");
+        AssertShort(await Assert.ThrowsAsync<RpcException>(() => Etcd.RangeAsync(Folder("large"))), "may take 8 MiB");
         var page = Folder("large");
         page.Limit = 4;
         Assert.Equal(4, (await Etcd.RangeAsync(page)).Kvs.Count);

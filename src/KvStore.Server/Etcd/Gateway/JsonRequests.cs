@@ -5,6 +5,7 @@ using Google.Protobuf.Reflection;
 using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.Json;
+using KvStore.Server.Memory;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Etcd.Gateway;
@@ -22,6 +23,7 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
     private const int DepthMax = 3 * StateMachine.Transactions.TransactionLimits.EtcdDepthMax + 2;
 
     private readonly Lock _lock = new();
+    private readonly Reservation _memory = CallMemory.Of(http).NewRequest();
     private Task _reading = Task.CompletedTask;
     private bool _isClosed;
 
@@ -40,7 +42,10 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
             reader.AdvanceTo(read.Buffer.End);
             if (body.WrittenCount > bytesMax) throw EtcdError.RequestTooLarge.ToException();
             isComplete = read.IsCompleted;
+            await ReserveAsync(body.WrittenCount, http.Request.ContentLength ?? bytesMax, http.RequestAborted)
+                .ConfigureAwait(false);
         }
+        _memory.Keep(Math.Min(_memory.Bytes, body.WrittenCount));
         var rest = new ReadOnlySequence<byte>(body.WrittenMemory);
         var request = TakeMessage(ref rest, isComplete: true) ?? (T)type.Parser.ParseFrom(ByteString.Empty);
         return TakeMessage(ref rest, isComplete: true) is null ? request : throw Invalid("expected one JSON object");
@@ -68,6 +73,7 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
     private async Task<bool> ReadNextAsync(CancellationToken cancellationToken)
     {
         var reader = http.Request.BodyReader;
+        _memory.Release();
         for (long seen = 0, longParses = 0; ;)
         {
             var read = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
@@ -92,7 +98,16 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
             {
                 reader.AdvanceTo(rest.Start, examined);
             }
+            await ReserveAsync(seen, bytesMax, cancellationToken).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Waits for memory for a whole request, once it has turned out to be long.</summary>
+    private async ValueTask ReserveAsync(long received, long bytes, CancellationToken cancellationToken)
+    {
+        if (received <= LongBytes) return;
+        await _memory.HoldAsync(bytes, cancellationToken).ConfigureAwait(false);
+        _memory.Transfer(bytes);
     }
 
     /// <summary>Returns null if the bytes do not begin with a complete JSON value.</summary>

@@ -5,6 +5,7 @@ using KvStore.Etcd.Translation;
 using KvStore.Etcd.V3;
 using KvStore.Server.Grpc;
 using KvStore.Server.Memory;
+using KvStore.StateMachine.Commands;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd.Keys;
@@ -12,11 +13,15 @@ namespace KvStore.Server.Etcd.Keys;
 /// <summary>Implements etcdserverpb.KV. Each write is one call of a native handler, and so one log entry.</summary>
 /// <param name="requestBytesMax">The size limit of a request that may write.</param>
 internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspaces, EtcdHeaders headers,
-    LargeResponses large, int requestBytesMax) : KV.KVBase
+    int requestBytesMax) : KV.KVBase
 {
     private const string Service = "kvstore.v1.Kv";
+    /// <summary>
+    /// The memory that a write reserves if it returns an interval. A write cannot be repeated once its size is known.
+    /// </summary>
+    private const long IntervalResultBytes = RangeCommandsApplier.AnswerBytesMax;
 
-    private readonly EtcdRanges _ranges = new(native, headers, large);
+    private readonly EtcdRanges _ranges = new(native, headers);
     private readonly UnaryServerMethod<Native.PutRequest, Native.PutResponse> _put =
         native.Unary<Native.PutRequest, Native.PutResponse>(Service, "Put");
     private readonly UnaryServerMethod<Native.DeleteRequest, Native.DeleteResponse> _delete =
@@ -31,7 +36,9 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
     public override Task<RangeResponse> Range(RangeRequest request, ServerCallContext context)
     {
         RequestChecks.Check(request);
-        return _ranges.ReadAsync(keyspaces.Of(context), request, context);
+        var keyspace = keyspaces.Of(context);
+        return RangeTranslation.IntervalOf(request).HasEnd
+            ? ListAsync(keyspace, request, context) : _ranges.GetAsync(keyspace, request, context);
     }
 
     public override async Task RangeStream(RangeRequest request,
@@ -118,17 +125,23 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
             throw EtcdError.NoSpace.ToException();
         var transaction = TxnTranslation.ToNative(request);
         transaction.Keyspace = keyspace.Name;
-        var mayBeLarge = TxnTranslation.Contains(request, ReturnsInterval);
-        if (mayBeLarge) large.RequireRoom();
+        if (TxnTranslation.Contains(request, ReturnsInterval))
+            await CallMemory.Of(context).Response.HoldAsync(IntervalResultBytes, context.CancellationToken)
+                .ConfigureAwait(false);
         var result = await _transaction(transaction, context).ConfigureAwait(false);
-        if (mayBeLarge && result.CalculateSize() is >= LargeResponses.BytesMin and var bytes)
-            large.Hold(context, bytes);
         var response = TxnTranslation.ToResponse(request, result);
         response.Header = headers.Of(keyspace, (long)result.Revision);
         return response;
     }
 
-    private async Task<TxnResponse> ReadAsync(EtcdKeyspace keyspace, TxnRequest request, ServerCallContext context)
+    private Task<RangeResponse> ListAsync(EtcdKeyspace keyspace, RangeRequest request, ServerCallContext context) =>
+        GrowingResponse.BuildAsync(context, size => _ranges.ReadAsync(keyspace, request, size, context));
+
+    private Task<TxnResponse> ReadAsync(EtcdKeyspace keyspace, TxnRequest request, ServerCallContext context) =>
+        GrowingResponse.BuildAsync(context, size => ReadAsync(keyspace, request, size, context));
+
+    private async Task<TxnResponse> ReadAsync(EtcdKeyspace keyspace, TxnRequest request, GrowingResponse size,
+        ServerCallContext context)
     {
         var newest = new Native.DescribeHistoryRequest
         {
@@ -138,7 +151,8 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
         {
             context.CancellationToken.ThrowIfCancellationRequested();
             var revision = (long)(await _history(newest, context).ConfigureAwait(false)).Header.Revision;
-            var transaction = new ReadOnlyTxn(_ranges, large, keyspace, revision, context);
+            size.Bytes = 0;
+            var transaction = new ReadOnlyTxn(_ranges, size, keyspace, revision, context);
             if (await transaction.TryRunAsync(request).ConfigureAwait(false) is not { } response) continue;
             response.Header = headers.Of(keyspace, revision);
             return response;
@@ -151,7 +165,7 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
     }
 
     private static bool ReturnsInterval(RequestOp operation) => operation
-        is { RequestRange.RangeEnd.IsEmpty: false }
+        is { RequestRange: { RangeEnd.IsEmpty: false, CountOnly: false, Limit: not 1 } }
         or { RequestDeleteRange: { PrevKv: true, RangeEnd.IsEmpty: false } };
 
     private static TxnRequest Only(RequestOp operation) => new() { Success = { operation } };

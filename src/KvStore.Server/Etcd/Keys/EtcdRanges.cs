@@ -8,11 +8,10 @@ using Native = KvStore.Protocol.V1;
 namespace KvStore.Server.Etcd.Keys;
 
 /// <summary>Serves etcd's Range with a native get, or with the pages of a native scan at one revision.</summary>
-internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers, LargeResponses large)
+internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
 {
-    /// <summary>A response is built in memory, and a keyspace can be much larger than the memory.</summary>
-    private const long ResponseBytesMax = 1L << 30;
-    private const int EntryOverheadBytes = 64;
+    /// <summary>Half of the memory that an entry's objects take, since the budget counts a response twice.</summary>
+    private const int EntryOverheadBytes = 128;
     /// <summary>Each page costs a round trip to the leader. Only the parts of a stream need to be small.</summary>
     private const uint JoinedPageBytes = 6 << 20, PartBytes = 1 << 20;
 
@@ -21,47 +20,21 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers, Larg
     private readonly UnaryServerMethod<Native.ScanRequest, Native.ScanResponse> _scan =
         native.Unary<Native.ScanRequest, Native.ScanResponse>("kvstore.v1.Kv", "Scan");
 
-    public Task<RangeResponse> ReadAsync(EtcdKeyspace keyspace, RangeRequest request, ServerCallContext context) =>
-        RangeTranslation.IntervalOf(request).HasEnd
-            ? ScanAsync(keyspace, request, context) : GetAsync(keyspace, request, context);
-
-    /// <summary>Yields the result in parts, so that it need not fit into memory.</summary>
-    public async IAsyncEnumerable<RangeResponse> StreamAsync(EtcdKeyspace keyspace, RangeRequest request,
+    /// <summary>Reads a key or an interval, and adds its size to that of the call's response.</summary>
+    public async Task<RangeResponse> ReadAsync(EtcdKeyspace keyspace, RangeRequest request, GrowingResponse size,
         ServerCallContext context)
     {
         if (!RangeTranslation.IntervalOf(request).HasEnd)
-            yield return await GetAsync(keyspace, request, context).ConfigureAwait(false);
-        else
-            await foreach (var part in PagesAsync(keyspace, request, PartBytes, context).ConfigureAwait(false))
-                yield return part;
-    }
-
-    public static bool IsCompacted(RpcException error) =>
-        EtcdErrors.NativeOf(error)?.Code == Native.ErrorCode.Compacted;
-
-    /// <exception cref="RpcException">A response of this size is too large.</exception>
-    public static void CheckSize(long bytes)
-    {
-        if (bytes > ResponseBytesMax)
-            throw new RpcException(new Status(StatusCode.ResourceExhausted,
-                "etcdserver: the response would exceed 1 GiB; read the interval in pages with a limit"));
-    }
-
-    private async Task<RangeResponse> GetAsync(EtcdKeyspace keyspace, RangeRequest request, ServerCallContext context)
-    {
-        var found = await _get(RangeTranslation.ToGet(request, keyspace.Name), context).ConfigureAwait(false);
-        var response = RangeTranslation.ToResponse(request, found.Kv);
-        response.Header = headers.Of(keyspace, (long)found.Header.Revision);
-        return response;
-    }
-
-    private async Task<RangeResponse> ScanAsync(EtcdKeyspace keyspace, RangeRequest request, ServerCallContext context)
-    {
-        while (true)
+        {
+            var found = await GetAsync(keyspace, request, context).ConfigureAwait(false);
+            size.Add(SizeOf(found));
+            return found;
+        }
+        for (var before = size.Bytes; ; size.Bytes = before)
         {
             try
             {
-                return await JoinPagesAsync(keyspace, request, context).ConfigureAwait(false);
+                return await JoinPagesAsync(keyspace, request, size, context).ConfigureAwait(false);
             }
             catch (RpcException e) when (request.Revision <= 0 && IsCompacted(e))
             {
@@ -71,28 +44,52 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers, Larg
         }
     }
 
-    private async Task<RangeResponse> JoinPagesAsync(EtcdKeyspace keyspace, RangeRequest request,
+    /// <summary>Yields the result in parts, so that it need not fit into memory.</summary>
+    public async IAsyncEnumerable<RangeResponse> StreamAsync(EtcdKeyspace keyspace, RangeRequest request,
+        ServerCallContext context)
+    {
+        if (!RangeTranslation.IntervalOf(request).HasEnd)
+            yield return await GetAsync(keyspace, request, context).ConfigureAwait(false);
+        else
+            await foreach (var (part, _) in PagesAsync(keyspace, request, PartBytes, context).ConfigureAwait(false))
+                yield return part;
+    }
+
+    public static bool IsCompacted(RpcException error) =>
+        EtcdErrors.NativeOf(error)?.Code == Native.ErrorCode.Compacted;
+
+    public async Task<RangeResponse> GetAsync(EtcdKeyspace keyspace, RangeRequest request, ServerCallContext context)
+    {
+        var found = await _get(RangeTranslation.ToGet(request, keyspace.Name), context).ConfigureAwait(false);
+        var response = RangeTranslation.ToResponse(request, found.Kv);
+        response.Header = headers.Of(keyspace, (long)found.Header.Revision);
+        return response;
+    }
+
+    private static long SizeOf(RangeResponse part) =>
+        part.Kvs.Sum(static entry => (long)EntryOverheadBytes + entry.Key.Length + entry.Value.Length);
+
+    private async Task<RangeResponse> JoinPagesAsync(EtcdKeyspace keyspace, RangeRequest request, GrowingResponse size,
         ServerCallContext context)
     {
         RangeResponse? joined = null;
-        long bytes = 0;
-        await foreach (var part in PagesAsync(keyspace, request, JoinedPageBytes, context).ConfigureAwait(false))
+        await foreach (var (part, keysLeft) in
+            PagesAsync(keyspace, request, JoinedPageBytes, context).ConfigureAwait(false))
         {
-            var before = bytes;
-            foreach (var entry in part.Kvs) bytes += EntryOverheadBytes + entry.Key.Length + entry.Value.Length;
-            CheckSize(bytes);
-            if (bytes >= LargeResponses.BytesMin) large.Hold(context, bytes - before);
-            // Only the last page has a header.
-            if (part.Header is null) large.RequireRoom();
+            var bytes = SizeOf(part);
+            size.Add(bytes, joined is null ? keysLeft * (bytes / Math.Max(1, part.Kvs.Count)) : 0);
             if (joined is null) joined = part;
             else joined.MergeFrom(part);
         }
         return joined!;
     }
 
-    /// <summary>Yields at least one page. Only the last one has the header, the count and <c>more</c>.</summary>
-    private async IAsyncEnumerable<RangeResponse> PagesAsync(EtcdKeyspace keyspace, RangeRequest request,
-        uint pageBytes, ServerCallContext context)
+    /// <summary>
+    /// Yields at least one page, with an upper bound on the keys of the later pages. Only the last one has the header,
+    /// the count and <c>more</c>.
+    /// </summary>
+    private async IAsyncEnumerable<(RangeResponse Part, long KeysLeft)> PagesAsync(EtcdKeyspace keyspace,
+        RangeRequest request, uint pageBytes, ServerCallContext context)
     {
         var scan = RangeTranslation.ToScan(request, keyspace.Name);
         scan.PageBytes = pageBytes;
@@ -110,10 +107,10 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers, Larg
             {
                 part.Header = headers.Of(keyspace, (long)revision);
                 (part.More, part.Count) = (!scan.CountOnly && !page.Next.IsEmpty, Math.Max(count, returned));
-                yield return part;
+                yield return (part, 0);
                 yield break;
             }
-            yield return part;
+            yield return (part, Math.Max(0, (request.Limit > 0 ? Math.Min(request.Limit, count) : count) - returned));
             (scan.Resume, scan.TotalCount) = (page.Next, false);
             if (request.Limit > 0) scan.Limit -= (uint)page.Kvs.Count;
             page = await _scan(scan, context).ConfigureAwait(false);

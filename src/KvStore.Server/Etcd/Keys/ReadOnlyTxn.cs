@@ -9,11 +9,9 @@ namespace KvStore.Server.Etcd.Keys;
 
 /// <summary>Runs a Txn that only reads as a series of reads at one revision, without a log entry.</summary>
 /// <param name="revision">A committed revision.</param>
-internal sealed class ReadOnlyTxn(EtcdRanges ranges, LargeResponses large, EtcdKeyspace keyspace, long revision,
+internal sealed class ReadOnlyTxn(EtcdRanges ranges, GrowingResponse size, EtcdKeyspace keyspace, long revision,
     ServerCallContext context)
 {
-    private long _bytes;
-
     public static bool OnlyReads(TxnRequest request) =>
         !TxnTranslation.Contains(request, static operation => operation.RequestRange is null);
 
@@ -29,25 +27,19 @@ internal sealed class ReadOnlyTxn(EtcdRanges ranges, LargeResponses large, EtcdK
         var response = new TxnResponse { Header = new ResponseHeader(), Succeeded = true };
         foreach (var compare in request.Compare)
         {
-            var needsValues = compare.Target == Compare.Types.CompareTarget.Value;
+            var (needsValues, before) = (compare.Target == Compare.Types.CompareTarget.Value, size.Bytes);
             if (await TryReadAsync(new() { Key = compare.Key, RangeEnd = compare.RangeEnd, KeysOnly = !needsValues })
                 .ConfigureAwait(false) is not { } compared)
                 return null;
             response.Succeeded &= CompareTranslation.Holds(compare, compared.Kvs);
+            size.Bytes = before;
         }
         foreach (var operation in response.Succeeded ? request.Success : request.Failure)
         {
-            if (_bytes >= LargeResponses.BytesMin) large.RequireRoom();
             var result = operation.RequestTxn is { } nested
                 ? new ResponseOp { ResponseTxn = await TryRunAsync(nested).ConfigureAwait(false) }
                 : new ResponseOp { ResponseRange = await TryReadAsync(operation.RequestRange).ConfigureAwait(false) };
             if (result.ResponseCase == ResponseOp.ResponseOneofCase.None) return null;
-            var bytes = result.ResponseRange?.CalculateSize() ?? 0;
-            EtcdRanges.CheckSize(_bytes += bytes);
-            // The size of a large interval was already counted while it was read.
-            if (_bytes >= LargeResponses.BytesMin
-                && (bytes < LargeResponses.BytesMin || operation.RequestRange.RangeEnd.IsEmpty))
-                large.Hold(context, bytes);
             response.Responses.Add(result);
         }
         return response;
@@ -76,13 +68,13 @@ internal sealed class ReadOnlyTxn(EtcdRanges ranges, LargeResponses large, EtcdK
     {
         try
         {
-            return await ranges.ReadAsync(keyspace, pinned, context).ConfigureAwait(false);
+            return await ranges.ReadAsync(keyspace, pinned, size, context).ConfigureAwait(false);
         }
         catch (RpcException e) when (EtcdErrors.NativeOf(e)?.Code == Native.ErrorCode.FutureRevision)
         {
             // Another node has supplied the revision, and this replica has not applied it yet.
             pinned.Serializable = false;
-            return await ranges.ReadAsync(keyspace, pinned, context).ConfigureAwait(false);
+            return await ranges.ReadAsync(keyspace, pinned, size, context).ConfigureAwait(false);
         }
     }
 }

@@ -1,0 +1,39 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Server.Etcd;
+using KvStore.Server.Requests;
+
+namespace KvStore.Server.Access;
+
+/// <summary>
+/// Authenticates a caller before its request is read, so that an anonymous caller cannot make the node buffer and parse
+/// large requests. The request itself is authorized later.
+/// </summary>
+internal sealed class EarlyAuthenticator(AccessGate gate, CallerAuthenticator callers, EtcdCallers etcdCallers)
+{
+    /// <summary>
+    /// The size limit for requests that need no sign-in. The largest such request holds a name and a password.
+    /// </summary>
+    public const int OpenRequestBytesMax = 64 << 10;
+
+    /// <exception cref="RpcException">The caller is not authenticated as a user.</exception>
+    public async ValueTask RequireUserAsync(ServerCallContext call)
+    {
+        if (!gate.IsOn) return;
+        var (http, name) = (call.GetHttpContext(), call.Method.Split('/'));
+        var isEtcd = name[1].Split('.')[0] is not ("kvstore" or "grpc");
+        try
+        {
+            // The caller of a stream was identified when the stream began.
+            if (isEtcd && http.Features.Get<Caller>() is null)
+                await etcdCallers.IdentifyAsync(call).ConfigureAwait(false);
+            var caller = http.Features.Get<Caller>() ?? await callers.IdentifyAsync(http).ConfigureAwait(false);
+            await gate.RequireUserAsync(caller, call.Method, MethodAccessRules.Of(name[1], name[2]).WhenCutOff,
+                call.CancellationToken).ConfigureAwait(false);
+        }
+        catch (NodeException e)
+        {
+            throw isEtcd ? EtcdErrors.Translate(e.Error, call) : Errors.ToRpc(e.Error);
+        }
+    }
+}

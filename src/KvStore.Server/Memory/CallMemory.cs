@@ -1,0 +1,92 @@
+using Grpc.AspNetCore.Server;
+using Grpc.Core;
+using KvStore.Server.Access;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace KvStore.Server.Memory;
+
+/// <summary>Connects one call of the client port to the <see cref="MemoryBudget"/>. Thread-safe.</summary>
+internal sealed class CallMemory
+{
+    /// <summary>
+    /// A request exists as received, as parsed and as a command. A response exists as a message and in the web server's
+    /// buffer. The JSON gateway also formats it, in base64 and into a buffer that doubles.
+    /// </summary>
+    private const int RequestCopies = 3, GrpcResponseCopies = 2, JsonResponseCopies = 5;
+    private const int Used = 1, Completed = 2;
+
+    private readonly HttpContext? _http;
+    private int _state;
+
+    public CallMemory(MemoryBudget? budget, HttpContext? http, bool isGrpc = true)
+    {
+        (Budget, _http, ConnectionId) = (budget, http, http?.Connection.Id);
+        Response = new Reservation(this, isGrpc ? GrpcResponseCopies : JsonResponseCopies);
+    }
+
+    /// <summary>Stands for a call from within the process, which is not counted.</summary>
+    public static CallMemory None { get; } = new(budget: null, http: null);
+
+    public MemoryBudget? Budget { get; }
+
+    public string? ConnectionId { get; }
+
+    /// <summary>The response, or the next message of a stream. All handlers that serve the call share it.</summary>
+    public Reservation Response { get; }
+
+    /// <summary>The reservations that hold memory. Guarded by the budget's lock.</summary>
+    public List<Reservation> Held => field ??= [];
+
+    public static CallMemory Of(ServerCallContext context) => Of(context.GetHttpContext());
+
+    public static CallMemory Of(HttpContext http) => http.Features.Get<CallMemory>() ?? None;
+
+    /// <summary>Returns the middleware that puts each request of the client port under the budget.</summary>
+    public static Func<RequestDelegate, RequestDelegate> Attach(MemoryBudget budget, EarlyAuthenticator authenticator,
+        int messageBytesMax) => next => async http =>
+    {
+        var isGrpc = http.Request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase);
+        var call = new CallMemory(budget, http, isGrpc == true);
+        http.Features.Set(call);
+        if (isGrpc == true)
+            http.Features.Set<IRequestBodyPipeFeature>(new GrpcRequestBody(http, authenticator, messageBytesMax));
+        try
+        {
+            await next(http).ConfigureAwait(false);
+            // The gRPC server leaves a unary response in Kestrel's buffer, and Kestrel does not report when it is sent.
+            if (call.Response.IsInTransfer
+                && http.Features.Get<IServerCallContextFeature>()?.ServerCallContext.Status.StatusCode == StatusCode.OK)
+                await http.Response.BodyWriter.FlushAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            call.Complete();
+        }
+    };
+
+    public Reservation NewRequest() => new(this, RequestCopies) { IsRequest = true };
+
+    /// <summary>Returns a further reservation, for a stream that builds several responses at the same time.</summary>
+    public Reservation NewResponse() => new(this, Response.Copies);
+
+    /// <summary>
+    /// Delays work whose result is large and cannot wait for memory, while earlier results overdraw the budget.
+    /// </summary>
+    public Task RepaidAsync(CancellationToken cancellationToken) =>
+        Budget is { IsOverdrawn: true } ? Budget.RepaidAsync(cancellationToken) : Task.CompletedTask;
+
+    /// <summary>Returns false once the call has completed, because nothing would release a reservation then.</summary>
+    public bool TryUseBudget() => (Interlocked.Or(ref _state, Used) & Completed) == 0;
+
+    /// <summary>The caller holds the budget's lock, so the web server cannot reuse the context meanwhile.</summary>
+    public void Abort()
+    {
+        if (TryUseBudget()) _http!.Abort();
+    }
+
+    public void Complete()
+    {
+        if (Interlocked.Or(ref _state, Completed) == Used) Budget!.Release(this);
+    }
+}

@@ -1,0 +1,25 @@
+namespace KvStore.Server.Memory;
+
+/// <summary>
+/// Derives the number of client connections and their buffers from the memory limit. A connection fills its buffers
+/// before the <see cref="MemoryBudget"/> sees a message.
+/// </summary>
+internal readonly record struct ConnectionMemory(long LimitBytes)
+{
+    /// <summary>The allowance for a connection's buffers, TLS state and uncounted messages.</summary>
+    public const int BytesPerConnection = 256 << 10;
+
+    public int ConnectionsMax => (int)Math.Min(LimitBytes / BytesPerConnection, int.MaxValue);
+
+    /// <summary>The unread request bytes of one stream, which also bound the bytes written per round trip.</summary>
+    public int StreamWindowBytes => (int)Math.Clamp(LimitBytes >> 10, 256 << 10, 4 << 20);
+
+    /// <summary>
+    /// The server stops reading a session whose caller reads no responses, and requests that wait for memory. They must
+    /// leave room in the connection's window for its other streams.
+    /// </summary>
+    public int ConnectionWindowBytes => 4 * StreamWindowBytes;
+
+    /// <summary>The response bytes that a node buffers for each forwarded call whose client does not read.</summary>
+    public int ForwardedWindowBytes => StreamWindowBytes / 4;
+}

@@ -1,0 +1,67 @@
+using System.Buffers.Binary;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.Server.Memory;
+
+/// <summary>The body of a gRPC response, which waits for memory after the header of each message.</summary>
+internal sealed class ForwardedMessageStream(Stream body, Reservation memory) : Stream
+{
+    private const int HeaderBytes = 5;
+    /// <summary>The result of a write is always delivered, because the write has taken effect.</summary>
+    private const long WriteResultBytesMax = TransactionLimits.EtcdResponseBytesMax + (1 << 20);
+
+    private readonly byte[] _header = new byte[HeaderBytes];
+    private int _headerRead;
+    private long _messageLeft;
+
+    public override bool CanRead => true;
+
+    public override bool CanSeek => false;
+
+    public override bool CanWrite => false;
+
+    public override long Length => throw new NotSupportedException();
+
+    public override long Position { get => Length; set => throw new NotSupportedException(); }
+
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        var left = _messageLeft > 0 ? _messageLeft : HeaderBytes - _headerRead;
+        var count = await body.ReadAsync(buffer[..(int)Math.Min(buffer.Length, left)], cancellationToken)
+            .ConfigureAwait(false);
+        if (_messageLeft > 0)
+        {
+            _messageLeft -= count;
+            return count;
+        }
+        buffer.Span[..count].CopyTo(_header.AsSpan(_headerRead));
+        _headerRead += count;
+        if (_headerRead < HeaderBytes) return count;
+        (_headerRead, _messageLeft) = (0, BinaryPrimitives.ReadUInt32BigEndian(_header.AsSpan(1)));
+        if (memory.Call.Budget?.ResponseBytesMax / memory.Copies is { } max
+            && _messageLeft > Math.Max(max, WriteResultBytesMax))
+            throw GrowingResponse.TooLarge(max);
+        // The gRPC client reads the message into a buffer of its own, which is a further copy.
+        await memory.HoldAsync(_messageLeft + _messageLeft / memory.Copies, cancellationToken).ConfigureAwait(false);
+        return count;
+    }
+
+    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    public override void Flush() => body.Flush();
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing) body.Dispose();
+        base.Dispose(disposing);
+    }
+}

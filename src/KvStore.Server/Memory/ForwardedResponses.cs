@@ -1,0 +1,29 @@
+using Grpc.Core;
+
+namespace KvStore.Server.Memory;
+
+/// <summary>
+/// Makes a node reserve memory for each message that it receives on behalf of a client from another node, before it
+/// reads the message. Until then, flow control keeps the message at the other node.
+/// </summary>
+internal sealed class ForwardedResponses : DelegatingHandler
+{
+    /// <summary>The options of a gRPC call cannot carry an object to its HTTP handler.</summary>
+    private static readonly AsyncLocal<Reservation?> Current = new();
+
+    /// <summary>Charges the calls that the current asynchronous method starts from now on to a client's call.</summary>
+    public static void ChargeTo(ServerCallContext context) => Current.Value = CallMemory.Of(context).Response;
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request,
+        CancellationToken cancellationToken)
+    {
+        var memory = Current.Value;
+        var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+        if (memory is null) return response;
+        var received = response.Content;
+        var body = await received.ReadAsStreamAsync(cancellationToken).ConfigureAwait(false);
+        response.Content = new StreamContent(new ForwardedMessageStream(body, memory));
+        response.Content.Headers.ContentType = received.Headers.ContentType;
+        return response;
+    }
+}

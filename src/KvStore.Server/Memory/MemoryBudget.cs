@@ -1,0 +1,186 @@
+using KvStore.Node.Memory;
+using KvStore.Node.Time;
+using KvStore.Server.Requests;
+
+namespace KvStore.Server.Memory;
+
+/// <summary>
+/// Bounds the memory of the messages that the client port is receiving, building or sending. Thread-safe.
+/// </summary>
+/// <remarks>
+/// Requests, small responses and large responses have separate queues, so that none of them waits behind another kind.
+/// Each queue grants reservations in order of arrival, and a reservation that exceeds the whole queue runs alone. A
+/// waiting reservation holds nothing, which rules out deadlocks. While a queue is contended, its overdue reservations
+/// are revoked, so that clients that have stopped reading or sending cannot block the others.
+/// </remarks>
+internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITimeSource time)
+{
+    private const int SmallResponseBytesMax = 256 << 10;
+    /// <summary>
+    /// An unread request occupies a quarter of its connection's flow-control window. More waiting requests could leave
+    /// no room for the requests that have been admitted.
+    /// </summary>
+    private const int WaitingRequestsPerConnectionMax = 2;
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly Lock _lock = new();
+    private readonly BudgetQueue _requests = new(limitBytes / 8, pressure);
+    private readonly BudgetQueue _small = new(limitBytes / 16, pressure);
+    private readonly BudgetQueue _large = new(limitBytes / 4, pressure);
+    private TaskCompletionSource? _repaid;
+    private bool _isCheckScheduled;
+
+    public MemoryPressure Pressure => pressure;
+
+    /// <summary>The most that all copies of one response may take.</summary>
+    public long ResponseBytesMax => _large.BytesMax;
+
+    /// <summary>The same limit at the node's current memory level.</summary>
+    public long ResponseBytesMaxNow => _large.BytesMaxNow;
+
+    /// <summary>Whether responses that could not wait, such as the results of writes, exceed the budget.</summary>
+    public bool IsOverdrawn => _large.IsOverdrawn || _small.IsOverdrawn;
+
+    private BudgetQueue[] Queues => field ??= [_requests, _small, _large];
+
+    /// <summary>Completes when the budget is no longer overdrawn.</summary>
+    public Task RepaidAsync(CancellationToken cancellationToken)
+    {
+        lock (_lock)
+        {
+            if (!IsOverdrawn) return Task.CompletedTask;
+            _repaid ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            return _repaid.Task.WaitAsync(cancellationToken);
+        }
+    }
+
+    /// <inheritdoc cref="Reservation.TryHold"/>
+    public bool TryHold(Reservation reservation, long bytes)
+    {
+        lock (_lock)
+        {
+            if (bytes <= reservation.Bytes) return true;
+            var queue = QueueOf(reservation, bytes);
+            if ((queue.Waiters.Count > 0 && reservation.Queue != queue) || !queue.HasRoom(reservation, bytes))
+            {
+                MarkContended(queue);
+                return false;
+            }
+            Resize(reservation, bytes, isInTransfer: false);
+            return true;
+        }
+    }
+
+    /// <inheritdoc cref="Reservation.HoldAsync"/>
+    public async Task HoldAsync(Reservation reservation, long bytes, CancellationToken cancellationToken)
+    {
+        var (queue, granted) = (QueueOf(reservation, bytes),
+            new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        LinkedListNode<BudgetQueue.Waiter> waiter;
+        lock (_lock)
+        {
+            if (reservation.IsRequest && queue.Waiters.Count(each =>
+                each.Reservation.Call.ConnectionId == reservation.Call.ConnectionId) >= WaitingRequestsPerConnectionMax)
+                throw Errors.ToRpc(pressure.Error("it is receiving too many large requests; try again later") with
+                {
+                    RetryAfter = TimeSpan.FromMilliseconds(100),
+                });
+            waiter = queue.Waiters.AddLast(new BudgetQueue.Waiter(reservation, bytes, granted));
+            MarkContended(queue);
+            Resize(reservation, 0, isInTransfer: false);
+        }
+        try
+        {
+            await granted.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            lock (_lock)
+            {
+                waiter.List?.Remove(waiter);
+                Resize(reservation, 0, isInTransfer: false);
+            }
+            throw;
+        }
+    }
+
+    /// <summary>Sets the size of a reservation, even if there is no room, and grants what fits afterwards.</summary>
+    public void Resize(Reservation reservation, long bytes, bool isInTransfer)
+    {
+        lock (_lock)
+        {
+            Assign(reservation, bytes, isInTransfer);
+            foreach (var queue in Queues)
+            {
+                while (queue.Waiters.First?.Value is { } next && queue.HasRoom(next.Reservation, next.Bytes))
+                {
+                    queue.Waiters.RemoveFirst();
+                    Assign(next.Reservation, next.Bytes, isInTransfer: false);
+                    next.Granted.SetResult();
+                }
+                if (queue.IsOverdrawn) MarkContended(queue);
+            }
+            pressure.CallBytes = _requests.UsedBytes + _small.UsedBytes + _large.UsedBytes;
+            if (IsOverdrawn) return;
+            _repaid?.SetResult();
+            _repaid = null;
+        }
+    }
+
+    /// <summary>Releases the reservations of a completed call, whose HTTP context must not be used any more.</summary>
+    public void Release(CallMemory call)
+    {
+        lock (_lock)
+            foreach (var reservation in call.Held.ToArray()) Resize(reservation, 0, isInTransfer: false);
+    }
+
+    /// <summary>
+    /// Revokes the overdue reservations of the contended queues. A call whose client is too slow is aborted. A call
+    /// that is slow for another reason, such as the wait for a lock, continues without being counted.
+    /// </summary>
+    public void RevokeOverdue()
+    {
+        lock (_lock)
+        {
+            var now = time.Now;
+            foreach (var queue in Queues.Where(queue => queue.IsContended))
+            {
+                queue.IsContended = false;
+                foreach (var overdue in queue.Holders.Where(holder => now >= holder.Due).ToArray())
+                {
+                    if (overdue.IsInTransfer) overdue.Call.Abort();
+                    Resize(overdue, 0, isInTransfer: false);
+                }
+                if (queue.Waiters.Count > 0 || queue.IsOverdrawn) MarkContended(queue);
+            }
+        }
+    }
+
+    private BudgetQueue QueueOf(Reservation reservation, long bytes) =>
+        reservation.IsRequest ? _requests : bytes <= SmallResponseBytesMax ? _small : _large;
+
+    private void Assign(Reservation reservation, long bytes, bool isInTransfer)
+    {
+        // A transfer that only grows has made no progress.
+        if (!isInTransfer || !reservation.IsInTransfer || bytes < reservation.Bytes) reservation.Since = time.Now;
+        reservation.Queue?.Remove(reservation);
+        (reservation.Bytes, reservation.IsInTransfer) =
+            bytes > 0 && reservation.Call.TryUseBudget() ? (bytes, isInTransfer) : (0, false);
+        if (reservation.Bytes > 0) QueueOf(reservation, bytes).Add(reservation);
+    }
+
+    private void MarkContended(BudgetQueue queue)
+    {
+        queue.IsContended = true;
+        if (_isCheckScheduled) return;
+        _isCheckScheduled = true;
+        _ = CheckLaterAsync();
+    }
+
+    private async Task CheckLaterAsync()
+    {
+        await Task.Delay(CheckInterval).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        lock (_lock) _isCheckScheduled = false;
+        RevokeOverdue();
+    }
+}

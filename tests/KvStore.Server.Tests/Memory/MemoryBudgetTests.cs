@@ -1,0 +1,107 @@
+using Grpc.Core;
+using KvStore.Node.Memory;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.Server.Memory;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace KvStore.Server.Tests.Memory;
+
+/// <summary>The budget of a node with 32 MiB, which has room for responses of 4 MiB and requests of 1.3 MiB.</summary>
+public sealed class MemoryBudgetTests : ITimeSource
+{
+    private const int Mebibyte = 1 << 20;
+
+    private readonly MemoryPressure _pressure = new(new NodeId(1));
+    private readonly MemoryBudget _budget;
+    private readonly List<string> _aborted = [];
+
+    public MemoryBudgetTests() => _budget = new MemoryBudget(32 * Mebibyte, _pressure, this);
+
+    public MonotonicTime Now { get; private set; } = new(1);
+
+    [Fact]
+    public async Task Large_responses_wait_in_order_while_small_ones_pass()
+    {
+        var first = Call("first");
+        Assert.True(first.Response.TryHold(3 * Mebibyte));
+        using var impatient = new CancellationTokenSource();
+        var oversized = Call("oversized").Response.HoldAsync(9 * Mebibyte, impatient.Token);
+        var last = Call("last").Response;
+        var waiting = last.HoldAsync(Mebibyte, CancellationToken.None);
+        Assert.Equal(0, last.Bytes);
+        Assert.True(Call("small").Response.TryHold(100 << 10));
+
+        await impatient.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => oversized);
+        await waiting;
+        first.Complete();
+        first.Response.Transfer(Mebibyte);
+
+        Assert.Equal(2 * (Mebibyte + (100 << 10)), _pressure.CallBytes);
+    }
+
+    [Fact]
+    public async Task A_slow_client_is_disconnected_only_when_others_need_its_memory()
+    {
+        Call("stalled").Response.Transfer(2 * Mebibyte);
+        Call("waiting for a lock").Response.Keep(Mebibyte);
+        Now += TimeSpan.FromHours(1);
+        Call("recent").Response.Transfer(Mebibyte);
+        _budget.RevokeOverdue();
+        Assert.Empty(_aborted);
+
+        await Call("next").Response.HoldAsync(3 * Mebibyte, CancellationToken.None);
+
+        Assert.Equal(["stalled"], _aborted);
+    }
+
+    [Fact]
+    public async Task Writes_wait_while_their_earlier_results_overdraw_the_budget()
+    {
+        var reader = Call("reader");
+        reader.Response.Transfer(6 * Mebibyte);
+        var write = Call("writer").RepaidAsync(CancellationToken.None);
+        Assert.False(write.IsCompleted);
+
+        reader.Complete();
+
+        await write;
+    }
+
+    [Fact]
+    public async Task Waiting_requests_cannot_fill_the_window_of_their_connection()
+    {
+        var admitted = Call("a").NewRequest();
+        Assert.True(admitted.TryHold(Mebibyte));
+        Task[] waiting = [ReceiveAsync("a"), ReceiveAsync("a"), ReceiveAsync("b")];
+
+        var refusal = await Assert.ThrowsAsync<RpcException>(() => ReceiveAsync("a"));
+
+        Assert.Equal(StatusCode.ResourceExhausted, refusal.StatusCode);
+        admitted.Release();
+        await Task.WhenAll(waiting);
+
+        async Task ReceiveAsync(string connection)
+        {
+            var request = Call(connection).NewRequest();
+            await request.HoldAsync(Mebibyte, CancellationToken.None);
+            request.Release();
+        }
+    }
+
+    private CallMemory Call(string connection)
+    {
+        var http = new DefaultHttpContext { Connection = { Id = connection } };
+        http.Features.Set<IHttpRequestLifetimeFeature>(new Lifetime(() => _aborted.Add(connection)));
+        return new CallMemory(_budget, http);
+    }
+
+    private sealed class Lifetime(Action aborted) : IHttpRequestLifetimeFeature
+    {
+        public CancellationToken RequestAborted { get; set; }
+
+        public void Abort() => aborted();
+    }
+}
