@@ -50,6 +50,14 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         return !Lacks(context, access);
     }
 
+    /// <summary>Whether the caller may put a key on every lease of the keyspace.</summary>
+    public bool MayWriteAll(ServerCallContext context, string keyspace) =>
+        !gate.IsGuarding || !Lacks(context,
+            new AccessRequest("/kvstore.v1.Kv/Put", Scope.Keys)
+            {
+                Keys = { new KeyAccess("put", KeyPermissions.Write, keyspace, default, ReadOnlyMemory<byte>.Empty) },
+            });
+
     public bool MaySee(ServerCallContext context, LeaseKey key) =>
         !gate.IsGuarding || !Lacks(context,
             new AccessRequest("/kvstore.v1.Kv/Get", Scope.Keys)
@@ -76,6 +84,8 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
                 && gate.Check(caller, inside) is not null
                 && await gate.DecideAsync(caller, inside, cancellationToken).ConfigureAwait(false) is { } outsider)
                 return outsider;
+            if (use == LeaseUse.Attach)
+                return await AttachRefusalAsync(context, lease, keyspace!).ConfigureAwait(false);
             if (!Lacks(context, Scope.Cluster)) return null;
             if (await FindGranterAsync(context, new LeaseId(lease), keyspace).ConfigureAwait(false) is not { } user)
                 return LeaseService.NotFound(lease).Error;
@@ -98,6 +108,22 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     /// <exception cref="NodeException">The lease's group does not answer.</exception>
     public Task<uint?> FindGranterAsync(ServerCallContext context, LeaseId lease, LeaseKeyspace? keyspace = null) =>
         AskGroupAsync(FindUserAsync(context, lease, keyspace));
+
+    /// <summary>
+    /// A further key could take the lease away from the users who may write its present keys. A missing lease is left
+    /// for the write to report.
+    /// </summary>
+    private async Task<NodeError?> AttachRefusalAsync(ServerCallContext context, ulong lease, LeaseKeyspace keyspace)
+    {
+        if (await MayWriteKeysAsync(context, lease, keyspace).ConfigureAwait(false)
+            || await FindGranterAsync(context, new LeaseId(lease), keyspace).ConfigureAwait(false) is null)
+            return null;
+        var caller = Caller.Of(context);
+        return gate.Conclude(caller,
+            new AccessRequest(context.Method, Scope.Keys) { Keyspace = keyspace.Name, IsRelayedUnchecked = true },
+            new NodeError(NodeErrorCode.PermissionDenied,
+                $"user {caller.Name} may not write all keys of the lease; use a lease of its own"));
+    }
 
     /// <summary>The group's leader decides, because the caller may not be allowed to see the keys.</summary>
     private Task<bool> MayWriteKeysAsync(ServerCallContext context, ulong lease, LeaseKeyspace keyspace) =>
@@ -154,4 +180,4 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     }
 }
 
-internal enum LeaseUse { Renew, Revoke }
+internal enum LeaseUse { Renew, Revoke, Attach }
