@@ -63,7 +63,7 @@ internal sealed class NodeRuntime
             () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>(),
             () => services.FileSystem.AvailableBytes(options.DataDirectory) / 2 < options.DiskReserveBytes)
         {
-            Memory = Memory,
+            Measures = services.Measures,
         };
         var checkpoints = new ReplicaCheckpoints(Registry, maintenance, _background, directory, logger);
         WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest);
@@ -81,7 +81,7 @@ internal sealed class NodeRuntime
         _background.AddTimer(room.Look);
         var receiver = new SnapshotReceiver(_background, transport, time, maintenance, BeginInstall, room, logger)
         {
-            Replaced = group => services.RecordStoresOf(group).Replaced(), Memory = Memory,
+            Replaced = group => services.RecordStoresOf(group).Replaced(), Memory = Memory, Loader = new(StartLoader),
         };
         var removal = new ReplicaRemoval(directory, _background, maintenance, receiver, WalWriter,
             group => View.FindApplier(group), ReplicaRemoved, logger);
@@ -135,6 +135,13 @@ internal sealed class NodeRuntime
         _background.AddTimer(meter.Tick);
         _frames = new FrameRouter(
             Peers, Membership, Registry, Workers, corrupt, Calls, sender, receiver, _background, meter, time);
+
+        BackgroundWorker StartLoader()
+        {
+            var loader = new BackgroundWorker(time, failure, "snapshot loader");
+            loader.StartOn(services.Workers);
+            return loader;
+        }
 
         SnapshotInstall BeginInstall(ReplicaApplier applier) => GroupStore.BeginInstall(services.FileSystem,
             directory.Group(applier.Replica.Group), services.RecordStoresOf(applier.Replica.Group), logger);

@@ -30,6 +30,8 @@ simulate 1 --move-ranges --from 41 --seconds 20 --workload watch --clients 6
 simulate 2 --move-ranges --from 61 --seconds 20 --workload late-requests
 simulate 2 --move-ranges --seconds 15 --workload keyspaces --clients 4
 simulate 1 --move-ranges --seconds 15 --workload load --clients 4
+simulate 2 --seconds 20 --workload reclaim --clients 4
+simulate 1 --move-ranges --paged-index --from 11 --seconds 15 --workload reclaim --clients 4
 simulate 2 --seconds 15 --workload etcd --clients 4
 simulate 2 --seconds 15 --workload watch-progress --clients 4
 simulate 2 --move-ranges --seconds 10 --faults memory,kill

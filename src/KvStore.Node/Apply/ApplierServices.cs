@@ -7,7 +7,6 @@ using KvStore.Node.Transport;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
-using KvStore.Storage.Engine;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Apply;
@@ -47,5 +46,5 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
     public required ILockListener LockWaits { get; init; }
 
     /// <summary>Called on any thread when a checkpoint is durable and verified, or has failed.</summary>
-    public required Action<ReplicaApplier, GroupStore, LogIndex, Exception?> Checkpointed { get; init; }
+    public required Action<ReplicaApplier, LogIndex, Exception?> Checkpointed { get; init; }
 }

@@ -159,7 +159,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
                 foreach (var reader in job.Readers) reader.Fail(error);
                 break;
             case ApplyJobKind.Cut:
-                services.Maintenance.Finished(null);
+                services.Maintenance.Finished(this);
                 break;
         }
     }

@@ -73,13 +73,12 @@ internal sealed class CheckpointScheduler(GroupStore recovered, ApplierServices 
         // reset after an installed snapshot is still being written.
         if (applied > applier.Replica.Durable)
         {
-            services.Maintenance.Finished(null);
+            services.Maintenance.Finished(applier);
             return;
         }
         var state = applier.CaptureState().ToByteArray();
         _trigger = new CheckpointTrigger(store.WrittenRecords, state.Length) { LogBytes = keptBytes };
-        var begun =
-            store.BeginCheckpoint(state, failure => services.Checkpointed(applier, store, truncatesUpTo, failure));
+        var begun = store.BeginCheckpoint(state, failure => services.Checkpointed(applier, truncatesUpTo, failure));
         Invariant.That(begun, "one checkpoint of a store runs at a time");
     }
 }

@@ -1,6 +1,5 @@
 using KvStore.Node.Apply;
-using KvStore.Node.Memory;
-using KvStore.Node.Replicas;
+using KvStore.Node.Measures;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.Storage.Engine;
@@ -8,28 +7,33 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Checkpoints;
 
 /// <summary>
-/// Runs store maintenance for one group at a time on a node. A job is either a checkpoint followed by a reclaim pass,
-/// or the installation of a received snapshot. Except for <see cref="WantCheckpoint"/> and <see cref="Finished"/>,
-/// everything runs on the background worker.
+/// Runs the checkpoints, the steps of log sweeps, and the replacements of a node's stores in the order of their
+/// requests. Jobs run one at a time, because they compete for the disk, but a slow job holds up only its own replica.
+/// Unless a method is marked as thread-safe, it must be called on the background worker.
 /// </summary>
 internal sealed class MaintenanceQueue
 {
     /// <summary>
-    /// The interval at which stores with garbage get a checkpoint. Normally, writes trigger the checkpoints whose
-    /// reclaim passes free space. This timer covers stores without writes, for example because the disk was full.
+    /// The interval at which stores with garbage get a checkpoint. Normally, writes trigger the checkpoints after which
+    /// sweeps begin. This timer covers stores without writes, for example because the disk was full.
     /// </summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// After this time, a job no longer delays other replicas, whose writes would otherwise fill the WAL. A job can
+    /// wait much longer, for example for a large transaction or for the tombstones of a large deletion.
+    /// </summary>
+    private static readonly TimeSpan ExclusiveTime = TimeSpan.FromSeconds(2);
 
     private readonly BackgroundWorker _background;
     private readonly Func<IEnumerable<ReplicaApplier>> _appliers;
     private readonly Func<bool> _isDiskScarce;
-    private readonly Queue<Job> _waiting = new();
-    /// <summary>
-    /// The replicas whose checkpoint failed for lack of disk space, or whose last reclaim pass has not freed its space
-    /// yet.
-    /// </summary>
-    private readonly List<ReplicaApplier> _unfinished = [];
-    private Job? _running;
+    private readonly List<Job> _waiting = [];
+    private readonly HashSet<ReplicaApplier> _running = [];
+    /// <summary>The replicas whose checkpoint failed for lack of disk space.</summary>
+    private readonly HashSet<ReplicaApplier> _refused = [];
+    /// <summary>The running job that keeps all others from starting, if there is one.</summary>
+    private (ReplicaApplier Applier, MonotonicTime Until)? _exclusive;
     private MonotonicTime _nextLook;
 
     /// <param name="background">The background worker, which must not have started yet.</param>
@@ -39,82 +43,95 @@ internal sealed class MaintenanceQueue
         Func<bool> isDiskScarce)
     {
         (_background, _appliers, _isDiskScarce) = (background, appliers, isDiskScarce);
-        background.AddTimer(Look);
+        background.AddTimer(Tick);
     }
 
-    public required MemoryPressure Memory { get; init; }
+    public NodeWorkerMetrics? Measures { get; init; }
 
     private sealed record Job(ReplicaApplier Applier, JobKind Kind, Action Start);
 
-    private enum JobKind { Checkpoint, Install }
+    private enum JobKind { Checkpoint, SweepStep, Install }
 
     /// <summary>Queues a checkpoint of the replica, unless one is already queued. Thread-safe.</summary>
-    public void WantCheckpoint(ReplicaApplier applier) => _background.Post(() =>
-    {
-        if (_waiting.Any(job => job.Applier == applier && job.Kind == JobKind.Checkpoint)) return;
-        Enqueue(new Job(applier, JobKind.Checkpoint, () => applier.Replica.ApplyWorker.Post(ApplyJob.Cut(applier))));
-    });
+    public void WantCheckpoint(ReplicaApplier applier) => _background.Post(() => EnqueueCheckpoint(applier));
 
     /// <summary>
-    /// Runs <paramref name="start"/> when no other job is running. The job must call <see cref="Finished"/> when it is
-    /// done. Call this method on the background worker.
+    /// Runs <paramref name="start"/> when no other job uses the replica's store. The job must call
+    /// <see cref="Finished"/> when it is done.
     /// </summary>
-    public void Install(ReplicaApplier applier, Action start) => Enqueue(new Job(applier, JobKind.Install, start));
+    public void Install(ReplicaApplier applier, Action start) => _waiting.Add(new Job(applier, JobKind.Install, start));
 
-    /// <summary>
-    /// Completes the running job, and runs a reclaim pass on its store if one is needed. Thread-safe.
-    /// </summary>
-    public void Finished(GroupStore? store) => _background.Post(() => End(store));
+    /// <summary>Completes the replica's running job. Thread-safe.</summary>
+    public void Finished(ReplicaApplier applier) => _background.Post(() => End(applier));
 
-    /// <summary>
-    /// Like <see cref="Finished"/>, for a checkpoint that failed for lack of disk space. It is retried later.
-    /// </summary>
-    public void Refused(GroupStore store) => _background.Post(() =>
+    /// <summary>Completes the replica's checkpoint, and queues the step of a sweep if the store needs one.</summary>
+    public void Checkpointed(ReplicaApplier applier)
     {
-        _unfinished.Add(_running!.Applier);
-        End(store);
-    });
-
-    private void End(GroupStore? store)
-    {
-        if (store is not null && HasWork(store, _running!.Applier.Replica))
-        {
-            _unfinished.Add(_running.Applier);
-            Reclaim(store, _running.Applier);
-        }
-        _running = null;
-        StartNext();
+        End(applier);
+        EnqueueSweepStep(applier);
     }
 
-    private MonotonicTime? Look(MonotonicTime now)
+    /// <summary>
+    /// Like <see cref="Checkpointed"/>, for a checkpoint that failed for lack of disk space. It is retried later.
+    /// </summary>
+    public void Refused(ReplicaApplier applier)
     {
-        if (now < _nextLook) return _nextLook;
+        _refused.Add(applier);
+        Checkpointed(applier);
+    }
+
+    private void End(ReplicaApplier applier)
+    {
+        _running.Remove(applier);
+        if (_exclusive?.Applier == applier) _exclusive = null;
+    }
+
+    /// <summary>Runs at the end of every iteration of the worker, after the work that changes the queue.</summary>
+    private MonotonicTime? Tick(MonotonicTime now)
+    {
+        if (now >= _nextLook) Look(now);
+        if (now >= _exclusive?.Until) _exclusive = null;
+        if (_exclusive is null) StartNext(now);
+        return _waiting.Count > 0 && _exclusive?.Until < _nextLook ? _exclusive?.Until : _nextLook;
+    }
+
+    private void Look(MonotonicTime now)
+    {
         _nextLook = now + LookInterval;
         foreach (var applier in _appliers())
             if (applier.Replica.StoppedReason is null
-                && (_unfinished.Contains(applier) || applier.Store.HasRebuiltPages
-                    || HasWork(applier.Store, applier.Replica)))
-                WantCheckpoint(applier);
-        return _nextLook;
+                && (_refused.Contains(applier) || applier.Store.HasRebuiltPages || NeedsSweep(applier)))
+                EnqueueCheckpoint(applier);
     }
 
     /// <summary>
-    /// Whether the store needs a reclaim pass or a sweep. A corrupt store is skipped, because each pass would copy
-    /// records and then fail at the corrupt record.
+    /// A sweep continues after the disk has room again, so that all deleted data frees its space. A corrupt store is
+    /// skipped, because each step would copy records and then fail at the corrupt record.
     /// </summary>
-    private bool HasWork(GroupStore store, GroupReplica replica) =>
-        replica.Corruption is null && (store.NeedsReclaim || NeedsSweep(store));
+    private bool NeedsSweep(ReplicaApplier applier) =>
+        applier.Replica is { Corruption: null, StoppedReason: null } && applier.Store.LogSweep is var sweep
+        && (sweep.IsActive || sweep.IsDue || (sweep.IsWorthwhile && _isDiskScarce()));
 
-    /// <summary>A sweep continues after the disk has room again, so that all deleted data frees its space.</summary>
-    private bool NeedsSweep(GroupStore store) => store.IsSweeping || (store.IsWorthSweeping && _isDiskScarce());
+    private void EnqueueCheckpoint(ReplicaApplier applier) =>
+        EnqueueOnce(new(applier, JobKind.Checkpoint, () => applier.Replica.ApplyWorker.Post(ApplyJob.Cut(applier))));
 
-    private void Reclaim(GroupStore store, ReplicaApplier applier)
+    /// <summary>The step is posted, so that the worker handles its other work between two steps.</summary>
+    private void EnqueueSweepStep(ReplicaApplier applier)
     {
+        if (NeedsSweep(applier))
+            EnqueueOnce(new(applier, JobKind.SweepStep, () => _background.Post(() => TakeSweepStep(applier))));
+    }
+
+    private void TakeSweepStep(ReplicaApplier applier)
+    {
+        End(applier);
         try
         {
-            if (store.NeedsReclaim && store.Reclaim(Memory.FreeBytes)) return;
-            // The checkpoint deletes the swept file, which makes room for the next step.
-            if (NeedsSweep(store) && store.Sweep()) WantCheckpoint(applier);
+            // The replica may have stopped or received another store while the step was queued.
+            var outcome = NeedsSweep(applier) ? applier.Store.LogSweep.Step() : SweepOutcome.Blocked;
+            if (outcome == SweepOutcome.Completed) Measures?.CountReclamation();
+            if (outcome == SweepOutcome.Advanced) EnqueueSweepStep(applier);
+            else if (outcome != SweepOutcome.Blocked) EnqueueCheckpoint(applier);
         }
         catch (RecordCorruptException corruption)
         {
@@ -122,17 +139,18 @@ internal sealed class MaintenanceQueue
         }
     }
 
-    private void Enqueue(Job job)
+    private void EnqueueOnce(Job job)
     {
-        _waiting.Enqueue(job);
-        StartNext();
+        if (!_waiting.Exists(other => other.Applier == job.Applier && other.Kind == job.Kind)) _waiting.Add(job);
     }
 
-    private void StartNext()
+    private void StartNext(MonotonicTime now)
     {
-        if (_running is not null || !_waiting.TryDequeue(out var job)) return;
-        _running = job;
-        _unfinished.RemoveAll(applier => applier == job.Applier);
-        job.Start();
+        if (_waiting.Find(job => !_running.Contains(job.Applier)) is not { } next) return;
+        _waiting.Remove(next);
+        _running.Add(next.Applier);
+        if (next.Kind != JobKind.SweepStep) _refused.Remove(next.Applier);
+        _exclusive = (next.Applier, now + ExclusiveTime);
+        next.Start();
     }
 }

@@ -35,25 +35,26 @@ internal sealed class ReplicaCheckpoints(
     /// Handles the outcome of a checkpoint. After a success, the log may be truncated up to <paramref name="index"/>.
     /// <see cref="LogIndex.None"/> keeps the whole log.
     /// </summary>
-    public void Completed(ReplicaApplier applier, GroupStore store, LogIndex index, Exception? failure) =>
-        background.Post(() => Handle(applier.Replica, store, index, failure));
+    public void Completed(ReplicaApplier applier, LogIndex index, Exception? failure) =>
+        background.Post(() => Handle(applier, index, failure));
 
-    private void Handle(GroupReplica replica, GroupStore store, LogIndex index, Exception? failure)
+    private void Handle(ReplicaApplier applier, LogIndex index, Exception? failure)
     {
+        var replica = applier.Replica;
         switch (failure)
         {
             case null:
                 if (index != LogIndex.None) replica.Loop.Post(LoopInput.Checkpointed(replica, index));
-                maintenance.Finished(store);
+                maintenance.Checkpointed(applier);
                 break;
             case DiskFullException:
                 // Nothing was written. The log is kept, and the next checkpoint may find enough space.
                 NodeLog.CheckpointRefused(logger, replica.Group, failure.Message);
-                maintenance.Refused(store);
+                maintenance.Refused(applier);
                 break;
             case RecordCorruptException corruption:
                 replica.ReportCorruption(corruption);
-                maintenance.Finished(null);
+                maintenance.Finished(applier);
                 break;
             default:
                 throw new IOException($"{directory.Group(replica.Group)}: a checkpoint failed", failure);

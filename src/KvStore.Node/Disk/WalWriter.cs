@@ -138,7 +138,9 @@ internal sealed class WalWriter : NodeWorker
         var first = _wal.FirstIndexOf(group);
         var canForget = first <= _wal.IndexToForget(group)
             && _view().Find(group) is { } replica && (replica.StoppedReason is not null || first <= replica.Commit);
-        _awaitsCheckpoint = canForget && _wal.IsAtTarget;
+        var isFull = canForget && _wal.IsAtTarget;
+        if (isFull && !_awaitsCheckpoint) _measures?.CountCheckpointWait();
+        _awaitsCheckpoint = isFull;
         if (!canForget || ((group, first) == _asked && now < _askAgainAt)) return;
         (_asked, _askAgainAt) = ((group, first), now + CheckInterval);
         if (!_tryCheckpoint(group)) Forget(group);

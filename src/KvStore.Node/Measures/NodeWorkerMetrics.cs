@@ -3,6 +3,8 @@ namespace KvStore.Node.Measures;
 /// <summary>The metrics that the workers of a node record.</summary>
 internal sealed class NodeWorkerMetrics
 {
+    private long _checkpointWaits, _reclamations;
+
     /// <summary>The time to write and sync each WAL batch.</summary>
     public DurationHistogram LogSyncs { get; } = new();
 
@@ -10,4 +12,14 @@ internal sealed class NodeWorkerMetrics
 
     /// <summary>The time from commit to apply, for entries with callers on this node.</summary>
     public DurationHistogram Applies { get; } = new();
+
+    /// <summary>How often the WAL has become full, so that writes had to wait for a checkpoint.</summary>
+    public long CheckpointWaits => Volatile.Read(ref _checkpointWaits);
+
+    /// <summary>The number of completed log sweeps.</summary>
+    public long Reclamations => Volatile.Read(ref _reclamations);
+
+    public void CountCheckpointWait() => Interlocked.Increment(ref _checkpointWaits);
+
+    public void CountReclamation() => Interlocked.Increment(ref _reclamations);
 }

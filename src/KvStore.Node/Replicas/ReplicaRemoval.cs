@@ -60,9 +60,10 @@ internal sealed class ReplicaRemoval(
     public void Forgotten(GroupReplica replica) => background.Post(() =>
     {
         receiver.Forget(replica.Group);
-        applierOf(replica.Group)!.Store.Dispose();
+        var applier = applierOf(replica.Group)!;
+        applier.Store.Dispose();
         directory.Delete(replica.Group);
-        maintenance.Finished(null);
+        maintenance.Finished(applier);
         gone(replica);
     });
 }

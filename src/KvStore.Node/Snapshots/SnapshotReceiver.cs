@@ -63,6 +63,9 @@ internal sealed class SnapshotReceiver
 
     public required MemoryPressure Memory { get; init; }
 
+    /// <summary>The worker that loads installed snapshots, so that checkpoints do not wait for that.</summary>
+    public required Lazy<BackgroundWorker> Loader { get; init; }
+
     public SnapshotReceiver(BackgroundWorker background, ITransport transport, ITimeSource time,
         MaintenanceQueue maintenance, Func<ReplicaApplier, SnapshotInstall> beginInstall, DiskSpaceGuard room,
         ILogger logger)
@@ -203,11 +206,20 @@ internal sealed class SnapshotReceiver
     private void Switch(IncomingSnapshot stream, ReplicaApplier applier)
     {
         applier.Store.Dispose();
-        var state = stream.State;
-        state.ReplicaId = applier.Replica.Id.Value;
-        state.Installed = true;
+        stream.State.ReplicaId = applier.Replica.Id.Value;
+        stream.State.Installed = true;
         var store = stream.Commit();
-        var machine = new GroupStateMachine(applier.Replica.Group, store, state);
+        Loader.Value.Post(() =>
+        {
+            // With leases or TTLs, this takes a pass over all keys.
+            var machine = new GroupStateMachine(applier.Replica.Group, store, stream.State);
+            _background.Post(() => Attach(stream, applier, store, machine));
+        });
+    }
+
+    private void Attach(IncomingSnapshot stream, ReplicaApplier applier, GroupStore store, GroupStateMachine machine)
+    {
+        var state = stream.State;
         var metadata =
             new SnapshotMetadata(stream.Index, new Term(state.AppliedTerm),
                 ConfigurationRecords.FromRecord(state.Configuration));
@@ -234,7 +246,7 @@ internal sealed class SnapshotReceiver
     {
         Drop(stream, applier.Replica);
         Acknowledge(stream.LastChunk, stream.Node, stream.Expected, verdict);
-        _maintenance.Finished(null);
+        _maintenance.Finished(applier);
     }
 
     private void Drop(IncomingSnapshot stream, GroupReplica replica)

@@ -13,7 +13,7 @@ internal sealed class BackgroundWorker : NodeWorker
     private readonly Inbox<Action> _inbox;
     private readonly List<Func<MonotonicTime, MonotonicTime?>> _timers = [];
 
-    public BackgroundWorker(ITimeSource time, NodeFailure failure) : base("background", failure)
+    public BackgroundWorker(ITimeSource time, NodeFailure failure, string name = "background") : base(name, failure)
     {
         _time = time;
         _inbox = new Inbox<Action>(this);

@@ -44,6 +44,11 @@ internal sealed class NodeMetrics : IDisposable
         Gauge("kvstore_wal_bytes", () => node.Status().WalBytes,
             "Size of the write-ahead log (WAL) on disk. Investigate if it reaches `WalTargetMebibytes`, where writes "
             + "wait for checkpoints.");
+        Counters("kvstore_checkpoint_waits_total", () => [new(measures.CheckpointWaits)],
+            "Times that the WAL became full, so that all writes had to wait for a checkpoint. Investigate if it "
+            + "increases.");
+        Counters("kvstore_reclamations_total", () => [new(measures.Reclamations)],
+            "Completed passes that reclaimed the disk space of a replica's overwritten and deleted records.");
         Gauge("kvstore_disk_free_bytes", disk.Free,
             "Free space on the file system of the data directory. Investigate if it approaches "
             + "`kvstore_disk_reserve_bytes`.");

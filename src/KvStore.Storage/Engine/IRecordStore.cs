@@ -5,7 +5,7 @@ namespace KvStore.Storage.Engine;
 
 /// <summary>
 /// Stores write-once records by id, in FASTER or, for simulation, in memory. Only the apply thread may call
-/// <see cref="Append"/> and start checkpoints. Any thread may read. Reclaim passes run one at a time on a background
+/// <see cref="Append"/> and start checkpoints. Any thread may read. Reclaim steps run one at a time on a background
 /// worker.
 /// </summary>
 public interface IRecordStore : IDisposable
@@ -44,13 +44,13 @@ public interface IRecordStore : IDisposable
     void Append(in RecordId id, ReadOnlySpan<byte> record);
 
     /// <summary>
-    /// Returns true and a copy of the record's bytes, or false if a reclaim pass has dropped the record. It may block
+    /// Returns true and a copy of the record's bytes, or false if a reclaim step has dropped the record. It may block
     /// on the disk.
     /// </summary>
     bool TryRead(in RecordId id, out byte[] record);
 
     /// <summary>
-    /// Like <see cref="TryRead"/>, but does not block a thread during the disk read. Returns null if a reclaim pass has
+    /// Like <see cref="TryRead"/>, but does not block a thread during the disk read. Returns null if a reclaim step has
     /// dropped the record.
     /// </summary>
     ValueTask<byte[]?> ReadAsync(RecordId id);
@@ -100,28 +100,24 @@ public interface IRecordStore : IDisposable
     }
 
     /// <summary>
-    /// Copies the live records before <paramref name="until"/>, which is an earlier <see cref="LogEnd"/>, to the end of
-    /// the log, and moves the log's begin address to <paramref name="until"/>. The next checkpoint frees the space. To
-    /// abort the pass, throw from <paramref name="isLive"/>.
+    /// Moves <see cref="LogStart"/> one short step towards <paramref name="until"/>, and copies the live records that
+    /// it passes to the end of the log. A step never crosses the end of a file. To abort it, throw from
+    /// <paramref name="isLive"/>.
     /// </summary>
-    /// <param name="liveBytes">The approximate size of the live records, which bounds the space for the copies.</param>
-    /// <returns>False if nothing was reclaimed, because a checkpoint is needed first, the disk is too full for the
+    /// <param name="until">An earlier <see cref="LogEnd"/> that a checkpoint has made durable.</param>
+    /// <returns>Null if nothing was reclaimed, because a checkpoint is needed first, the disk is too full for the
     /// copies, or the store is closing.</returns>
     /// <exception cref="RecordCorruptException">The log could not be read. The message gives the file, the offset and
     /// the error.</exception>
-    bool Reclaim(long until, long liveBytes, IsLive isLive);
+    ReclaimStep? Reclaim(long until, IsLive isLive);
 
-    /// <summary>The address at which the log's oldest file ends.</summary>
-    long OldestFileEnd { get; }
+    /// <summary>The least amount of garbage that is worth reclaiming, in bytes.</summary>
+    long ReclaimBytesMin => 4 << 20;
 
-    /// <summary>
-    /// Does the same as <see cref="Reclaim"/> up to <see cref="OldestFileEnd"/>, so it needs room only for the live
-    /// records of one file. Returns the size of the dropped records, or null if it has done nothing.
-    /// </summary>
-    /// <exception cref="RecordCorruptException">The log could not be read.</exception>
-    long? ReclaimOldestFile(IsLive isLive);
+    /// <summary>The address at which the log begins. It never decreases.</summary>
+    long LogStart { get; }
 
-    /// <summary>The address at which the newest record ends. It never decreases. The apply thread owns it.</summary>
+    /// <summary>The address at which the newest record ends. It never decreases.</summary>
     long LogEnd { get; }
 
     /// <summary>The size of the log in bytes, from its begin address to its tail.</summary>

@@ -1,31 +1,110 @@
+using Microsoft.Extensions.Logging;
+
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The progress of a sweep, which reclaims a store's log one file at a time. An ordinary pass waits until half of the
-/// log is garbage and needs room for all live records, so it cannot help when the disk is nearly full. Only the
-/// background worker uses this class.
+/// Reclaims the space of a store's log in short steps, from its oldest record to where it ended when the sweep began
+/// (docs/internals/decisions/record-store.md). Only the background worker may use the public members.
 /// </summary>
-internal sealed class LogSweep
+public sealed class LogSweep
 {
-    /// <summary>The end of the log when the sweep began. Later records are either copies or new writes.</summary>
+    /// <summary>FASTER's header of a record and the largest padding for alignment.</summary>
+    private const int RecordOverheadBytes = 44;
+
+    private readonly IRecordStore _records;
+    private readonly Func<IReadOnlyDictionary<RangeIncarnation, RangeStore>> _ranges;
+    private readonly ILogger _logger;
+    private readonly CopiedHistory _copies = new();
+    /// <summary>The end of the log when the sweep began, or 0. Later records are copies or new writes.</summary>
     private long _end;
+    /// <summary>The end of the log when the newest durable checkpoint began.</summary>
+    private long _checkpointedEnd;
 
     /// <summary>
-    /// The overhead in bytes that the last sweep could not free. If it were not subtracted from the expected gain,
-    /// sweeps would repeat forever.
+    /// The part of <see cref="SlackBytes"/> in which the last sweep has found no garbage so far. What remains at its
+    /// end is unused space in pages. If that counted as garbage, sweeps would repeat forever.
     /// </summary>
     private long _slackLeft;
 
-    /// <summary>Whether the file that ends at this address is part of the sweep.</summary>
-    public bool Covers(long fileEnd) => fileEnd <= _end;
+    /// <param name="ranges">Returns the store's ranges, as another instance whenever they have changed.</param>
+    internal LogSweep(IRecordStore records, Func<IReadOnlyDictionary<RangeIncarnation, RangeStore>> ranges,
+        ILogger logger)
+    {
+        (_records, _ranges, _logger, _checkpointedEnd) = (records, ranges, logger, records.LogEnd);
+        // An earlier process may have copied any record.
+        _copies.Add(records.LogEnd, ranges().Values.Select(range => (range, Revision.Zero)));
+    }
 
-    /// <summary>Estimates how many bytes another sweep would free.</summary>
-    public long Gain(long slackBytes) => slackBytes - _slackLeft;
+    /// <summary>Whether a sweep has begun and is not complete.</summary>
+    public bool IsActive => _records.LogStart < _end;
 
-    public void Begin(long logEnd, long slackBytes) => (_end, _slackLeft) = (logEnd, slackBytes);
+    /// <summary>Whether garbage has made the log at least twice as large as its live records.</summary>
+    public bool IsDue => 2 * SlackBytes >= _records.LogBytes && WouldFree(_records.LogBytes / 4);
 
-    public void Advance(long droppedBytes) => _slackLeft -= droppedBytes;
+    /// <summary>Whether a sweep would free enough space to justify its I/O on a nearly full disk.</summary>
+    public bool IsWorthwhile => WouldFree(_records.LogBytes / 16);
 
-    /// <summary>Ends the sweep, because an ordinary pass has done its work.</summary>
-    public void Reset() => (_end, _slackLeft) = (0, 0);
+    /// <summary>The part of the log that readable records do not occupy.</summary>
+    private long SlackBytes => _records.LogBytes
+        - _ranges().Values.Sum(range => range.RecordBytes + range.Index.Tables.Records * RecordOverheadBytes);
+
+    /// <summary>Takes the next step of the active sweep, or the first step of a new one.</summary>
+    /// <exception cref="RecordCorruptException">The log or the index could not be read.</exception>
+    public SweepOutcome Step()
+    {
+        if (!IsActive) (_end, _slackLeft) = (_records.LogEnd, Math.Max(0, SlackBytes));
+        var (until, before) = (Math.Min(_end, Volatile.Read(ref _checkpointedEnd)), _records.LogBytes);
+        if (until <= _records.LogStart || Reclaim(until) is not { } step) return SweepOutcome.Blocked;
+        StoreLog.Reclaimed(_logger, before, _records.LogBytes);
+        // Once all garbage has been found, the rest of the log is live, and copying it would free nothing.
+        if ((_slackLeft -= step.DroppedBytes) <= 0) (_end, _slackLeft) = (0, 0);
+        return !IsActive ? SweepOutcome.Completed
+            : step.HasEmptiedFile || _records.LogStart == until ? SweepOutcome.NeedsCheckpoint : SweepOutcome.Advanced;
+    }
+
+    /// <summary>Reports that the log is durable up to this address. Thread-safe.</summary>
+    internal void Checkpointed(long logEnd) => Volatile.Write(ref _checkpointedEnd, logEnd);
+
+    private bool WouldFree(long bytes) => SlackBytes - _slackLeft >= Math.Max(_records.ReclaimBytesMin, bytes);
+
+    private ReclaimStep? Reclaim(long until)
+    {
+        // Each range's compaction revision is read once. Records that a later compaction drops therefore stay live
+        // for this step, which is what the step reports about its copies.
+        var ranges = _ranges();
+        var owners = ranges.Values.Select(range => (Range: range, Dropped: range.DroppedThrough)).ToArray();
+        var droppable = _copies.DroppableTombstones(_records.LogStart);
+        var (hasCopied, keptBytes) = (false, 0L);
+        try
+        {
+            // The next sweep drops the kept tombstones, so they count as garbage.
+            return _records.Reclaim(until, IsLive) is { } step
+                ? step with { DroppedBytes = step.DroppedBytes + keptBytes } : null;
+        }
+        catch (Exception changed) when (changed is RangesChangedException or SnapshotEndedException)
+        {
+            return null;
+        }
+        finally
+        {
+            if (hasCopied) _copies.Add(_records.LogEnd, owners);
+        }
+
+        bool IsLive(in RecordId id, ReadOnlySpan<byte> record)
+        {
+            // The records of a range incarnation may belong to the original range and to those split off it.
+            foreach (var (range, dropped) in owners)
+                if (range.MayReach(id, record, dropped)) return hasCopied = true;
+            // A range that was created during the step may need the record. The log's start has not moved yet, so the
+            // step can be aborted.
+            if (!ReferenceEquals(ranges, _ranges())) throw new RangesChangedException();
+            if (!droppable.TryGetValue(id.Incarnation, out var through) || id.Revision <= through
+                || !StoredRecord.Parse(record, id).IsTombstone)
+                return false;
+            keptBytes += record.Length + RecordOverheadBytes;
+            return true;
+        }
+    }
+
+    private sealed class RangesChangedException : Exception;
 }

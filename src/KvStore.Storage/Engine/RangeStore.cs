@@ -293,19 +293,16 @@ public sealed class RangeStore : RangeReader
 
     /// <summary>
     /// Whether a stored record is still reachable, because the index refers to it or because it is newer than the
-    /// dropped revision (<see cref="RangeReader.DroppedThrough"/>, read before the reclaim pass).
+    /// dropped revision (<see cref="RangeReader.DroppedThrough"/>, read before the reclaim step).
     /// </summary>
-    /// <param name="collected">If not null, the result of <see cref="RangeIndex.CollectRecords"/>.</param>
-    internal bool MayReach(in RecordId id, ReadOnlySpan<byte> record, Revision dropped,
-        Lazy<RecordIdSet>? collected = null)
+    internal bool MayReach(in RecordId id, ReadOnlySpan<byte> record, Revision dropped)
     {
         var lineage = _description.LineageOf(id);
         if (lineage < 0) return false;
         if (id.Revision > dropped && _description is { Start.IsEmpty: true, End.IsEmpty: true }) return true;
         var key = StoredRecord.Parse(record, id).Key;
         return _description.Holds(key)
-            && (id.Revision > dropped || (collected?.Value.Contains(id.Revision, id.Sub, lineage)
-                ?? Index.Contains(key, id.Revision, id.Sub, lineage, dropped)));
+            && (id.Revision > dropped || Index.Contains(key, id.Revision, id.Sub, lineage, dropped));
     }
 
     /// <summary>

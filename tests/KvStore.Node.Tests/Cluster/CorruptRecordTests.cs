@@ -85,7 +85,7 @@ public sealed class CorruptRecordTests : IDisposable
         var stores = new List<(VirtualNode Node, string Directory, RottingStore Store)>();
         foreach (var node in _cluster.Nodes)
         {
-            node.RecordStores = inner => new Factory(directory =>
+            node.RecordStores = inner => new WrappedRecordStores(directory =>
             {
                 stores.Add((node, directory, new RottingStore(inner.Open(directory))));
                 return stores[^1].Store;
@@ -103,44 +103,27 @@ public sealed class CorruptRecordTests : IDisposable
         return leader;
     }
 
-    private sealed class Factory(Func<string, IRecordStore> open) : IRecordStoreFactory
-    {
-        public IRecordStore Open(string directory) => open(directory);
-    }
-
     /// <summary>Flips a bit in the record that has <see cref="Value"/>.</summary>
-    private sealed class RottingStore(IRecordStore inner) : IRecordStore
+    private sealed class RottingStore(IRecordStore inner) : ForwardingRecordStore(inner)
     {
         public bool IsRotten { get; set; }
-        public byte[]? RecoveredState => inner.RecoveredState;
-        public long LogEnd => inner.LogEnd;
-        public long LogBytes => inner.LogBytes;
-        public long OldestFileEnd => inner.OldestFileEnd;
 
-        public void ScanRecovered(RecordScan onRecord) => inner.ScanRecovered(onRecord);
-        public void Append(in RecordId id, ReadOnlySpan<byte> record) => inner.Append(id, record);
-        public bool Reclaim(long until, long liveBytes, IsLive isLive) => inner.Reclaim(until, liveBytes, isLive);
-        public long? ReclaimOldestFile(IsLive isLive) => inner.ReclaimOldestFile(isLive);
-        public async ValueTask<byte[]?> ReadAsync(RecordId id) => Rot(await inner.ReadAsync(id));
-        public void Dispose() => inner.Dispose();
+        public override async ValueTask<byte[]?> ReadAsync(RecordId id) => Rot(await base.ReadAsync(id));
 
-        public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed) =>
-            inner.BeginCheckpoint(state, completed);
-
-        public bool TryRead(in RecordId id, out byte[] record)
+        public override bool TryRead(in RecordId id, out byte[] record)
         {
-            if (!inner.TryRead(id, out record)) return false;
+            if (!base.TryRead(id, out record)) return false;
             record = Rot(record)!;
             return true;
         }
 
-        public void ReadMany(ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
+        public override void ReadMany(ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
         {
-            inner.ReadMany(ids, records);
+            base.ReadMany(ids, records);
             foreach (ref var record in records[..ids.Length]) record = Rot(record);
         }
 
-        public ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records)
+        public override ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records)
         {
             ReadMany(ids.Span, records.Span);
             return default;

@@ -163,41 +163,28 @@ public class UnreadableStoreTests
         public IRecordStore Open(string directory) => new Store(Inner!.Open(directory), this, directory);
     }
 
-    private sealed class Store(IRecordStore inner, UnreadableStores stores, string directory) : IRecordStore
+    private sealed class Store(IRecordStore inner, UnreadableStores stores, string directory)
+        : ForwardingRecordStore(inner)
     {
         private bool IsBroken => stores.Broken[0] is { } broken && directory.Contains(broken, StringComparison.Ordinal);
 
-        public byte[]? RecoveredState => inner.RecoveredState;
-        public long LogEnd => inner.LogEnd;
-        /// <summary>So much that a pass is wanted.</summary>
-        public long LogBytes => IsBroken ? 1L << 40 : inner.LogBytes;
-        public void ScanRecovered(RecordScan onRecord)
+        /// <summary>So much that a sweep is due.</summary>
+        public override long LogBytes => IsBroken ? 1L << 40 : base.LogBytes;
+
+        public override void ScanRecovered(RecordScan onRecord)
         {
             if (IsBroken && stores.FailsToOpen) throw new RecordCorruptException(What);
-            inner.ScanRecovered(onRecord);
+            base.ScanRecovered(onRecord);
         }
 
-        public void Append(in RecordId id, ReadOnlySpan<byte> record) => inner.Append(id, record);
-        public bool TryRead(in RecordId id, out byte[] record) => inner.TryRead(id, out record);
-        public ValueTask<byte[]?> ReadAsync(RecordId id) => inner.ReadAsync(id);
-        public void ReadMany(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => inner.ReadMany(ids, records);
-        public ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records) =>
-            inner.ReadManyAsync(ids, records);
-        public void Dispose() => inner.Dispose();
-
-        public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)
+        public override bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)
         {
-            if (!IsBroken || stores.FailsWhileReclaiming) return inner.BeginCheckpoint(state, completed);
+            if (!IsBroken || stores.FailsWhileReclaiming) return base.BeginCheckpoint(state, completed);
             completed(new RecordCorruptException(What));
             return true;
         }
 
-        public long OldestFileEnd => inner.OldestFileEnd;
-
-        public long? ReclaimOldestFile(IsLive isLive) =>
-            IsBroken ? throw new RecordCorruptException(What) : inner.ReclaimOldestFile(isLive);
-
-        public bool Reclaim(long until, long liveBytes, IsLive isLive) =>
-            IsBroken ? throw new RecordCorruptException(What) : inner.Reclaim(until, liveBytes, isLive);
+        public override ReclaimStep? Reclaim(long until, IsLive isLive) =>
+            IsBroken ? throw new RecordCorruptException(What) : base.Reclaim(until, isLive);
     }
 }

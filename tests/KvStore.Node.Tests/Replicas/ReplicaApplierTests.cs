@@ -31,7 +31,7 @@ public sealed class ReplicaApplierTests : IDisposable
             new ApplierServices(options, null!, null!, null!, NullLogger.Instance)
             {
                 Time = null!, MapApplied = null!, LockWaits = new Node.Locks.LockWaits(), Admission = new(),
-                Checkpointed = (_, _, _, outcome) => _checkpoints.Add(outcome),
+                Checkpointed = (_, _, outcome) => _checkpoints.Add(outcome),
                 LongApply = new SlowApplyPool(new IdleHost(), failure),
                 Budgets = new NodeBudgets(options),
             });

@@ -26,7 +26,7 @@ internal sealed class MemoryRecordStore : IRecordStore
     private readonly StoredIndex _index;
     private readonly IFileSystem _fileSystem;
     private readonly string _directory;
-    /// <summary>Guards the records, and keeps a checkpoint and a reclaim pass apart.</summary>
+    /// <summary>Guards the records, and keeps a checkpoint and a reclaim step apart.</summary>
     private readonly Lock _lock = new();
     /// <summary>In log order.</summary>
     private RecordTable _records = new();
@@ -35,10 +35,10 @@ internal sealed class MemoryRecordStore : IRecordStore
     /// out.
     /// </summary>
     private int _stored;
+    private int _steps;
     private ulong _generation;
     private long _dataBytes;
     private uint _dataChecksum;
-    private long _logBytes;
     private Exception? _failure;
     private bool _disposed;
 
@@ -53,9 +53,13 @@ internal sealed class MemoryRecordStore : IRecordStore
 
     public byte[]? RecoveredState { get; private set; }
 
-    public long LogBytes => Interlocked.Read(ref _logBytes);
+    public long ReclaimBytesMin { get; init; }
+
+    public long LogStart { get; private set; }
 
     public long LogEnd { get; private set; }
+
+    public long LogBytes => LogEnd - LogStart;
 
     public bool HasRebuiltIndex => _index.HasRebuiltBlocks;
 
@@ -84,9 +88,8 @@ internal sealed class MemoryRecordStore : IRecordStore
                 return;
             }
             _records.Add(id, record.ToArray());
+            LogEnd += SpaceOf(record.Length);
         }
-        Interlocked.Add(ref _logBytes, RecordHeaderBytes + record.Length);
-        LogEnd += RecordHeaderBytes + record.Length;
     }
 
     public bool TryRead(in RecordId id, out byte[] record)
@@ -135,39 +138,31 @@ internal sealed class MemoryRecordStore : IRecordStore
         return true;
     }
 
-    /// <summary>All of it: what is live stays where it is.</summary>
-    public bool Reclaim(long until, long liveBytes, IsLive isLive)
+    /// <summary>Moves the live records of the first quarter to the end. Every second step empties a file.</summary>
+    public ReclaimStep? Reclaim(long until, IsLive isLive)
     {
         lock (_lock)
         {
-            var live = new RecordTable();
-            var deadBytes = 0L;
-            for (var i = 0; i < _records.Count; i++)
+            if (_disposed) return null;
+            var (passed, start, dropped, live) = (0, LogStart, 0L, new List<int>());
+            for (; start < until && passed <= _records.Count / 4; passed++)
             {
-                var (id, record) = (_records.IdAt(i), _records.RecordAt(i));
-                if (isLive(id, record)) live.Add(id, record);
-                else deadBytes += RecordHeaderBytes + record.Length;
+                var space = SpaceOf(_records.RecordAt(passed).Length);
+                if (isLive(_records.IdAt(passed), _records.RecordAt(passed))) live.Add(passed);
+                else dropped += space;
+                start += space;
             }
 
-            if (live.Count == _records.Count) return true;
-            _records = live;
-            Interlocked.Add(ref _logBytes, -deadBytes);
-            _stored = -1;
+            var moved = new RecordTable();
+            foreach (var place in Enumerable.Range(passed, _records.Count - passed).Concat(live))
+                moved.Add(_records.IdAt(place), _records.RecordAt(place));
+            (_records, _stored, LogEnd, LogStart) = (moved, -1, LogEnd + start - LogStart - dropped, start);
+            return new ReclaimStep(dropped, HasEmptiedFile: ++_steps % 2 == 0);
         }
-
-        return true;
     }
 
-    /// <summary>The store has one file, which counts as complete as soon as it has grown since the last step.</summary>
-    public long OldestFileEnd { get; private set; } = 1;
-
-    public long? ReclaimOldestFile(IsLive isLive)
-    {
-        var before = LogBytes;
-        Reclaim(LogEnd, 0, isLive);
-        OldestFileEnd = LogEnd + 1;
-        return before - LogBytes;
-    }
+    /// <summary>The space that FASTER would need, from which the product estimates the garbage.</summary>
+    private static int SpaceOf(int recordBytes) => recordBytes + 40;
 
     public void Dispose() => _disposed = true;
 
@@ -330,7 +325,7 @@ internal sealed class MemoryRecordStore : IRecordStore
                 BinaryPrimitives.ReadUInt32LittleEndian(data[16..]));
             var length = BinaryPrimitives.ReadInt32LittleEndian(data[20..]);
             _records.Add(id, data.Slice(RecordHeaderBytes, length).ToArray());
-            _logBytes += RecordHeaderBytes + length;
+            LogEnd += SpaceOf(length);
             data = data[(RecordHeaderBytes + length)..];
         }
     }

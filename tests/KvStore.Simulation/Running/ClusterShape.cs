@@ -31,6 +31,10 @@ internal sealed record ClusterShape
         };
     }
 
+    /// <summary>The same cluster, in which writes soon become garbage.</summary>
+    public ClusterShape WithShortHistory() =>
+        this with { Configure = options => Configure(options) with { HistoryKept = TimeSpan.FromSeconds(1) } };
+
     public static ClusterShape Of(ulong seed, bool hasSpareNodes)
     {
         var random = VirtualRandom.Stream(seed, "shape");

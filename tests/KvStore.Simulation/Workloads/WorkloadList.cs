@@ -35,6 +35,7 @@ internal static class WorkloadList
         ("late-requests", run => new LateRequests(run), Runs.WhenNamed),
         ("keyspaces", run => new KeyspaceWorkload(run), Runs.WhenNamed),
         ("load", run => new LoadWorkload(run), Runs.WhenNamed),
+        (ReclaimWorkload.WorkloadName, run => new ReclaimWorkload(run), Runs.WhenNamed),
         ("etcd", run => new EtcdWorkload(run), Runs.WhenNamed),
         ("cross-bank", run => new TransferWorkload(run, "cross-bank"), Runs.AcrossGroups),
         ("cross-fence", run => new FencedTransferWorkload(run, "cross-fence"), Runs.AcrossGroups),
@@ -51,6 +52,9 @@ internal static class WorkloadList
 
     public static bool CrossesGroups(string? names) =>
         names is not null && All.Any(each => each.Runs == Runs.AcrossGroups && IsNamed(each.Name, each.Runs, names));
+
+    public static bool ReclaimsEarly(string? names) =>
+        names is not null && IsNamed(ReclaimWorkload.WorkloadName, Runs.WhenNamed, names);
 
     /// <summary>Some workloads by name, or those of the seed, which the clients share.</summary>
     public static IReadOnlyList<IWorkload> Make(SimulationRun run, string? names)

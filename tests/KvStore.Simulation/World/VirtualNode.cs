@@ -74,7 +74,10 @@ internal sealed class VirtualNode
         var options = _cluster.OptionsOf(Id);
         options = Configure?.Invoke(options) ?? options;
         var disk = Files(new LifeDisk(Disk, Life));
-        var stores = new MemoryRecordStoreFactory(disk, _cluster.PagesIndex ? TinyIndexBudget.Create() : null);
+        var stores = new MemoryRecordStoreFactory(disk, _cluster.PagesIndex ? TinyIndexBudget.Create() : null)
+        {
+            ReclaimBytesMin = _cluster.ReclaimsEarly ? 1 << 10 : null,
+        };
         var services =
             new NodeServices(disk, RecordStores(stores), Life, _cluster.Network.Join(Life),
                 Workers, _cluster.LoggersOf(Id), _cluster.Seed * 1000 + Id.Value * 100 + (ulong)_starts++)

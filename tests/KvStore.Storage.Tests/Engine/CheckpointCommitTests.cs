@@ -93,26 +93,26 @@ public sealed class CheckpointCommitTests : IDisposable
     }
 
     [Fact]
-    public void A_reclaim_pass_does_not_cover_records_that_are_still_being_flushed()
+    public void A_reclaim_step_does_not_cover_records_that_are_still_being_flushed()
     {
         using var store = _twins.Factory.Open(_twins.Directory);
         store.Append(new RecordId(new RangeIncarnation(1), new Revision(1), 0), "record"u8);
         _twins.LogSyncsMayEnd.Reset();
         store.BeginCheckpoint(default, _ => { });
 
-        // A pass that starts would otherwise wait for the blocked sync.
-        var hasReclaimed = store.Reclaim(store.LogEnd, liveBytes: 0, (in RecordId _, ReadOnlySpan<byte> _) =>
+        // A step that starts would otherwise wait for the blocked sync.
+        var step = store.Reclaim(store.LogEnd, (in RecordId _, ReadOnlySpan<byte> _) =>
         {
             _twins.LogSyncsMayEnd.Set();
             return false;
         });
         _twins.LogSyncsMayEnd.Set();
 
-        Assert.False(hasReclaimed);
+        Assert.Null(step);
     }
 
     [Fact]
-    public void A_reclaim_pass_beside_a_slow_checkpoint_ends_at_a_completed_one()
+    public void A_reclaim_step_beside_a_slow_checkpoint_ends_at_a_completed_one()
     {
         using var store = _twins.Open();
         var range = store.CreateRange(new RangeIncarnation(1));

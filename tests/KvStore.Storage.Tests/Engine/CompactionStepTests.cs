@@ -77,7 +77,7 @@ public sealed class CompactionStepTests
     }
 
     [Theory, MemberData(nameof(Kinds))]
-    public void No_deleted_key_returns_after_a_reclaim_pass_and_a_restart_between_two_steps(string kind)
+    public void No_deleted_key_returns_after_a_reclaim_step_and_a_restart_between_two_steps(string kind)
     {
         using var twins = new StoreTwins(kind);
         using (var store = twins.Open())

@@ -130,5 +130,5 @@ public sealed class KillTests(ITestOutputHelper output)
     }
 
     private void Report() =>
-        output.WriteLine($"{_checkpoints} checkpoints and {_passes} reclaim passes up to '{_completed}'");
+        output.WriteLine($"{_checkpoints} checkpoints and {_passes} reclaim steps up to '{_completed}'");
 }

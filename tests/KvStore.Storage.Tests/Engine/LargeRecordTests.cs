@@ -63,9 +63,9 @@ public sealed class LargeRecordTests
             // The new key takes the place that the deleted one had in the index.
             Put(range, "c" + LongKey, "1", 5);
             Checkpoint(store, "");
-            Assert.True(store.NeedsReclaim && store.Reclaim());
+            Assert.True(store.LogSweep.IsDue && store.Reclaim());
             Checkpoint(store, "");
-            Assert.False(store.NeedsReclaim);
+            Assert.False(store.LogSweep.IsDue);
         }
 
         using var again = twins.Open();
@@ -93,7 +93,7 @@ public sealed class LargeRecordTests
             using var store = twins.Open();
             var range = Assert.Single(store.Ranges);
             Assert.Equal(("1", null), (Get(range, kept), Get(range, deleted)));
-            Assert.True(store.Sweep());
+            Assert.NotEqual(SweepOutcome.Blocked, store.LogSweep.Step());
             Checkpoint(store, "");
         }
     }

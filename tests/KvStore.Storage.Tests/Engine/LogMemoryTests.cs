@@ -72,7 +72,7 @@ public sealed class LogMemoryTests
 
     /// <summary>An append waits for the disk once the log's memory is full of unwritten pages.</summary>
     [Fact]
-    public void A_reclaim_pass_that_is_faster_than_the_disk_leaves_memory_for_appends()
+    public void A_reclaim_step_that_is_faster_than_the_disk_leaves_memory_for_appends()
     {
         const int MemoryPages = 15, LogPages = 64;
         using var twins = new StoreTwins("faster");
@@ -87,11 +87,12 @@ public sealed class LogMemoryTests
         checkpointed.Wait();
 
         var unwrittenMax = 0L;
-        Assert.True(store.Reclaim(store.LogEnd, store.LogBytes, (in RecordId _, ReadOnlySpan<byte> _) =>
-        {
-            unwrittenMax = Math.Max(unwrittenMax, store.LogEnd - store.FlushedAddress);
-            return true;
-        }));
+        for (var end = store.LogEnd; store.LogStart < end;)
+            Assert.NotNull(store.Reclaim(end, (in RecordId _, ReadOnlySpan<byte> _) =>
+            {
+                unwrittenMax = Math.Max(unwrittenMax, store.LogEnd - store.FlushedAddress);
+                return true;
+            }));
         Assert.InRange(unwrittenMax / PageBytes, 1, MemoryPages / 2);
     }
 

@@ -4,7 +4,7 @@ using KvStore.Storage.Engine;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Random writes, deletes, compactions, checkpoints, reclaim passes and restarts beside a naive model that keeps every
+/// Random writes, deletes, compactions, checkpoints, reclaim steps and restarts beside a naive model that keeps every
 /// version of every key.
 /// </summary>
 public sealed class ModelTests

@@ -267,24 +267,6 @@ public sealed class PagedIndexTests
     }
 
     [Fact]
-    public void A_reclaim_pass_counts_its_record_ids_against_the_budget()
-    {
-        const int Many = 20_000;
-        var budget = new IndexBudget(384 << 10);
-        using var twins = new StoreTwins("memory", index: budget);
-        using var store = twins.Open();
-        Fill(store, Many);
-        GroupStoreTests.Checkpoint(store, "");
-        var before = budget.UsedBytes;
-        Assert.True(budget.HasPagesOnDisk);
-
-        Assert.True(store.Reclaim());
-
-        // The cache has made room, and the pass has returned that room.
-        Assert.InRange(budget.UsedBytes, 0, before - Many * 8);
-    }
-
-    [Fact]
     public void Deleted_keys_and_dropped_ranges_give_their_disk_space_back()
     {
         using var twins = Tiny("memory");

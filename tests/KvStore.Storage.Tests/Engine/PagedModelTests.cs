@@ -7,7 +7,7 @@ namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
 /// Compares a range under a tiny index budget with one sorted dictionary per revision. Sweeps are interrupted by
-/// writes, compactions, splits, copies, reclaim passes, full disks and restarts.
+/// writes, compactions, splits, copies, reclaim steps, full disks and restarts.
 /// </summary>
 public sealed class PagedModelTests : IDisposable
 {
@@ -148,7 +148,7 @@ public sealed class PagedModelTests : IDisposable
     private void Reclaim()
     {
         GroupStoreTests.Checkpoint(_store, "");
-        if (_random.Next(4) == 0) _store.Sweep();
+        if (_random.Next(4) == 0) _store.LogSweep.Step();
         else _store.Reclaim();
     }
 

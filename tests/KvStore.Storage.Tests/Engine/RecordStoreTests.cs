@@ -80,13 +80,13 @@ public sealed class RecordStoreTests
             var range = store.CreateRange(new RangeIncarnation(1));
             GroupStoreTests.Put(range, "a", "1", 1);
             for (ulong i = 2; i < 2400; i++) GroupStoreTests.Put(range, $"z{i}", new string('v', 2000), i);
-            Assert.False(store.NeedsReclaim);
+            Assert.False(store.LogSweep.IsDue);
             var kept = store.NarrowRange(range.Incarnation, default, "m"u8.ToArray());
             GroupStoreTests.Checkpoint(store, "");
-            Assert.True(store.NeedsReclaim);
+            Assert.True(store.LogSweep.IsDue);
             Assert.True(store.Reclaim());
             GroupStoreTests.Checkpoint(store, "");
-            Assert.False(store.NeedsReclaim);
+            Assert.False(store.LogSweep.IsDue);
             Assert.Equal("1", GroupStoreTests.Get(kept, "a"));
         }
 
@@ -213,7 +213,7 @@ public sealed class RecordStoreTests
     }
 
     [Theory, InlineData(false, 10), InlineData(true, 1)]
-    public void A_reclaim_pass_rests_between_its_stretches_unless_the_log_outruns_it(bool isOutrun, int expected)
+    public void A_reclaim_step_rests_between_its_stretches_unless_the_log_outruns_it(bool isOutrun, int expected)
     {
         using var twins = new StoreTwins("faster");
         RangeStore? range = null;
@@ -226,7 +226,7 @@ public sealed class RecordStoreTests
         void Rest()
         {
             rests++;
-            if (isOutrun) Put(6 * FasterRecordStore.ReclaimRecordsPerPause);
+            if (isOutrun) Put(6 * FasterReclaimer.RecordsPerPause);
         }
 
         using var store =
@@ -234,7 +234,7 @@ public sealed class RecordStoreTests
                 new FasterRecordStoreFactory(twins.FileSystem, KilledWriter.Options with { Rest = Rest }),
                 Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance);
         range = store.CreateRange(new RangeIncarnation(1));
-        Put(10 * FasterRecordStore.ReclaimRecordsPerPause);
+        Put(10 * FasterReclaimer.RecordsPerPause);
         range.Compact(new Revision(revision));
         while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
         GroupStoreTests.Checkpoint(store, "");
@@ -320,13 +320,9 @@ public sealed class RecordStoreTests
                 System.IO.Directory.GetFiles(twins.Directory, "hlog.log.0", SearchOption.AllDirectories));
             range.Compact(new Revision(revision));
             while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
-            // A pass cannot go beyond the copies of the one before it: two of them, each made durable.
-            for (var pass = 0; pass < 2; pass++)
-            {
-                store.Reclaim();
-                GroupStoreTests.Put(range, "key", "y", ++revision);
-                GroupStoreTests.Checkpoint(store, "");
-            }
+            Assert.True(store.Reclaim());
+            GroupStoreTests.Put(range, "key", "y", ++revision);
+            GroupStoreTests.Checkpoint(store, "");
         }
 
         File.WriteAllBytes(first, new byte[4096]);
@@ -354,7 +350,7 @@ public sealed class RecordStoreTests
     }
 
     /// <summary>
-    /// As FASTER leaves it when a reclaim pass moves its begin and its head address while a checkpoint is being taken:
+    /// As FASTER leaves it when a reclaim step moves its begin and its head address while a checkpoint is being taken:
     /// it has noted the old begin and notes the new head.
     /// </summary>
     [Fact]

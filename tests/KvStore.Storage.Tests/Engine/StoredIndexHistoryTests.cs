@@ -3,7 +3,7 @@ using KvStore.Storage.Engine;
 namespace KvStore.Storage.Tests.Engine;
 
 /// <summary>
-/// Random histories with writes beside checkpoints and reclaim passes, and with lives that end between checkpoints.
+/// Random histories with writes beside checkpoints and reclaim steps, and with lives that end between checkpoints.
 /// </summary>
 public sealed class StoredIndexHistoryTests
 {
@@ -44,7 +44,7 @@ public sealed class StoredIndexHistoryTests
             var reclaiming = random.Next(4) switch
             {
                 0 => Task.Run(store.Reclaim),
-                1 => Task.Run(store.Sweep),
+                1 => Task.Run(() => store.LogSweep.Step() != SweepOutcome.Blocked),
                 _ => Task.FromResult(false),
             };
             Write(random.Next(900));

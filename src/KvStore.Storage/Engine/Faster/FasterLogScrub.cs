@@ -30,7 +30,7 @@ internal sealed class FasterLogScrub(FasterRecordStore store, LogAccessor<Record
         }
         catch (IOException) when (log.BeginAddress > from)
         {
-            // A reclaim pass has freed the page.
+            // A reclaim step has freed the page.
             return new ScrubStep(position, 0);
         }
         catch (RecordCorruptException unreadable)

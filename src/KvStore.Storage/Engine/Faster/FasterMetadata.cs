@@ -19,7 +19,7 @@ internal static class FasterMetadata
 
     /// <summary>Replaces the head address in the metadata, to work around a race in FASTER.</summary>
     /// <remarks>
-    /// FASTER records the begin address when a checkpoint starts, and the head address later. A reclaim pass that
+    /// FASTER records the begin address when a checkpoint starts, and the head address later. A reclaim step that
     /// finishes in between moves both, so the recorded head lies far above the recorded begin address. Recovery then
     /// reads pages from the begin address, treats those below the head as closed, and reuses their memory without
     /// clearing it. Stale bytes end up in the gap at the end of a new page, where a later scan mistakes them for

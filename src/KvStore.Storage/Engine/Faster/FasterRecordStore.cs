@@ -16,12 +16,6 @@ namespace KvStore.Storage.Engine.Faster;
 /// </summary>
 internal sealed class FasterRecordStore : IRecordStore
 {
-    /// <summary>
-    /// A reclaim pass pauses after this many records, which take about 0.1 ms, so threads that serve writes wait no
-    /// longer than that for a CPU. Without pauses, the passes of three nodes on two CPUs delay every thread switch, and
-    /// write throughput falls to an eighth. A pass stops pausing if the log grows too fast.
-    /// </summary>
-    internal const int ReclaimRecordsPerPause = 512;
     private readonly IFileSystem _fileSystem;
     private readonly string _directory;
     private readonly FasterOptions _options;
@@ -33,6 +27,7 @@ internal sealed class FasterRecordStore : IRecordStore
     private readonly FasterCheckpoints _checkpoints;
     private readonly FasterKV<RecordId, SpanByte> _store;
     private readonly FasterCheckpointRunner _checkpointRunner;
+    private readonly FasterReclaimer _reclaimer;
     private readonly FasterLogMemory _memory;
     /// <summary>The pool of idle reader sessions.</summary>
     private readonly ConcurrentBag<Session> _readers = [];
@@ -44,12 +39,9 @@ internal sealed class FasterRecordStore : IRecordStore
     private int _readerCount;
     private readonly Session _writer;
 
-    /// <summary>
-    /// The number of records recovered or appended, and the number reclaimed. They determine the size of the hash table
-    /// at the next startup.
-    /// </summary>
-    private long _recordCount, _reclaimedCount;
-    /// <summary>1 while a reclaim pass is running. <see cref="Dispose"/> waits for the pass to finish.</summary>
+    /// <summary>The number of records recovered or appended.</summary>
+    private long _recordCount;
+    /// <summary>1 while a reclaim step is running. <see cref="Dispose"/> waits for the step to finish.</summary>
     private int _reclaiming;
     private volatile bool _disposed;
 
@@ -85,6 +77,8 @@ internal sealed class FasterRecordStore : IRecordStore
             comparer: new FasterFunctions.Comparer(), concurrencyControlMode: ConcurrencyControlMode.None);
         _checkpointRunner = new FasterCheckpointRunner(_store, _checkpoints, _device, _pages, _files, directory,
             options.CheckpointTimeout);
+        _reclaimer = new FasterReclaimer(_store, _pages, fileSystem, directory, options,
+            () => Volatile.Read(ref _recordCount), RequireUsable);
         try
         {
             if (manifest is not null) _checkpoints.Recover(_store, manifest);
@@ -107,10 +101,9 @@ internal sealed class FasterRecordStore : IRecordStore
         PageWriteQueue pages, ILogger logger) => new(fileSystem, directory, options, pages, logger);
 
     public byte[]? RecoveredState { get; }
+    public long LogStart => _store.Log.BeginAddress;
     public long LogEnd => _store.Log.TailAddress;
     public long LogBytes => _store.Log.TailAddress - _store.Log.BeginAddress;
-
-    public long OldestFileEnd => (_store.Log.BeginAddress / _options.SegmentBytes + 1) * _options.SegmentBytes;
 
     /// <summary>The memory allocated for the log, including pages that the log has not reached yet.</summary>
     internal long MemoryBytes => _store.Log.MemorySizeBytes;
@@ -125,7 +118,7 @@ internal sealed class FasterRecordStore : IRecordStore
 
     /// <summary>The part of the hash table's growth that later records can reuse.</summary>
     internal long SpareIndexBytes => Math.Max(0, IndexBytes - _options.HashBuckets * FasterHashImage.BucketBytes
-        - FasterSizes.HashBytesPerRecord * (_recordCount - Volatile.Read(ref _reclaimedCount)));
+        - FasterSizes.HashBytesPerRecord * (_recordCount - _reclaimer.DroppedRecords));
 
     public bool HasRebuiltIndex => _index.HasRebuiltBlocks;
 
@@ -244,7 +237,7 @@ internal sealed class FasterRecordStore : IRecordStore
         {
             using var outputs = await session.CompletePendingWithOutputsAsync().ConfigureAwait(false);
             if (outputs.Next() && outputs.Current.Status.Found) return outputs.Current.Output;
-            // A reclaim pass may have moved the record during the read, so the lookup is repeated.
+            // A reclaim step may have moved the record during the read, so the lookup is repeated.
             return TryRead(session, id, out var record) ? record : null;
         }
         finally
@@ -306,7 +299,7 @@ internal sealed class FasterRecordStore : IRecordStore
     }
 
     /// <summary>
-    /// Repeats the lookups that found nothing, because a reclaim pass may have moved those records during the read.
+    /// Repeats the lookups that found nothing, because a reclaim step may have moved those records during the read.
     /// </summary>
     private void ReadMissing(Session session, ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
     {
@@ -340,34 +333,26 @@ internal sealed class FasterRecordStore : IRecordStore
 
         (_checkpoints.State, _checkpoints.SyncFiles) = (state, syncFiles);
         _checkpoints.HashBuckets = HashBuckets;
-        _checkpoints.Records = Math.Max(0, _recordCount - Volatile.Read(ref _reclaimedCount));
+        _checkpoints.Records = Math.Max(0, _recordCount - _reclaimer.DroppedRecords);
         _checkpointRunner.Begin(_writer.Refresh, completed);
         return true;
     }
 
-    public bool Reclaim(long until, long liveBytes, IsLive isLive) =>
-        RunPass(until, () => TryCompact(until, Math.Min(liveBytes, until - _store.Log.BeginAddress), isLive));
-
-    public long? ReclaimOldestFile(IsLive isLive)
+    public ReclaimStep? Reclaim(long until, IsLive isLive)
     {
-        var (until, live, dead) = (OldestFileEnd, 0L, 0L);
-        return RunPass(until, () =>
+        Invariant.That(Interlocked.Exchange(ref _reclaiming, 1) == 0, "one reclaim step at a time");
+        try
         {
-            using (var records = _store.Log.Scan(_store.Log.BeginAddress, until))
-                while (!_disposed && records.GetNext(out _))
-                {
-                    RequireRead();
-                    var bytes = records.NextAddress - records.CurrentAddress;
-                    if (isLive(in records.GetKey(), FasterFunctions.Bytes(ref records.GetValue()))) live += bytes;
-                    else dead += bytes;
-                }
-            // Large records leave up to half of a page empty, and the next checkpoint also needs a little space.
-            var needed = Math.Min(2 * live, _options.SegmentBytes) + _options.PageBytes;
-            if (!TryCompact(until, needed, isLive)) return false;
-            // The pass ends after the last record, which may lie before the end of the file.
-            _store.Log.ShiftBeginAddress(until, truncateLog: false);
-            return true;
-        }) ? dead : null;
+            return !_disposed && Failure is null && until <= FlushedAddress ? _reclaimer.Step(until, isLive) : null;
+        }
+        catch (ObjectDisposedException) when (_disposed)
+        {
+            return null;
+        }
+        finally
+        {
+            Volatile.Write(ref _reclaiming, 0);
+        }
     }
 
     public void Dispose()
@@ -404,47 +389,10 @@ internal sealed class FasterRecordStore : IRecordStore
         if (Unread is { } failure) throw failure;
     }
 
-    private bool RunPass(long until, Func<bool> pass)
+    private void RequireUsable()
     {
-        Invariant.That(Interlocked.Exchange(ref _reclaiming, 1) == 0, "one reclaim pass at a time");
-        try
-        {
-            return !_disposed && Failure is null && until <= FlushedAddress && pass();
-        }
-        catch (ObjectDisposedException) when (_disposed)
-        {
-            return false;
-        }
-        finally
-        {
-            Volatile.Write(ref _reclaiming, 0);
-        }
-    }
-
-    private bool TryCompact(long until, long neededBytes, IsLive isLive)
-    {
-        // FASTER hangs on a full disk.
-        if (_fileSystem.AvailableBytes(_directory) < _options.ReserveBytes + neededBytes) return false;
-        using var session = NewSession();
-        var (records, copied, copiedBytes, growthMax) = (0L, 0L, 0, LogBytes + LogBytes / 2);
-        session.Compact(until, CompactionType.Lookup,
-            new FasterFunctions.Liveness((in RecordId id, ReadOnlySpan<byte> record) =>
-        {
-            if (++records % ReclaimRecordsPerPause == 0 && LogBytes < growthMax) _options.Rest();
-            ObjectDisposedException.ThrowIf(_disposed, this);
-            RequireRead();
-            if (!isLive(id, record)) return false;
-            copied++;
-            if ((copiedBytes += record.Length) < _options.PageBytes) return true;
-            // If the pass copied faster than the disk writes, it would fill the log's memory and block appends until it
-            // ends.
-            _pages.WaitForEarlierPages();
-            copiedBytes -= _options.PageBytes;
-            return true;
-        }));
+        ObjectDisposedException.ThrowIf(_disposed, this);
         RequireRead();
-        Interlocked.Add(ref _reclaimedCount, records - copied);
-        return true;
     }
 
     private bool TryRead(Session session, in RecordId id, out byte[] record) => TryRead(session, id, out record, out _);
@@ -457,7 +405,7 @@ internal sealed class FasterRecordStore : IRecordStore
             var found = FasterLookups.Read(session, id, out address);
             record = found ?? [];
             if (found is not null) return true;
-            // If the begin address has changed, a reclaim pass may have moved the record during the read.
+            // If the begin address has changed, a reclaim step may have moved the record during the read.
             if (begin != _store.Log.BeginAddress) continue;
             RequireRead();
             return false;

@@ -4,7 +4,7 @@ using KvStore.Storage.Engine.Index.Paging;
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// Builds an index from records that arrive in any order and may be duplicated, because reclaim passes leave copies. Of
+/// Builds an index from records that arrive in any order and may be duplicated, because reclaim steps leave copies. Of
 /// the records at or before the compaction revision, only each key's newest is kept, so that garbage takes no memory.
 /// </summary>
 /// <param name="saved">The pages of the checkpoint. The records that they reflect are ignored.</param>

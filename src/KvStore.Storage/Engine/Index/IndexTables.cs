@@ -29,7 +29,8 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     public Journal Journal { get; } = new();
     public long LiveKeys { get; private set; }
     public long LiveBytes { get; private set; }
-    public long RecordBytes { get; set; }
+    public long Records { get; private set; }
+    public long RecordBytes { get; private set; }
 
     /// <summary>Longer keys never leave memory.</summary>
     public int PagedKeyBytesMax { get; init; }
@@ -79,8 +80,12 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     {
         LiveKeys += keys;
         LiveBytes += bytes;
-        RecordBytes += keys * StoredRecord.HeaderBytes + bytes;
+        CountRecords(keys, keys * StoredRecord.HeaderBytes + bytes);
     }
+
+    /// <summary>Counts readable records. Negative numbers count their removal.</summary>
+    public void CountRecords(long records, long bytes) =>
+        (Records, RecordBytes) = (Records + records, RecordBytes + bytes);
 
     public int NewEntry(ReadOnlySpan<byte> key)
     {
@@ -233,7 +238,7 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     {
         int keyLength = KeyLengthOf(entry), newest = Entries[entry].Newest;
         for (int slot = newest; slot != 0; slot = Versions[slot].Older)
-            RecordBytes -= StoredRecord.BytesOf(keyLength, Versions[slot].ValueLength);
+            CountRecords(-1, -StoredRecord.BytesOf(keyLength, Versions[slot].ValueLength));
         if (Versions[newest].IsTombstone) return;
         LiveKeys--;
         LiveBytes -= keyLength + Versions[newest].ValueLength;
@@ -241,7 +246,7 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
 
     private void CountAdded(int keyLength, in VersionSlot version)
     {
-        RecordBytes += StoredRecord.BytesOf(keyLength, version.ValueLength);
+        CountRecords(1, StoredRecord.BytesOf(keyLength, version.ValueLength));
         if (version.Older != 0 && !Versions[version.Older].IsTombstone)
         {
             LiveKeys--;

@@ -58,7 +58,7 @@ internal sealed class KeyIndex
     {
         Invariant.That(_tables.Entries.Count == 0 && _tables.Journal.Count == 0, "only an empty index is replaced");
         tables.CountPaged(_tables.LiveKeys, _tables.LiveBytes);
-        tables.RecordBytes = _tables.RecordBytes;
+        tables.CountRecords(_tables.Records - tables.Records, _tables.RecordBytes - tables.RecordBytes);
         return new KeyIndex(tables)
         {
             DroppedThrough = DroppedThrough, KeepsTombstones = KeepsTombstones, _lastPopped = _lastPopped,
@@ -304,7 +304,7 @@ internal sealed class KeyIndex
     {
         ref var version = ref _tables.Versions[slot];
         if (!_hasHiddenKeys || _bounds!.Value.Contains(_tables.KeyOf(version.Owner)))
-            _tables.RecordBytes -= StoredRecord.BytesOf(_tables.KeyLengthOf(version.Owner), version.ValueLength);
+            _tables.CountRecords(-1, -StoredRecord.BytesOf(_tables.KeyLengthOf(version.Owner), version.ValueLength));
         _freedVersions.Add(slot);
     }
 

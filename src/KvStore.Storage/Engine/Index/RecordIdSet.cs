@@ -51,10 +51,6 @@ internal sealed class RecordIdSet
         }
     }
 
-    public bool Contains(Revision revision, uint sub, int lineage) =>
-        _chunks.TryGetValue(revision.Value >> RevisionBits, out var chunk)
-        && chunk.BinarySearch(Pack(revision.Value, sub, lineage)) >= 0;
-
     /// <summary>Returns the ids, ordered by revision and sub-revision.</summary>
     public IEnumerable<RecordId> InOrder(RangeDescription range) =>
         from chunk in _chunks.OrderBy(pair => pair.Key)

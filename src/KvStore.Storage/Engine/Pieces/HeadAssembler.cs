@@ -1,7 +1,7 @@
 namespace KvStore.Storage.Engine.Pieces;
 
 /// <summary>
-/// Reassembles the header and key of each large record from the keys of its pieces. Reclaim passes leave pieces in any
+/// Reassembles the header and key of each large record from the keys of its pieces. Reclaim steps leave pieces in any
 /// order and in several copies, and may have dropped only some pieces of a dead record.
 /// </summary>
 internal sealed class HeadAssembler

@@ -12,13 +12,14 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     private readonly List<(RecordId, byte[])> _skipped = [];
 
     /// <summary>
-    /// The record that is being appended. A reclaim pass can encounter its first pieces before its whole key is in the
+    /// The record that is being appended. A reclaim step can encounter its first pieces before its whole key is in the
     /// log.
     /// </summary>
     private volatile PendingAppend? _appending;
 
     public byte[]? RecoveredState => log.RecoveredState;
-    public long OldestFileEnd => log.OldestFileEnd;
+    public long ReclaimBytesMin => log.ReclaimBytesMin;
+    public long LogStart => log.LogStart;
     public long LogEnd => log.LogEnd;
     public long LogBytes => log.LogBytes;
     public long IndexBytes => log.IndexBytes;
@@ -110,9 +111,7 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action syncFiles, Action<Exception?> completed) =>
         log.BeginCheckpoint(state, syncFiles, completed);
 
-    public bool Reclaim(long until, long liveBytes, IsLive isLive) => log.Reclaim(until, liveBytes, ForPass(isLive));
-
-    public long? ReclaimOldestFile(IsLive isLive) => log.ReclaimOldestFile(ForPass(isLive));
+    public ReclaimStep? Reclaim(long until, IsLive isLive) => log.Reclaim(until, ForStep(isLive));
 
     public IScrubTarget? ScrubCheckpoint() => log.ScrubCheckpoint();
 
@@ -144,9 +143,9 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
         await read.ConfigureAwait(false) ?? await JoinAsync(id).ConfigureAwait(false);
 
     /// <summary>
-    /// Returns a liveness check for one reclaim pass, which makes a single decision for all pieces of a record.
+    /// Returns a liveness check for one reclaim step, which makes a single decision for all pieces of a record.
     /// </summary>
-    private IsLive ForPass(IsLive isLive)
+    private IsLive ForStep(IsLive isLive)
     {
         var decided = new Dictionary<RecordId, bool>();
         return (in RecordId id, ReadOnlySpan<byte> record) =>

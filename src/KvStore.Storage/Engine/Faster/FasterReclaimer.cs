@@ -1,0 +1,94 @@
+using FASTER.core;
+using KvStore.Storage.Engine.Pages;
+using KvStore.Storage.FileSystem;
+
+namespace KvStore.Storage.Engine.Faster;
+
+/// <summary>Runs the steps of <see cref="IRecordStore.Reclaim"/> on a FASTER log, one at a time.</summary>
+/// <param name="appendedRecords">Returns the number of records that the writer has appended.</param>
+/// <param name="requireUsable">Throws if the store is closing, or if a read of the log has failed.</param>
+internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWriteScheduler pages,
+    IFileSystem fileSystem, string directory, FasterOptions options, Func<long> appendedRecords, Action requireUsable)
+{
+    /// <summary>
+    /// The maximum number of records in one step. Each may need an index page from the disk, and a file of small
+    /// records has ten times as many.
+    /// </summary>
+    internal const int StepRecords = 64 << 10;
+
+    /// <summary>
+    /// A step pauses after this many records, which take about 0.1 ms, so threads that serve writes wait no longer than
+    /// that for a CPU. Without pauses, the steps of three nodes on two CPUs delay every thread switch, and write
+    /// throughput falls to an eighth.
+    /// </summary>
+    internal const int RecordsPerPause = 512;
+
+    /// <summary>The size of FASTER's header of a record, including the id and the length of the value.</summary>
+    private const int HeaderBytes = 36, Alignment = 8;
+
+    private long _droppedRecords;
+
+    /// <summary>The number of records that were dropped since the store was opened. Thread-safe.</summary>
+    public long DroppedRecords => Volatile.Read(ref _droppedRecords);
+
+    /// <inheritdoc cref="IRecordStore.Reclaim"/>
+    public ReclaimStep? Step(long until, IsLive isLive)
+    {
+        var fileEnd = (store.Log.BeginAddress / options.SegmentBytes + 1) * options.SegmentBytes;
+        if (FindEnd(Math.Min(until, fileEnd), isLive) is not { } end) return null;
+        var droppedBytes = Compact(end, isLive);
+        // The compaction ends after the last record, which may lie before the end of its page.
+        store.Log.ShiftBeginAddress(end, truncateLog: false);
+        return new ReclaimStep(droppedBytes, HasEmptiedFile: end == fileEnd);
+    }
+
+    /// <summary>Returns the address at which the step ends, or null if the disk has no room for its copies.</summary>
+    private long? FindEnd(long until, IsLive isLive)
+    {
+        // FASTER hangs on a full disk. The next checkpoint also needs a little space.
+        var room = fileSystem.AvailableBytes(directory) - options.ReserveBytes - options.PageBytes;
+        var mayNotFit = room < options.SegmentBytes;
+        using var records = store.Log.Scan(store.Log.BeginAddress, until, ScanBufferingMode.SinglePageBuffering);
+        for (var count = 0; room >= 0 && records.GetNext(out _); count++)
+        {
+            requireUsable();
+            if (count == StepRecords) return records.CurrentAddress;
+            // Large records leave up to half of a page empty.
+            if (mayNotFit && isLive(in records.GetKey(), FasterFunctions.Bytes(ref records.GetValue())))
+                room -= 2 * (records.NextAddress - records.CurrentAddress);
+        }
+
+        requireUsable();
+        return room >= 0 ? until : null;
+    }
+
+    /// <returns>The space that the dropped records took.</returns>
+    private long Compact(long until, IsLive isLive)
+    {
+        var (visited, dropped, droppedBytes, copiedBytes, appendedBefore) = (0L, 0L, 0L, 0, appendedRecords());
+        using var session = store.For(new FasterFunctions()).NewSession<FasterFunctions>();
+        session.Compact(until, CompactionType.Lookup, new FasterFunctions.Liveness(Keeps));
+        requireUsable();
+        Interlocked.Add(ref _droppedRecords, dropped);
+        return droppedBytes;
+
+        bool Keeps(in RecordId id, ReadOnlySpan<byte> record)
+        {
+            // Half of the log is live, so a sweep keeps up with the writer only if it is twice as fast.
+            if (++visited % RecordsPerPause == 0 && visited > 2 * (appendedRecords() - appendedBefore)) options.Rest();
+            requireUsable();
+            if (!isLive(id, record))
+            {
+                dropped++;
+                droppedBytes += (HeaderBytes + record.Length + Alignment - 1) & -Alignment;
+                return false;
+            }
+
+            if ((copiedBytes += record.Length) < options.PageBytes) return true;
+            // If the step copied faster than the disk writes, it would fill the log's memory and block appends.
+            pages.WaitForEarlierPages();
+            copiedBytes -= options.PageBytes;
+            return true;
+        }
+    }
+}

@@ -1,0 +1,99 @@
+using KvStore.Raft;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Tests.Cluster;
+
+/// <summary>Long maintenance of one group does not keep the others from their checkpoints.</summary>
+public sealed class MaintenanceTests : IDisposable
+{
+    private const long WalBytes = 1 << 20;
+    private static readonly string Value = new('x', 10_000);
+
+    private readonly VirtualCluster _cluster = new(1)
+    {
+        Configure = static options => options with
+        {
+            WalSegmentBytes = 64 << 10, WalTargetBytes = WalBytes, FollowerLagBytesMax = 16 << 10,
+        },
+    };
+
+    private readonly Dictionary<string, ObservedStore> _stores = [];
+
+    public MaintenanceTests()
+    {
+        Victim.RecordStores = inner => new WrappedRecordStores(
+            directory => _stores[directory] = new ObservedStore(inner.Open(directory)));
+        foreach (var node in _cluster.Nodes) node.Start();
+        _cluster.WaitUntilReady();
+    }
+
+    private VirtualNode Victim => _cluster.Nodes[2];
+    private GroupId Slow => _cluster.RangeOf("a").Group;
+    private string OtherKey => new[] { "horse", "pear", "zebra" }.First(key => _cluster.RangeOf(key).Group != Slow);
+
+    public void Dispose() => _cluster.Dispose();
+
+    [Fact]
+    public void A_sweep_that_never_ends_does_not_let_the_log_fill()
+    {
+        var steps = 0;
+        StoreOf(Slow).EndlessStep = () =>
+        {
+            steps++;
+            _cluster.RunAside(TimeSpan.FromMilliseconds(1), Victim.Life);
+        };
+        _cluster.Put("a", new string('x', (int)WalBytes / 8));
+        _cluster.RunUntil(() => steps > 0, TimeSpan.FromSeconds(5));
+
+        for (var written = 0; written < 3 * WalBytes; written += Value.Length)
+        {
+            _cluster.Put(OtherKey, Value);
+            Assert.InRange(Victim.Node.Status().WalBytes, 1, WalBytes - 1);
+        }
+
+        Assert.InRange(steps, 100, int.MaxValue);
+    }
+
+    [Fact]
+    public void A_snapshot_that_takes_long_to_load_delays_the_checkpoints_of_other_groups_only_briefly()
+    {
+        Victim.Kill();
+        for (var i = 0; i < 30; i++) _cluster.PutUntilAcknowledged("a", Value);
+        Victim.Start();
+        Victim.Workers.Stalled = "snapshot loader";
+        _cluster.RunUntil(() => Victim.Workers.Workers.Any(worker => worker.IsStalled), TimeSpan.FromSeconds(10));
+        var other = StoreOf(_cluster.RangeOf(OtherKey).Group);
+        var before = other.Checkpoints;
+
+        _cluster.PutUntilAcknowledged(OtherKey, new string('x', (int)WalBytes / 8));
+
+        _cluster.RunUntil(() => other.Checkpoints > before, TimeSpan.FromSeconds(5));
+        Victim.Workers.Stalled = null;
+        _cluster.WaitUntilConverged(Slow);
+    }
+
+    private ObservedStore StoreOf(GroupId group) =>
+        _stores.Single(each => each.Key.Contains($"/groups/{group}/", StringComparison.Ordinal)).Value;
+
+    private sealed class ObservedStore(IRecordStore inner) : ForwardingRecordStore(inner)
+    {
+        public int Checkpoints { get; private set; }
+
+        /// <summary>If set, the store seems to be full of garbage, and each step only calls this action.</summary>
+        public Action? EndlessStep { get; set; }
+
+        public override long LogBytes => EndlessStep is null ? base.LogBytes : 1L << 40;
+
+        public override ReclaimStep? Reclaim(long until, IsLive isLive)
+        {
+            EndlessStep!();
+            return new ReclaimStep(DroppedBytes: 0, HasEmptiedFile: false);
+        }
+
+        public override bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)
+        {
+            Checkpoints++;
+            return base.BeginCheckpoint(state, completed);
+        }
+    }
+}
