@@ -30,6 +30,24 @@ internal static class DiskThreads
         }
     }
 
+    /// <summary>Runs a function that may wait for the disk. The caller continues on the thread pool.</summary>
+    public static Task<T> RunAsync<T>(Func<T> read)
+    {
+        var done = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Queue(() =>
+        {
+            try
+            {
+                done.SetResult(read());
+            }
+            catch (Exception failure)
+            {
+                done.SetException(failure);
+            }
+        });
+        return done.Task;
+    }
+
     private static void Run()
     {
         while (true) RunNext();

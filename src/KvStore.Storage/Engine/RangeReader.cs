@@ -1,4 +1,5 @@
 using KvStore.Storage.Engine.Index;
+using KvStore.Storage.Engine.Index.Paging;
 
 namespace KvStore.Storage.Engine;
 
@@ -22,7 +23,7 @@ public abstract class RangeReader
     private protected ulong _compacted;
     /// <summary>
     /// The revision up to which the index has actually dropped history. It is at most <see cref="_compacted"/>, and
-    /// pins can keep it lower. It is written after the drop, which reclaim passes rely on (rule 2 of
+    /// pins can keep it lower. It is written after the drop, which reclaim steps rely on (rule 2 of
     /// docs/internals/decisions/record-store.md).
     /// </summary>
     private protected ulong _dropped;
@@ -118,22 +119,25 @@ public abstract class RangeReader
     /// exist.
     /// </summary>
     /// <inheritdoc cref="TryGet"/>
-    public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, Revision? at) =>
-        Index.CachePagesAsync(key) is { } caching ? GetAfterAsync(caching, key, at) : FindAndReadAsync(key, at);
-
-    private async ValueTask<KeyValue?> GetAfterAsync(Task caching, ReadOnlyMemory<byte> key, Revision? at)
+    public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, Revision? at)
     {
-        await caching.ConfigureAwait(false);
-        return await FindAndReadAsync(key, at).ConfigureAwait(false);
-    }
-
-    private ValueTask<KeyValue?> FindAndReadAsync(ReadOnlyMemory<byte> key, Revision? at)
-    {
-        if (!TryFind(key.Span, at, out var found)) return default;
+        var lookup = Find(key.Span, at, RequestAccess, out var found);
+        if (lookup != PagedLookup.Found) return lookup == PagedLookup.Unread ? GetColdAsync(key, at) : default;
         var read = _records.ReadAsync(found.Id);
         if (!read.IsCompletedSuccessfully) return GetAsync(key, at, found, read);
         return read.Result is { } record
             ? new ValueTask<KeyValue?>(Read(record, found.Id, key.Span)) : GetAsync(key, at, found, default);
+    }
+
+    /// <summary>How the thread of an asynchronous get may read index pages.</summary>
+    private DiskAccess RequestAccess => Index.Budget.ReadsInBackground ? DiskAccess.CachedOnly : DiskAccess.Wait;
+
+    /// <summary>The whole lookup runs on a disk thread, because a page may be evicted as soon as it is read.</summary>
+    private async ValueTask<KeyValue?> GetColdAsync(ReadOnlyMemory<byte> key, Revision? at)
+    {
+        var lookup = DiskThreads.RunAsync<FoundVersion?>(() => TryFind(key.Span, at, out var each) ? each : null);
+        if (await lookup.ConfigureAwait(false) is not { } found) return null;
+        return await GetAsync(key, at, found, _records.ReadAsync(found.Id)).ConfigureAwait(false);
     }
 
     private async ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, Revision? at, FoundVersion found,
@@ -151,7 +155,10 @@ public abstract class RangeReader
     /// <summary>A version that a reader has found, and the index in which it was found.</summary>
     private readonly record struct FoundVersion(RangeIndex Index, RecordId Id, int Lineage, Revision At);
 
-    private bool TryFind(ReadOnlySpan<byte> key, Revision? at, out FoundVersion found)
+    private bool TryFind(ReadOnlySpan<byte> key, Revision? at, out FoundVersion found) =>
+        Find(key, at, DiskAccess.Wait, out found) == PagedLookup.Found;
+
+    private PagedLookup Find(ReadOnlySpan<byte> key, Revision? at, DiskAccess access, out FoundVersion found)
     {
         while (true)
         {
@@ -159,13 +166,14 @@ public abstract class RangeReader
             var published = Revision;
             var revision = at ?? published;
             if (revision > published) throw new FutureRevisionException(revision, published);
-            bool isFound = index.TryFind(key, revision, out var version);
+            var lookup = index.Find(key, revision, access, out var version);
             ThrowIfSplit(revision);
             if (revision >= CompactRevision)
             {
-                bool isThere = isFound && !version.IsTombstone;
-                found = isThere ? new FoundVersion(index, IdOf(version), version.Lineage, revision) : default;
-                return isThere;
+                if (lookup == PagedLookup.Found && version.IsTombstone) lookup = PagedLookup.Absent;
+                found = lookup == PagedLookup.Found
+                    ? new FoundVersion(index, IdOf(version), version.Lineage, revision) : default;
+                return lookup;
             }
             if (at is not null) throw new CompactedException(revision, CompactRevision);
         }
@@ -196,49 +204,52 @@ public abstract class RangeReader
     /// <exception cref="SnapshotEndedException">The range was dropped and its records are reclaimed.</exception>
     /// <exception cref="RecordCorruptException">A record is corrupt.</exception>
     public ValueTask<int> GetManyAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
-        int bytesMax, Revision? at = null)
-    {
-        List<Task>? caching = null;
-        for (var i = 0; i < keys.Length && Index.MayReadDisk; i++)
-            if (Index.CachePagesAsync(keys.Span[i]) is { } task) (caching ??= []).Add(task);
-        return caching is null
-            ? FindAndReadManyAsync(keys, values, bytesMax, at) : GetManyAfterAsync(caching, keys, values, bytesMax, at);
-    }
+        int bytesMax, Revision? at = null) =>
+        FindMany(keys.Span, values.Span, bytesMax, at, RequestAccess) is { } found
+            ? ReadManyAsync(keys, values, found) : GetManyColdAsync(keys, values, bytesMax, at);
 
-    private async ValueTask<int> GetManyAfterAsync(List<Task> caching, ReadOnlyMemory<ReadOnlyMemory<byte>> keys,
-        Memory<KeyValue?> values, int bytesMax, Revision? at)
-    {
-        await Task.WhenAll(caching).ConfigureAwait(false);
-        return await FindAndReadManyAsync(keys, values, bytesMax, at).ConfigureAwait(false);
-    }
-
-    private ValueTask<int> FindAndReadManyAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
+    /// <summary>Reads the missing pages in parallel. If some are evicted again, a disk thread finds the keys.</summary>
+    private async ValueTask<int> GetManyColdAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
         int bytesMax, Revision? at)
     {
-        var (asked, found) = FindMany(keys.Span, values.Span, bytesMax, at);
-        var read = _records.ReadManyAsync(found.Ids.AsMemory(0, found.Count), found.Records);
-        if (!read.IsCompletedSuccessfully) return GetManyAsync(keys, values, asked, found, read);
-        TakeMany(keys.Span, values.Span, found);
-        return new ValueTask<int>(asked);
+        await Task.WhenAll(keys.ToArray()
+            .Where(key => Index.Find(key.Span, Revision, DiskAccess.CachedOnly, out _) == PagedLookup.Unread)
+            .Select(key => DiskThreads.RunAsync(() => Index.TryFind(key.Span, Revision, out _)))).ConfigureAwait(false);
+        var found = FindAll(DiskAccess.CachedOnly)
+            ?? await DiskThreads.RunAsync(() => FindAll(DiskAccess.Wait)!.Value).ConfigureAwait(false);
+        return await ReadManyAsync(keys, values, found).ConfigureAwait(false);
+
+        FoundRecords? FindAll(DiskAccess access) => FindMany(keys.Span, values.Span, bytesMax, at, access);
     }
 
-    private async ValueTask<int> GetManyAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
-        int asked, FoundRecords found, ValueTask read)
+    private ValueTask<int> ReadManyAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
+        in FoundRecords found)
+    {
+        var read = _records.ReadManyAsync(found.Ids.AsMemory(0, found.Count), found.Records);
+        if (!read.IsCompletedSuccessfully) return TakeManyAsync(keys, values, found, read);
+        TakeMany(keys.Span, values.Span, found);
+        return new ValueTask<int>(found.Asked);
+    }
+
+    private async ValueTask<int> TakeManyAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
+        FoundRecords found, ValueTask read)
     {
         await read.ConfigureAwait(false);
         TakeMany(keys.Span, values.Span, found);
-        return asked;
+        return found.Asked;
     }
 
+    /// <param name="Asked">The number of keys that were looked up.</param>
     /// <param name="Ids">The record ids of the keys that exist.</param>
     /// <param name="Places">The position of each of these keys in the request.</param>
     /// <param name="Records">The records of these keys, once they have been read.</param>
     /// <param name="At">The revision that the caller asked for, if any.</param>
-    private readonly record struct FoundRecords(int Count, RecordId[] Ids, int[] Places, byte[]?[] Records,
+    private readonly record struct FoundRecords(int Asked, int Count, RecordId[] Ids, int[] Places, byte[]?[] Records,
         Revision? At);
 
-    private (int Asked, FoundRecords Found) FindMany(ReadOnlySpan<ReadOnlyMemory<byte>> keys, Span<KeyValue?> values,
-        int bytesMax, Revision? at)
+    /// <summary>Returns null if a key needs a page that <paramref name="access"/> does not allow to read.</summary>
+    private FoundRecords? FindMany(ReadOnlySpan<ReadOnlyMemory<byte>> keys, Span<KeyValue?> values, int bytesMax,
+        Revision? at, DiskAccess access)
     {
         var (ids, places) = (new RecordId[keys.Length], new int[keys.Length]);
         Prefetch(keys[..Math.Min(keys.Length, RangeStore.TouchedMax)]);
@@ -249,14 +260,16 @@ public abstract class RangeReader
             for (; asked < keys.Length && (asked == 0 || bytes < bytesMax); asked++)
             {
                 values[asked] = null;
-                if (!index.TryFind(keys[asked].Span, published, out var version) || version.IsTombstone) continue;
+                var lookup = index.Find(keys[asked].Span, published, access, out var version);
+                if (lookup == PagedLookup.Unread) return null;
+                if (lookup == PagedLookup.Absent || version.IsTombstone) continue;
                 ids[found] = IdOf(version);
                 places[found++] = asked;
                 bytes += version.ValueLength;
             }
             ThrowIfSplit(published);
             if (published >= CompactRevision)
-                return (asked, new FoundRecords(found, ids, places, new byte[]?[found], at));
+                return new FoundRecords(asked, found, ids, places, new byte[]?[found], at);
             if (at is not null) throw new CompactedException(published, CompactRevision);
         }
     }

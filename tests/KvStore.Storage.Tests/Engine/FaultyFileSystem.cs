@@ -24,6 +24,8 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
     /// <summary>The free space to report, or null for that of the real disk.</summary>
     public long? FreeBytes { get; set; }
     public bool NothingIsCached { get; set; }
+    /// <summary>The part of the path that identifies the files whose reads and syncs are controlled.</summary>
+    public string WatchedFiles { get; set; } = "/hlog.log.";
     /// <summary>A thread of the runtime's pool waited for the disk of the record log.</summary>
     public volatile bool PoolThreadWaited;
     public Action? BeforeDirectorySync { get; set; }
@@ -33,7 +35,7 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
     public IFile Open(string path, FileOpen mode)
     {
         var file = inner.Open(path, mode);
-        if (!path.Contains("/hlog.log.", StringComparison.Ordinal)) return file;
+        if (!path.Contains(WatchedFiles, StringComparison.Ordinal)) return file;
         OpenLogFiles[file] = path;
         return new LogFile(file, this);
     }

@@ -59,6 +59,9 @@ internal sealed class StoreTwins : IDisposable
         }
     }
 
+    /// <inheritdoc cref="FaultyFileSystem.WatchedFiles"/>
+    public string WatchedFiles { set => _faulty!.WatchedFiles = value; }
+
     public bool PoolThreadWaited => _faulty is { PoolThreadWaited: true };
 
     public Action BeforeDirectorySync { set => _faulty!.BeforeDirectorySync = value; }

@@ -163,13 +163,18 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     // ---- Any thread ----
 
     /// <summary>Finds the version that is visible at a revision, which may be a tombstone.</summary>
-    public bool TryFind(ReadOnlySpan<byte> key, Revision at, out VersionSlot version)
+    public bool TryFind(ReadOnlySpan<byte> key, Revision at, out VersionSlot version) =>
+        Find(key, at, DiskAccess.Wait, out version) == PagedLookup.Found;
+
+    /// <inheritdoc cref="TryFind"/>
+    public PagedLookup Find(ReadOnlySpan<byte> key, Revision at, DiskAccess access, out VersionSlot version)
     {
         ulong hash = KeyHash.Of(key);
         var presence = _resident.Find(key, hash, at, out version);
-        if (presence != KeyPresence.NoEntry || _paged is not { } paged) return presence == KeyPresence.Found;
-        return paged.Find(key, hash, DiskAccess.Wait, out version, out _) == PagedLookup.Found
-            && version.Modified <= at.Value;
+        if (presence != KeyPresence.NoEntry || _paged is not { } paged)
+            return presence == KeyPresence.Found ? PagedLookup.Found : PagedLookup.Absent;
+        var lookup = paged.Find(key, hash, access, out version, out _);
+        return lookup == PagedLookup.Found && version.Modified > at.Value ? PagedLookup.Absent : lookup;
     }
 
     /// <summary>Whether the index holds exactly this record.</summary>
@@ -180,34 +185,6 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
         if (presence != KeyPresence.NoEntry || _paged is not { } paged) return presence == KeyPresence.Found;
         return paged.Find(key, KeyHash.Of(key), DiskAccess.Wait, out var version, out _) == PagedLookup.Found
             && (version.Modified, version.Sub, version.Lineage) == (revision.Value, sub, lineage);
-    }
-
-    /// <summary>
-    /// Answers <see cref="Contains"/> in advance for all records up to <paramref name="dropped"/>, with one pass in key
-    /// order. Single lookups in the order of the log would read a page from the disk for each record.
-    /// </summary>
-    public RecordIdSet CollectRecords(Revision dropped)
-    {
-        var (ids, page) = (new RecordIdSet(), new IndexPage { TombstonesAfter = 0 });
-        for (byte[]? next = []; next is not null;)
-        {
-            next = ReadAscending(next, default, KeyIndex.Oldest, page);
-            for (int i = 0; i < page.Count; i++)
-                if (page[i].Modified <= dropped.Value) ids.Add(page[i]);
-        }
-        ids.Sort();
-        return ids;
-    }
-
-    /// <summary>Reads the pages that a lookup of this key needs, without blocking the calling thread.</summary>
-    /// <returns>Null if there is nothing to wait for.</returns>
-    public Task? CachePagesAsync(ReadOnlyMemory<byte> key)
-    {
-        if (!MayReadDisk || !Budget.ReadsInBackground) return null;
-        ulong hash = KeyHash.Of(key.Span);
-        return _resident.Find(key.Span, hash, Newest, out _) == KeyPresence.NoEntry
-            && _paged!.Find(key.Span, hash, DiskAccess.CachedOnly, out _, out _) == PagedLookup.Unread
-                ? FindOnDiskThread(_paged, key, hash) : null;
     }
 
     /// <inheritdoc cref="KeyIndex.ReadAscending"/>
@@ -235,23 +212,5 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
             next = scan.ReadDescending(used = _resident, paged, start, before, at, page);
         Scratch<MergedScan>.Return(scan);
         return next;
-    }
-
-    private static Task FindOnDiskThread(PagedKeys paged, ReadOnlyMemory<byte> key, ulong hash)
-    {
-        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        DiskThreads.Queue(() =>
-        {
-            try
-            {
-                paged.Find(key.Span, hash, DiskAccess.Wait, out _, out _);
-                done.SetResult();
-            }
-            catch (Exception failure)
-            {
-                done.SetException(failure);
-            }
-        });
-        return done.Task;
     }
 }
