@@ -32,8 +32,13 @@ internal sealed class MaintenanceQueue
     private readonly HashSet<ReplicaApplier> _running = [];
     /// <summary>The replicas whose checkpoint failed for lack of disk space.</summary>
     private readonly HashSet<ReplicaApplier> _refused = [];
-    /// <summary>The running job that keeps all others from starting, if there is one.</summary>
-    private (ReplicaApplier Applier, MonotonicTime Until)? _exclusive;
+    /// <summary>The job that was started last, until it has ended or run for <see cref="ExclusiveTime"/>.</summary>
+    private (Job Job, MonotonicTime Began)? _exclusive;
+    /// <summary>
+    /// Steps of sweeps go first for as long as the last other job took, unless that was overdue. With only one step per
+    /// checkpoint, a sweep would fall behind a fast writer.
+    /// </summary>
+    private MonotonicTime _sweepsFirstUntil;
     private MonotonicTime _nextLook;
 
     /// <param name="background">The background worker, which must not have started yet.</param>
@@ -62,12 +67,12 @@ internal sealed class MaintenanceQueue
     public void Install(ReplicaApplier applier, Action start) => _waiting.Add(new Job(applier, JobKind.Install, start));
 
     /// <summary>Completes the replica's running job. Thread-safe.</summary>
-    public void Finished(ReplicaApplier applier) => _background.Post(() => End(applier));
+    public void Finished(ReplicaApplier applier) => _background.Post(() => _running.Remove(applier));
 
     /// <summary>Completes the replica's checkpoint, and queues the step of a sweep if the store needs one.</summary>
     public void Checkpointed(ReplicaApplier applier)
     {
-        End(applier);
+        _running.Remove(applier);
         EnqueueSweepStep(applier);
     }
 
@@ -80,19 +85,18 @@ internal sealed class MaintenanceQueue
         Checkpointed(applier);
     }
 
-    private void End(ReplicaApplier applier)
-    {
-        _running.Remove(applier);
-        if (_exclusive?.Applier == applier) _exclusive = null;
-    }
-
     /// <summary>Runs at the end of every iteration of the worker, after the work that changes the queue.</summary>
     private MonotonicTime? Tick(MonotonicTime now)
     {
         if (now >= _nextLook) Look(now);
-        if (now >= _exclusive?.Until) _exclusive = null;
+        if (_exclusive is var (job, began) && (!_running.Contains(job.Applier) || now >= began + ExclusiveTime))
+        {
+            _exclusive = null;
+            if (job.Kind != JobKind.SweepStep && now < began + ExclusiveTime) _sweepsFirstUntil = now + (now - began);
+        }
         if (_exclusive is null) StartNext(now);
-        return _waiting.Count > 0 && _exclusive?.Until < _nextLook ? _exclusive?.Until : _nextLook;
+        var overdueAt = _exclusive?.Began + ExclusiveTime;
+        return _waiting.Count > 0 && overdueAt < _nextLook ? overdueAt : _nextLook;
     }
 
     private void Look(MonotonicTime now)
@@ -124,7 +128,7 @@ internal sealed class MaintenanceQueue
 
     private void TakeSweepStep(ReplicaApplier applier)
     {
-        End(applier);
+        _running.Remove(applier);
         try
         {
             // The replica may have stopped or received another store while the step was queued.
@@ -146,11 +150,14 @@ internal sealed class MaintenanceQueue
 
     private void StartNext(MonotonicTime now)
     {
-        if (_waiting.Find(job => !_running.Contains(job.Applier)) is not { } next) return;
+        if (_waiting.Count == 0) return;
+        var ready = _waiting.FindAll(job => !_running.Contains(job.Applier));
+        var step = now < _sweepsFirstUntil ? ready.Find(job => job.Kind == JobKind.SweepStep) : null;
+        if ((step ?? ready.FirstOrDefault()) is not { } next) return;
         _waiting.Remove(next);
         _running.Add(next.Applier);
         if (next.Kind != JobKind.SweepStep) _refused.Remove(next.Applier);
-        _exclusive = (next.Applier, now + ExclusiveTime);
+        _exclusive = (next, now);
         next.Start();
     }
 }
