@@ -53,7 +53,12 @@ internal sealed class MemoryRecordStore : IRecordStore
 
     public byte[]? RecoveredState { get; private set; }
 
-    public long ReclaimBytesMin { get; init; }
+    /// <summary>
+    /// Whether sweeps begin with little garbage and wait for many checkpoints, so that crashes interrupt them.
+    /// </summary>
+    public bool SweepsSlowly { get; init; }
+
+    public long ReclaimBytesMin => SweepsSlowly ? 1 << 10 : 4 << 20;
 
     public long LogStart { get; private set; }
 
@@ -138,14 +143,14 @@ internal sealed class MemoryRecordStore : IRecordStore
         return true;
     }
 
-    /// <summary>Moves the live records of the first quarter to the end. Every second step empties a file.</summary>
+    /// <summary>Moves the live ones of the oldest records to the end. Two of three steps empty no file.</summary>
     public ReclaimStep? Reclaim(long until, IsLive isLive)
     {
         lock (_lock)
         {
-            if (_disposed) return null;
+            if (_disposed || (++_steps % 3 == 0 && SweepsSlowly)) return null;
             var (passed, start, dropped, live) = (0, LogStart, 0L, new List<int>());
-            for (; start < until && passed <= _records.Count / 4; passed++)
+            for (; start < until && passed <= _records.Count / (SweepsSlowly ? 16 : 4); passed++)
             {
                 var space = SpaceOf(_records.RecordAt(passed).Length);
                 if (isLive(_records.IdAt(passed), _records.RecordAt(passed))) live.Add(passed);
@@ -157,7 +162,7 @@ internal sealed class MemoryRecordStore : IRecordStore
             foreach (var place in Enumerable.Range(passed, _records.Count - passed).Concat(live))
                 moved.Add(_records.IdAt(place), _records.RecordAt(place));
             (_records, _stored, LogEnd, LogStart) = (moved, -1, LogEnd + start - LogStart - dropped, start);
-            return new ReclaimStep(dropped, HasEmptiedFile: ++_steps % 2 == 0);
+            return new ReclaimStep(dropped, HasEmptiedFile: _steps % 3 == 2);
         }
     }
 

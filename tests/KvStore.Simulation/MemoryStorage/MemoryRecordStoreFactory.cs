@@ -13,11 +13,11 @@ public sealed class MemoryRecordStoreFactory(IFileSystem fileSystem, IndexBudget
 {
     public IndexBudget? Index => index;
 
-    /// <summary>Replaces the usual <see cref="IRecordStore.ReclaimBytesMin"/>.</summary>
-    public long? ReclaimBytesMin { get; init; }
+    /// <inheritdoc cref="MemoryRecordStore.SweepsSlowly"/>
+    public bool SweepsSlowly { get; init; }
 
     public IRecordStore Open(string directory) => Open(directory, NullLogger.Instance);
 
     public IRecordStore Open(string directory, ILogger logger) =>
-        new MemoryRecordStore(fileSystem, directory, logger) { ReclaimBytesMin = ReclaimBytesMin ?? 4 << 20 };
+        new MemoryRecordStore(fileSystem, directory, logger) { SweepsSlowly = SweepsSlowly };
 }

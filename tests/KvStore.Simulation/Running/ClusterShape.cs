@@ -31,9 +31,12 @@ internal sealed record ClusterShape
         };
     }
 
-    /// <summary>The same cluster, in which writes soon become garbage.</summary>
-    public ClusterShape WithShortHistory() =>
-        this with { Configure = options => Configure(options) with { HistoryKept = TimeSpan.FromSeconds(1) } };
+    /// <summary>The same cluster with frequent checkpoints, in which writes soon become garbage.</summary>
+    public ClusterShape ForReclamation() => this with
+    {
+        Configure = options =>
+            Configure(options) with { HistoryKept = TimeSpan.FromSeconds(3), CheckpointLogBytes = 2 << 10 },
+    };
 
     public static ClusterShape Of(ulong seed, bool hasSpareNodes)
     {

@@ -38,13 +38,13 @@ internal sealed class SimulationRun : IDisposable
         Shape = ClusterShape.Of(seed, options.HasSpareNodes || options.ChangesPolicies);
         CrossesGroups = WorkloadList.CrossesGroups(options.Workload);
         if (CrossesGroups || options.MovesRanges) Shape = Shape.WithSeveralGroups(seed);
-        var reclaimsEarly = WorkloadList.ReclaimsEarly(options.Workload);
-        if (reclaimsEarly) Shape = Shape.WithShortHistory();
+        var reclaims = WorkloadList.Reclaims(options.Workload);
+        if (reclaims) Shape = Shape.ForReclamation();
         Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace)
         {
             Configure = options.OnOneMachine
                 ? node => VirtualCluster.OnOneMachine(Shape.Configure(node)) : Shape.Configure,
-            PagesIndex = options.PagesIndex, ReclaimsEarly = reclaimsEarly,
+            PagesIndex = options.PagesIndex, SweepsSlowly = reclaims,
         };
         if (options.HasRegions) Cluster.Network.Regions = RegionLayout.Of(seed);
         if (options.ChangesPolicies) _policies = new RandomPolicies(this);

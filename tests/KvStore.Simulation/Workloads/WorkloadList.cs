@@ -53,7 +53,7 @@ internal static class WorkloadList
     public static bool CrossesGroups(string? names) =>
         names is not null && All.Any(each => each.Runs == Runs.AcrossGroups && IsNamed(each.Name, each.Runs, names));
 
-    public static bool ReclaimsEarly(string? names) =>
+    public static bool Reclaims(string? names) =>
         names is not null && IsNamed(ReclaimWorkload.WorkloadName, Runs.WhenNamed, names);
 
     /// <summary>Some workloads by name, or those of the seed, which the clients share.</summary>

@@ -98,8 +98,8 @@ internal sealed class VirtualCluster : IDisposable
     /// <summary>Whether the nodes start with a <see cref="MemoryStorage.TinyIndexBudget"/>.</summary>
     public bool PagesIndex { get; init; }
 
-    /// <summary>Whether stores reclaim space as soon as they have a kibibyte of garbage.</summary>
-    public bool ReclaimsEarly { get; init; }
+    /// <inheritdoc cref="MemoryStorage.MemoryRecordStore.SweepsSlowly"/>
+    public bool SweepsSlowly { get; init; }
 
     /// <summary>Called after each turn of a worker.</summary>
     public Action<VirtualNode, VirtualWorker>? TurnEnded { get; set; }

@@ -76,7 +76,7 @@ internal sealed class VirtualNode
         var disk = Files(new LifeDisk(Disk, Life));
         var stores = new MemoryRecordStoreFactory(disk, _cluster.PagesIndex ? TinyIndexBudget.Create() : null)
         {
-            ReclaimBytesMin = _cluster.ReclaimsEarly ? 1 << 10 : null,
+            SweepsSlowly = _cluster.SweepsSlowly,
         };
         var services =
             new NodeServices(disk, RecordStores(stores), Life, _cluster.Network.Join(Life),
