@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Security.Cryptography;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Client;
@@ -8,7 +7,7 @@ namespace KvStore.Bench.Suite.Cliffs;
 /// <summary>Measures the longest call of a mixed load on a large keyspace, with the default settings.</summary>
 internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
 {
-    private const int Callers = 64, ValueBytes = 1000, ScanKeys = 10, TargetMilliseconds = 100, HttpPortOffset = 200;
+    private const int Callers = 64, ValueBytes = 1000, ScanKeys = 10, TargetMilliseconds = 100;
     private const string StallMetric = "kvstore_stall_seconds_total";
 
     /// <summary>Three replicas, their logs and their history need this multiple of the data on the disk.</summary>
@@ -100,15 +99,8 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
     }
 
     /// <summary>Returns the seconds that the nodes have spent in stalls, by cause.</summary>
-    private async Task<Dictionary<string, double>> ReadStallsAsync()
-    {
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        var pages = await Task.WhenAll(Workspace.Endpoints(workspace.Options.BasePort + HttpPortOffset).Split(',')
-            .Select(endpoint => http.GetStringAsync($"http://{endpoint}/metrics", workspace.Interrupted)));
-        return pages.SelectMany(page => page.Split('\n'))
-            .Where(line => line.StartsWith(StallMetric + "{", StringComparison.Ordinal))
-            .GroupBy(line => line.Split('"')[1],
-                line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture))
+    private async Task<Dictionary<string, double>> ReadStallsAsync() =>
+        (await NodeMetrics.ReadAsync(workspace, nodes: 3, StallMetric))
+            .GroupBy(series => series.Labels.Split('"')[1], series => series.Value)
             .ToDictionary(cause => cause.Key, cause => cause.Sum());
-    }
 }

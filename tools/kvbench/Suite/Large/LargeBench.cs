@@ -24,6 +24,7 @@ internal sealed class LargeBench(Workspace workspace, LargeOptions large)
         LargeRow.Memory => [await MeasureMemoryAsync()],
         LargeRow.Keys => [await MeasureManyKeysAsync()],
         LargeRow.Restart => [await MeasureRestartAsync()],
+        LargeRow.Reclaim => [await new ReclaimBench(workspace, large.FittingKeys).MeasureAsync()],
         LargeRow.Cpu => CheckoutComparison.AgainstTarget(workspace, large.Pairs, CheckoutComparison.RatioMax),
         _ => await MeasureBulkAsync(),
     };

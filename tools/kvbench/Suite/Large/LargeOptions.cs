@@ -7,9 +7,9 @@ internal sealed record LargeOptions(int Rounds, double Seconds, int FittingKeys,
     public const string Usage = """
         With --large, whose defaults are 3 rounds of 2 seconds, and which exits with code 1 if a target is missed:
           --quick                         uses one round and a quarter of the keys, data and memory
-          --rows "keys restart"           the rows to measure (default all): memory, keys, restart, cpu and bulk
+          --rows "keys restart"           the rows to measure (default all): memory, keys, restart, reclaim, cpu and bulk
           --key-order random|ascending    memory, keys and restart: the order of new keys (default random)
-          --fitting-keys N                memory: the final number of keys (default 20000000)
+          --fitting-keys N                memory and reclaim: the final number of keys (default 20000000)
           --keys N                        keys: the number of keys (default 100000000)
           --memory-mebibytes N            keys: the node's memory limit (default 4096)
           --gigabytes N                   restart: the size of the values (default 10)
@@ -55,13 +55,14 @@ internal sealed record LargeOptions(int Rounds, double Seconds, int FittingKeys,
         [
             ("rounds", Rounds, Full.Rounds, null), ("seconds", Seconds, Full.Seconds, null),
             ("fitting-keys", FittingKeys, Full.FittingKeys, LargeRow.Memory), ("keys", Keys, Full.Keys, LargeRow.Keys),
+            ("fitting-keys", FittingKeys, Full.FittingKeys, LargeRow.Reclaim),
             ("memory-mebibytes", MemoryMebibytes, Full.MemoryMebibytes, LargeRow.Keys),
             ("gigabytes", Gigabytes, Full.Gigabytes, LargeRow.Restart), ("pairs", Pairs, Full.Pairs, LargeRow.Cpu),
             ("mebibytes", Mebibytes, Full.Mebibytes, LargeRow.Bulk),
         ];
-        return
+        return (
             from size in sizes
             where size.Value < size.Default && (size.Row is not { } row || Rows.Contains(row))
-            select $"--{size.Name} {size.Value} instead of {size.Default}";
+            select $"--{size.Name} {size.Value} instead of {size.Default}").Distinct();
     }
 }

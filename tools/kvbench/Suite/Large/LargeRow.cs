@@ -6,6 +6,7 @@ internal enum LargeRow
     Memory,
     Keys,
     Restart,
+    Reclaim,
     Cpu,
     Bulk,
 }
