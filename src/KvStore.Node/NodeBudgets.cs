@@ -15,6 +15,9 @@ internal sealed class NodeBudgets(NodeOptions options)
 
     private volatile BudgetAllocation _division = new(options.DataGroups, new Dictionary<GroupId, int>());
 
+    /// <summary>This node's result of <see cref="SharesOf"/>.</summary>
+    public int Shares => _division.Shares;
+
     /// <summary>
     /// The number of log bytes after which a group is checkpointed. Each replica retains twice this amount, and the
     /// total for all replicas must fit into half of the write-ahead log.

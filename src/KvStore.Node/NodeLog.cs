@@ -50,6 +50,9 @@ internal static partial class NodeLog
     [LoggerMessage(21, LogLevel.Information, "Group {Group}: receiving a snapshot at index {Index}: {Progress}")]
     public static partial void SnapshotArriving(ILogger logger, GroupId group, LogIndex index, string progress);
 
+    [LoggerMessage(172, LogLevel.Warning, "Group {Group}: cannot send a snapshot to replica {Replica}: {Reason}")]
+    public static partial void SnapshotNotSent(ILogger logger, GroupId group, ReplicaId replica, string reason);
+
     [LoggerMessage(11, LogLevel.Warning, "Group {Group}: refused a snapshot chunk: {Reason}")]
     public static partial void SnapshotRefused(ILogger logger, GroupId group, string reason);
 

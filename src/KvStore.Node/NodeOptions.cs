@@ -57,6 +57,8 @@ public sealed record NodeOptions
     public ScrubOptions? Scrub { get; init; }
     /// <summary>The node's memory limit, and the budgets that have no option of their own.</summary>
     internal MemoryPlan Memory { get; init; } = MemoryPlan.Unlimited;
+    /// <summary>The limit on one group's unacknowledged entries to a follower, and also to this node.</summary>
+    internal long InFlightBytesMax => Memory.GroupBytes / 4;
     public int ReplicaLoops { get; init; } = 1;
     public int ApplyWorkers { get; init; } = 1;
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);

@@ -178,6 +178,12 @@ public sealed class RaftNode
     public void ReportUnreachable(ReplicaId replica) => _replica.Role.OnUnreachable(replica);
 
     /// <summary>
+    /// On a leader, lowers <see cref="RaftOptions.InFlightBytesMax"/> for a replica that has little memory. The limit
+    /// must be positive, and lasts until the next call or the end of the term.
+    /// </summary>
+    public void LimitInFlight(ReplicaId replica, long bytesMax) => _replica.Role.LimitInFlight(replica, bytesMax);
+
+    /// <summary>
     /// Reports whether the follower received a snapshot that <see cref="Ready.SnapshotsToSend"/> requested.
     /// <paramref name="index"/> is the snapshot's last index. The host must report exactly once per request.
     /// </summary>

@@ -10,6 +10,9 @@ namespace KvStore.Node.Consensus;
 /// </summary>
 internal sealed class FollowerProgress
 {
+    /// <summary>A voter counts as unresponsive if another member has answered this much more recently.</summary>
+    private static readonly TimeSpan SilenceMax = TimeSpan.FromMilliseconds(500);
+
     private readonly SortedDictionary<ReplicaId, LogIndex> _matched = [];
     /// <summary>The members that report a nearly full disk, with the time of their last report.</summary>
     private readonly SortedDictionary<ReplicaId, (DiskLevel Level, MonotonicTime At)> _nearlyFull = [];
@@ -91,9 +94,18 @@ internal sealed class FollowerProgress
         return others.Length == 0 ? new LogIndex(ulong.MaxValue) : others.Min(Of);
     }
 
-    /// <summary>The other voter with the longest log. The lowest id wins a tie.</summary>
+    /// <summary>
+    /// Ranks a voter as the next leader; higher is better. A voter that declines is chosen only if no other voter
+    /// responds.
+    /// </summary>
+    public (bool IsWilling, LogIndex Match) Suitability(ReplicaId voter) =>
+        (!DeclinesLeadership(voter) && _heard.TryGetValue(voter, out var at)
+            && _heard.Values.All(other => other - at < SilenceMax), Of(voter));
+
+    /// <summary>The other voter with the highest <see cref="Suitability"/>. The lowest id wins a tie.</summary>
     public ReplicaId Furthest(Configuration configuration, ReplicaId self) =>
-        configuration.Voters.Where(voter => voter != self).OrderByDescending(Of).ThenBy(voter => voter).First();
+        configuration.Voters.Where(voter => voter != self).OrderByDescending(Suitability)
+            .ThenBy(voter => voter).First();
 
     /// <summary>The index that the replica has acknowledged in this term; 0 before its first response.</summary>
     public LogIndex Of(ReplicaId replica) => _matched.TryGetValue(replica, out var index) ? index : LogIndex.None;

@@ -18,6 +18,8 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
 {
     /// <summary>A follower that lacks more committed entries than this is catching up.</summary>
     private const ulong LagEntriesMax = 64;
+    /// <summary>The memory that applying an entry can take, as a multiple of its size. Small keys take most.</summary>
+    private const int MemoryPerEntryByte = 8;
 
     /// <summary>The members that report a shortage or a limit, with the time of their last report.</summary>
     private readonly Dictionary<ReplicaId, (MemoryLevel Level, int DeletableKeys, MonotonicTime At)> _short = [];
@@ -25,26 +27,63 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
     /// The followers that are behind, each with its log position and the time since which it has been stuck there.
     /// </summary>
     private readonly Dictionary<ReplicaId, (Term Term, LogIndex Match, MonotonicTime Since)> _behind = [];
+    /// <summary>On a follower, the messages with committed entries that it has accepted but not applied yet.</summary>
+    private readonly Queue<(LogIndex Last, long Bytes)> _backlog = new();
+    private long _backlogBytes;
 
     public void Observe(RaftMessage decoded, GroupMessage message, MonotonicTime now)
     {
         if (message.MemoryLevel != 0 || message.DeletableKeys > 0)
             _short[decoded.From] = (LevelOf(message.MemoryLevel), Math.Max(0, message.DeletableKeys), now);
         else if (_short.Count > 0) _short.Remove(decoded.From);
+        if (decoded.Kind is MessageKind.HeartbeatResponse or MessageKind.AppendEntriesResponse)
+        {
+            raft.LimitInFlight(decoded.From, message.InFlightBytesMax > 0 ? message.InFlightBytesMax : long.MaxValue);
+            if (decoded.Kind == MessageKind.HeartbeatResponse || decoded.Reject)
+                services.Snapshots.Observe(decoded.From, message.TakesStatePieces);
+        }
         if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= raft.Term)
             replica.GroupMemoryLevel = LevelOf(message.GroupMemoryLevel);
     }
 
     /// <summary>
-    /// Whether the message's entries may store data that this replica has no memory for. That is possible if the leader
-    /// admitted them long ago, or if it ignores this replica's memory level (as it does for a learner, and as earlier
-    /// releases do). Otherwise the entries must be accepted, because they delete keys, compact history and renew
-    /// leases.
+    /// Whether the message's entries may store data that this replica has no memory for. That is possible if the
+    /// leader admitted them long ago, or if it ignores this replica's memory level (as it does for a learner, and
+    /// as earlier releases do). Otherwise the entries must be accepted, because they delete keys, compact history and
+    /// renew leases. Accepted entries count as the replica's backlog.
     /// </summary>
-    public bool HasNoRoomFor(RaftMessage message) =>
-        services.Memory.Level == MemoryLevel.Full && replica.Group != GroupId.Meta
-        && (replica.GroupMemoryLevel < MemoryLevel.NearlyFull
-            || message.Commit.Value > raft.LastIndex.Value + LagEntriesMax);
+    public bool HasNoRoomFor(RaftMessage message)
+    {
+        if (message.Entries.Count == 0 || replica.Group == GroupId.Meta) return false;
+        var isFull = services.Memory.Level == MemoryLevel.Full;
+        var isLevelIgnored = isFull && replica.GroupMemoryLevel < MemoryLevel.NearlyFull;
+        if (message.Commit <= raft.LastIndex) return isLevelIgnored;
+        var (missing, bytes) = (message.Commit.Value - raft.LastIndex.Value, 0L);
+        for (var i = 0; i < message.Entries.Count; i++) bytes += message.Entries[i].Size;
+        var missingBytes = (double)missing * bytes / message.Entries.Count;
+        if (!isLevelIgnored
+            && (!isFull || (missing <= LagEntriesMax && missingBytes <= services.Options.InFlightBytesMax)))
+            return !TryAddToBacklog(message, bytes);
+        return true;
+    }
+
+    /// <summary>
+    /// A replica applies every committed entry in its log, and stores entries much faster than it applies them. It must
+    /// therefore not accept more than its share of the free memory can hold. The leader sends the rest again.
+    /// </summary>
+    private bool TryAddToBacklog(RaftMessage message, long bytes)
+    {
+        while (_backlog.TryPeek(out var oldest) && oldest.Last <= replica.Applied)
+            _backlogBytes -= _backlog.Dequeue().Bytes;
+        var bytesMax = services.Memory.FreeBytes / MemoryPerEntryByte / services.Budgets.Shares;
+        if (_backlog.Count > 0 && _backlogBytes + bytes > bytesMax) return false;
+        // Entries that the Raft core rejects are never applied, so they must not count.
+        if (raft.TermAt(message.Index) != message.LogTerm || message.Term < raft.Term || message.Index > raft.LastIndex)
+            return true;
+        _backlog.Enqueue((LogIndex.Min(message.Commit, message.Entries[^1].Index), bytes));
+        _backlogBytes += bytes;
+        return true;
+    }
 
     /// <summary>On a leader, sets the group's level and rejects the proposals that a voter has no memory for.</summary>
     public void RefuseGrowth(ProposalQueue proposals, MonotonicTime now)
@@ -87,7 +126,7 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
 
     /// <summary>Whether a follower appears to need entries or a snapshot that it has no memory for.</summary>
     private bool IsBehind(ReplicaId follower) => _short.GetValueOrDefault(follower).Level is var level
-        && ((level == MemoryLevel.Full && raft.Commit.Value > followers.Of(follower).Value + LagEntriesMax)
+        && ((level == MemoryLevel.Full && raft.Commit > followers.Of(follower))
             || (level >= MemoryLevel.NearlyFull && followers.Of(follower) < raft.FirstIndex.Previous));
 
     /// <summary>

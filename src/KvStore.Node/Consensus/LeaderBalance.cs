@@ -30,6 +30,7 @@ internal sealed class LeaderBalance(GroupReplica replica, DriverServices service
         var successor = group.Replicas
             .Where(other => other.Kind == ReplicaKind.Voter && raft.Configuration.IsVoter(other.Id)
                 && followers.HasRespondedWithin(other.Id, now, services.Options.ElectionTimeoutMin)
+                && !followers.DeclinesLeadership(other.Id)
                 && map.Find(other.Node) is { State: NodeState.Active } node && !node.SharesMachineWith(self)
                 && group.Placement.RankOf(node.Region) <= group.Placement.RankOf(self.Region))
             .MinBy(other => followers.LedByNodeOf(other.Id));

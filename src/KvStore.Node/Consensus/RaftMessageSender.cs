@@ -13,6 +13,8 @@ namespace KvStore.Node.Consensus;
 internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, GroupTimeExchange times,
     DriverServices services)
 {
+    private readonly uint _inFlightBytesMax = (uint)services.Options.InFlightBytesMax;
+
     /// <summary>Whether the node has begun to shut down.</summary>
     public bool IsStopping { get; set; }
 
@@ -40,6 +42,8 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
                 message.DeclinesLeadership = IsStopping || replica.Corruption is not null || !replica.HasCaughtUp;
                 if (group == GroupId.Meta) message.ClusterVersion = ClusterVersions.Newest;
             }
+            if (kind is MessageKind.HeartbeatResponse or MessageKind.AppendEntriesResponse)
+                (message.InFlightBytesMax, message.TakesStatePieces) = (_inFlightBytesMax, true);
             turn.Frames.Add(node, message);
         }
     }

@@ -62,7 +62,7 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
     {
         if (now < _nextResignation) return false;
         var successor = raft.Configuration.Voters.Where(voter => voter != replica.Id && IsLive(voter, now))
-            .OrderByDescending(followers.Of).FirstOrDefault();
+            .OrderByDescending(followers.Suitability).FirstOrDefault();
         if (successor == ReplicaId.None || !raft.TransferLeadership(successor, now)) return false;
         _nextResignation = now + ResignationInterval;
         return true;
@@ -133,7 +133,7 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
         if (map.Find(services.Options.Id) is not { State: not NodeState.Active }) return null;
         return group.Replicas.Where(member => map.Find(member.Node) is { State: NodeState.Active }
             && current.IsVoter(member.Id) && IsLive(member.Id, now))
-            .OrderByDescending(member => followers.Of(member.Id)).Select(member => (ReplicaId?)member.Id)
+            .OrderByDescending(member => followers.Suitability(member.Id)).Select(member => (ReplicaId?)member.Id)
             .FirstOrDefault();
     }
 
@@ -167,7 +167,7 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
         {
             // If no remaining member is a live voter yet, promote the learners first.
             var successor = current.Voters.Where(voter => voters.Contains(voter) && IsLive(voter, now))
-                .OrderByDescending(followers.Of).FirstOrDefault();
+                .OrderByDescending(followers.Suitability).FirstOrDefault();
             if (successor != ReplicaId.None)
             {
                 raft.TransferLeadership(successor, now);

@@ -181,7 +181,7 @@ internal sealed class ReplicaFactory(
         // large group command.
         UncommittedBytesMax = options.Memory.GroupBytes + 2L * CommandLimits.Highest.LargestBatch,
         UnappliedBytesMax = options.Memory.GroupBytes,
-        ApplyingBytesMax = options.Memory.GroupBytes / 2, InFlightBytesMax = options.Memory.GroupBytes / 4,
-        CachedBytesMax = options.Memory.GroupBytes / 8,
+        ApplyingBytesMax = options.Memory.GroupBytes / 2, InFlightBytesMax = options.InFlightBytesMax,
+        CachedBytesMax = options.Memory.GroupBytes / 8, CommittedBytesPerReadyMax = (int)options.Memory.GroupBytes / 8,
     };
 }

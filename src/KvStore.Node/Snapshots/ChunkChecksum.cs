@@ -7,8 +7,8 @@ namespace KvStore.Node.Snapshots;
 
 /// <summary>
 /// Computes the CRC32C of a snapshot chunk. The input is the stream id, number, term and done flag (u64 each, little
-/// endian), followed by the serialized state if there is one. Each record then adds its range incarnation, revision,
-/// sub-revision and length (u64 each), and its bytes.
+/// endian), followed by the serialized state, the size of a state in pieces (u64) and the piece, if there are any. Each
+/// record then adds its range incarnation, revision, sub-revision and length (u64 each), and its bytes.
 /// </summary>
 internal static class ChunkChecksum
 {
@@ -20,6 +20,8 @@ internal static class ChunkChecksum
         Add(ref crc, chunk.Term);
         Add(ref crc, chunk.Done ? 1UL : 0);
         if (chunk.State is { } state) Add(ref crc, state.ToByteArray());
+        if (chunk.StateBytes > 0) Add(ref crc, chunk.StateBytes);
+        Add(ref crc, chunk.StatePiece.Span);
         foreach (var record in chunk.Records)
         {
             Add(ref crc, record.Incarnation);

@@ -15,17 +15,17 @@ internal sealed class IncomingSnapshot : IDisposable
     private readonly long _bytesExpected;
     /// <summary>The position of the newest record of each range.</summary>
     private readonly Dictionary<RangeIncarnation, (ulong Revision, uint Sub)> _newest = [];
+    /// <summary>The received pieces of the state, or null if the state is complete.</summary>
+    private List<ByteString>? _pieces;
+    private long _stateBytes, _missingStateBytes;
     private long _bytes;
     private MonotonicTime _loggedAt;
 
-    public IncomingSnapshot(SnapshotChunk first, NodeId node, SnapshotInstall install, MonotonicTime now)
-    {
+    public IncomingSnapshot(SnapshotChunk first, NodeId node, SnapshotInstall install, MonotonicTime now) =>
         (LastChunk, Node, _install, State, LastChunkAt, _loggedAt, _bytesExpected) = (first, node, install, first.State,
             now, now, (long)first.RecordBytes);
-        CreateRanges();
-    }
 
-    /// <summary>The group state from the newest part of the stream.</summary>
+    /// <summary>The state from the stream's newest part. While its pieces arrive, it has only an index.</summary>
     public GroupState State { get; private set; }
     public NodeId Node { get; }
     public SnapshotChunk LastChunk { get; private set; }
@@ -49,11 +49,7 @@ internal sealed class IncomingSnapshot : IDisposable
     public bool Add(SnapshotChunk chunk, MonotonicTime now)
     {
         Invariant.That(chunk.Number == Expected);
-        if (chunk.State is { } newer && chunk.Number > 0)
-        {
-            State = newer;
-            CreateRanges();
-        }
+        AddState(chunk);
         foreach (var record in chunk.Records)
         {
             var id = new RecordId(new RangeIncarnation(record.Incarnation), new Revision(record.Revision), record.Sub);
@@ -103,6 +99,41 @@ internal sealed class IncomingSnapshot : IDisposable
         }
         return _install.Commit(State.ToByteArray());
     }
+
+    private void AddState(SnapshotChunk chunk)
+    {
+        if (chunk.State is { } newer)
+        {
+            if (_pieces is not null || chunk.StateBytes > (ulong)Array.MaxLength) throw InvalidPieces();
+            (State, _missingStateBytes) = (newer, (long)chunk.StateBytes);
+            _stateBytes = _missingStateBytes + newer.CalculateSize();
+            if (_missingStateBytes > 0) _pieces = [];
+        }
+        _pieces?.Add(chunk.StatePiece);
+        _missingStateBytes -= chunk.StatePiece.Length;
+        if (_missingStateBytes < 0 || (_missingStateBytes > 0 && chunk.Done)) throw InvalidPieces();
+        if (_pieces is not null && _missingStateBytes == 0) (State, _pieces) = (Join(_pieces), null);
+        CreateRanges();
+    }
+
+    private GroupState Join(List<ByteString> pieces)
+    {
+        var bytes = new MemoryStream((int)_stateBytes);
+        foreach (var piece in pieces) piece.WriteTo(bytes);
+        pieces.Clear();
+        try
+        {
+            var state = GroupState.Parser.ParseFrom(bytes.GetBuffer(), 0, (int)bytes.Length);
+            return state.AppliedIndex == State.AppliedIndex ? state : throw InvalidPieces();
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            throw InvalidPieces();
+        }
+    }
+
+    private static InvalidDataException InvalidPieces() =>
+        new("the pieces of the snapshot's state do not form the announced state");
 
     /// <summary>
     /// Validates the order of records. The store asserts that order, and data from a peer must not trigger an

@@ -37,6 +37,10 @@ internal sealed class OutgoingSnapshot : IDisposable
     private Queue<SnapshotChunk> _presumedLost = new();
     private readonly long _bytes;
     private GroupState? _state;
+    /// <summary>The unsent rest of a state that travels in pieces.</summary>
+    private ReadOnlyMemory<byte> _statePieces;
+    /// <summary>The size of the current part's records, less the size of its state if that is large.</summary>
+    private long _surplusBytes;
     private ulong _next;
     private bool _done;
     private int _parts = 1;
@@ -58,6 +62,9 @@ internal sealed class OutgoingSnapshot : IDisposable
     public LogIndex Index { get; private set; }
     public MonotonicTime LastProgress { get; private set; }
     public MonotonicTime LastSent { get; private set; }
+
+    /// <summary>Whether the follower accepts a state in pieces, which releases before 0.5.0 do not.</summary>
+    public required bool FollowerTakesPieces { get; init; }
 
     /// <summary>Whether the follower accepts further parts. It reports this in every acknowledgement.</summary>
     public bool FollowerTakesMore { get; set; }
@@ -101,6 +108,7 @@ internal sealed class OutgoingSnapshot : IDisposable
     }
 
     /// <exception cref="SnapshotEndedException">The pin on the ranges' history has ended.</exception>
+    /// <exception cref="NotSupportedException">The state is too large for the follower's release.</exception>
     public void SendMore(ITransport transport, CopyRateLimiter pace, MonotonicTime now)
     {
         while (HasMoreToSend)
@@ -129,7 +137,8 @@ internal sealed class OutgoingSnapshot : IDisposable
         _window.Restart();
     }
 
-    private static int BytesOf(SnapshotChunk chunk) => chunk.Records.Sum(record => record.Record.Length);
+    private static int BytesOf(SnapshotChunk chunk) =>
+        (chunk.State?.CalculateSize() ?? 0) + chunk.StatePiece.Length + chunk.Records.Sum(each => each.Record.Length);
 
     /// <summary>Starts the next part of the stream.</summary>
     /// <param name="state">The current group state.</param>
@@ -155,15 +164,40 @@ internal sealed class OutgoingSnapshot : IDisposable
             GroupId = _replica.Group.Value, From = _replica.Id.Value, To = To.Value, StreamId = StreamId,
             Number = _next++, Term = Term.Value,
         };
-        if (_state is not null)
-            (chunk.State, chunk.RecordBytes, _state) = (_state, _parts == 1 ? (ulong)_bytes : 0, null);
+        if (_state is not null) BeginState(chunk, _state);
+        if (!_statePieces.IsEmpty)
+        {
+            chunk.StatePiece = UnsafeByteOperations.UnsafeWrap(_statePieces[..Math.Min(bytesMax, _statePieces.Length)]);
+            _statePieces = _statePieces.Length > bytesMax ? _statePieces[bytesMax..] : default;
+        }
         // A large state travels alone, because a large record beside it could exceed the size limit of a frame.
-        var bytes = chunk.State?.CalculateSize() is >= ChunkBytes and var stateBytes ? stateBytes : 0;
-        while (bytes < bytesMax)
+        else if (BytesOf(chunk) < ChunkBytes) AddRecords(chunk, bytesMax, now);
+        chunk.Crc = ChunkChecksum.Of(chunk);
+        return chunk;
+    }
+
+    private void BeginState(SnapshotChunk chunk, GroupState state)
+    {
+        (chunk.State, chunk.RecordBytes, _state) = (state, _parts == 1 ? (ulong)_bytes : 0, null);
+        var bytes = state.CalculateSize();
+        _surplusBytes = bytes < ChunkBytes ? 0 : -bytes;
+        if (!FollowerTakesPieces && bytes > ITransport.ContentBytesMax)
+            throw new NotSupportedException(
+                $"the group's state has {bytes >> 20} MiB, which is too large for the release of node {Node}; upgrade "
+                + "that node");
+        if (!FollowerTakesPieces || bytes < ChunkBytes) return;
+        chunk.State = new GroupState { GroupId = state.GroupId, AppliedIndex = state.AppliedIndex };
+        (chunk.StateBytes, _statePieces) = ((ulong)bytes, state.ToByteArray());
+    }
+
+    private void AddRecords(SnapshotChunk chunk, int bytesMax, MonotonicTime now)
+    {
+        for (var bytes = 0; bytes < bytesMax;)
         {
             if (!_records.MoveNext())
             {
-                WantsMore = FollowerTakesMore && _parts < PartsMax && now - _partBegan >= PartMin;
+                // Each part repeats the whole state, which is worthwhile only beside at least as many records.
+                WantsMore = FollowerTakesMore && _surplusBytes >= 0 && _parts < PartsMax && now - _partBegan >= PartMin;
                 _done = chunk.Done = !WantsMore;
                 break;
             }
@@ -175,9 +209,8 @@ internal sealed class OutgoingSnapshot : IDisposable
                     Record = UnsafeByteOperations.UnsafeWrap(record),
                 });
             bytes += record.Length + 32;
+            _surplusBytes += record.Length;
         }
-        chunk.Crc = ChunkChecksum.Of(chunk);
-        return chunk;
     }
 
     public void Dispose()

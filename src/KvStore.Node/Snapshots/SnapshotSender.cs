@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
 using KvStore.Node.Memory;
@@ -16,7 +17,7 @@ namespace KvStore.Node.Snapshots;
 /// <summary>
 /// Streams Raft snapshots to followers that need entries which are no longer in the log. Only a few streams run at a
 /// time, each for as long as its follower accepts chunks. A stream continues after its sender has lost leadership,
-/// because its content is committed. Except for <see cref="Start"/>, everything runs on the background worker.
+/// because its content is committed. Unless stated otherwise, everything runs on the background worker.
 /// </summary>
 internal sealed class SnapshotSender
 {
@@ -32,15 +33,15 @@ internal sealed class SnapshotSender
     /// <summary>A stream that has made progress within this time counts towards <see cref="MovingMax"/>.</summary>
     private static readonly TimeSpan MovingWithin = TimeSpan.FromSeconds(3);
     /// <summary>
-    /// The delay after a stream hits a corrupt record. A retry fails in the same way until the record is replaced and
-    /// compacted.
+    /// The delay after a stream has hit a corrupt record, or a state that cannot be sent. An immediate retry would fail
+    /// in the same way.
     /// </summary>
-    private static readonly TimeSpan PauseAfterCorruption = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(30);
     /// <summary>
     /// The maximum number of active streams. With more, each stream would take longer while its group's log grows.
     /// </summary>
     private const int MovingMax = 2;
-    /// <summary>A stream sorts the ids of all its records first, and keeps them until it ends.</summary>
+    /// <summary>The most memory that a stream needs per key, to sort the ids of its records.</summary>
     private const int BytesPerKey = 16;
 
     private readonly BackgroundWorker _background;
@@ -52,7 +53,8 @@ internal sealed class SnapshotSender
     private readonly ILogger _logger;
     private readonly SortedDictionary<(GroupId, ReplicaId),
         (OutgoingSnapshot Stream, ReplicaApplier Applier)> _streams = [];
-    private readonly Dictionary<GroupId, MonotonicTime> _pausedUntil = [];
+    private readonly Dictionary<(GroupId, ReplicaId), MonotonicTime> _pausedUntil = [];
+    private readonly ConcurrentDictionary<ReplicaId, bool> _takesPieces = [];
     private readonly List<Request> _waiting = [];
     /// <summary>Requests whose state is being pinned.</summary>
     private readonly Dictionary<(GroupId, ReplicaId), ReplicaApplier> _beginning = [];
@@ -87,6 +89,9 @@ internal sealed class SnapshotSender
         BeginWaiting(_time.Now);
     });
 
+    /// <summary>Records whether a follower accepts a state in pieces. Thread-safe.</summary>
+    public void Observe(ReplicaId follower, bool takesPieces) => _takesPieces[follower] = takesPieces;
+
     private void BeginWaiting(MonotonicTime now)
     {
         while (_waiting.Find(HasMemoryFor) is { } request
@@ -94,7 +99,7 @@ internal sealed class SnapshotSender
                 + _streams.Values.Count(each => now - each.Stream.LastProgress < MovingWithin) < MovingMax)
         {
             _waiting.Remove(request);
-            if (!request.Applier.Replica.View.IsLeader || IsPaused(request.Applier.Replica, now))
+            if (!request.Applier.Replica.View.IsLeader || IsPaused(request, now))
                 Report(request.Applier.Replica, request.To, SnapshotOutcome.Failed, LogIndex.None);
             else if (_beginning.TryAdd(request.Key, request.Applier))
                 request.Applier.Replica.ApplyWorker.Post(
@@ -111,8 +116,8 @@ internal sealed class SnapshotSender
             || keys * BytesPerKey <= Memory.FreeBytes;
     }
 
-    private bool IsPaused(GroupReplica replica, MonotonicTime now) =>
-        replica.Corruption is not null && _pausedUntil.TryGetValue(replica.Group, out var until) && now < until;
+    private bool IsPaused(Request request, MonotonicTime now) =>
+        _pausedUntil.TryGetValue(request.Key, out var until) && now < until;
 
     /// <summary>Runs on the apply worker.</summary>
     private void Pin(ReplicaApplier pinned, Request request)
@@ -131,7 +136,7 @@ internal sealed class SnapshotSender
         _background.Post(
             () => Begin(pinned,
                 new OutgoingSnapshot(pinned.Replica, request.To, request.Node, request.Term, _random.Next(), state,
-                    ranges, bytes, _time.Now)));
+                    ranges, bytes, _time.Now) { FollowerTakesPieces = _takesPieces.GetValueOrDefault(request.To) }));
     }
 
     private void Begin(ReplicaApplier applier, OutgoingSnapshot stream)
@@ -172,12 +177,14 @@ internal sealed class SnapshotSender
         {
             End(key, SnapshotOutcome.Failed, ended.Message);
         }
-        catch (RecordCorruptException corruption)
+        catch (Exception failure) when (failure is RecordCorruptException or NotSupportedException
+            or OutOfMemoryException)
         {
             var replica = _streams[key].Applier.Replica;
-            End(key, SnapshotOutcome.Failed, corruption.Message);
-            replica.ReportCorruption(corruption);
-            _pausedUntil[replica.Group] = _time.Now + PauseAfterCorruption;
+            End(key, SnapshotOutcome.Failed, "it cannot be sent");
+            NodeLog.SnapshotNotSent(_logger, replica.Group, stream.To, failure.Message);
+            if (failure is RecordCorruptException corruption) replica.ReportCorruption(corruption);
+            _pausedUntil[key] = _time.Now + PauseAfterFailure;
         }
     }
 

@@ -22,8 +22,15 @@ internal sealed class NodeFailure(ILogger logger)
             NodeLog.FailedAgain(logger, exception, worker);
             return;
         }
-        NodeLog.Failed(logger, exception, worker);
-        Reported?.Invoke(exception);
+        try
+        {
+            NodeLog.Failed(logger, exception, worker);
+        }
+        finally
+        {
+            // Logging can fail when memory is exhausted, and the host must still learn of the original failure.
+            Reported?.Invoke(exception);
+        }
     }
 
     /// <exception cref="NodeException">A fatal error has stopped the node.</exception>

@@ -31,6 +31,9 @@ internal sealed class Progress(ReplicaId replica, LogIndex next, MonotonicTime n
 
     public ProgressState State { get; private set; } = ProgressState.Probe;
 
+    /// <summary>The replica's own limit on the unacknowledged entries that are sent to it.</summary>
+    public long InFlightBytesMax { get; set; } = long.MaxValue;
+
     /// <summary>
     /// In the Probe state, whether the leader must wait for an append or heartbeat response before it probes again.
     /// </summary>

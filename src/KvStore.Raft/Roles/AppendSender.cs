@@ -71,11 +71,11 @@ internal sealed class AppendSender(Replica replica)
     private void Pipeline(Progress progress)
     {
         var inFlight = progress.InFlight;
+        var bytesMax = Math.Min(Options.InFlightBytesMax, progress.InFlightBytesMax);
         var sent = false;
-        while (progress.Next <= Log.Last && inFlight.Count < Options.InFlightMessagesMax
-            && inFlight.Bytes < Options.InFlightBytesMax)
+        while (progress.Next <= Log.Last && inFlight.Count < Options.InFlightMessagesMax && inFlight.Bytes < bytesMax)
         {
-            SendAppend(progress, Math.Min(Options.AppendMessageBytesMax, Options.InFlightBytesMax - inFlight.Bytes));
+            SendAppend(progress, Math.Min(Options.AppendMessageBytesMax, bytesMax - inFlight.Bytes));
             sent = true;
         }
         if (sent) progress.NeedsCheck = false;

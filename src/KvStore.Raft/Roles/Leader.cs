@@ -185,6 +185,11 @@ internal sealed class Leader(Replica replica) : Role(replica)
         if (_progress.Find(replica) is { State: ProgressState.Replicate } progress) progress.BecomeProbe();
     }
 
+    public override void LimitInFlight(ReplicaId replica, long bytesMax)
+    {
+        if (_progress.Find(replica) is { } progress) progress.InFlightBytesMax = bytesMax;
+    }
+
     public override void OnSnapshotReport(ReplicaId replica, SnapshotOutcome outcome, LogIndex index)
     {
         if (_progress.Find(replica) is not { State: ProgressState.Snapshot } progress) return;

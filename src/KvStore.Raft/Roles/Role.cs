@@ -40,6 +40,7 @@ internal abstract class Role(Replica replica)
     /// <summary>Called when another replica requests a vote or pre-vote.</summary>
     public virtual void OnCampaignOf(ReplicaId replica) { }
     public virtual void OnUnreachable(ReplicaId replica) { }
+    public virtual void LimitInFlight(ReplicaId replica, long bytesMax) { }
     public virtual void OnSnapshotReport(ReplicaId replica, SnapshotOutcome outcome, LogIndex index) { }
     public virtual ProposeResult Propose(ReadOnlyMemory<byte> payload) =>
         new(ProposeStatus.NotLeader, LogIndex.None, Replica.Term);

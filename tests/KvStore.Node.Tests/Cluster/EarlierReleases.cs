@@ -13,4 +13,11 @@ internal static class EarlierReleases
         foreach (var message in frame.Messages) message.ClusterVersion = 0;
         return true;
     }
+
+    /// <summary>All nodes are of release 0.4.0, which needs a snapshot's state in one chunk.</summary>
+    public static bool TakeNoStatePieces(NodeId from, NodeId to, PeerFrame frame)
+    {
+        foreach (var message in frame.Messages) message.TakesStatePieces = false;
+        return true;
+    }
 }

@@ -24,6 +24,29 @@ public class LeaderBalanceTests
         Assert.True(Led(cluster).Max() - Led(cluster).Min() <= 1);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_voter_that_is_stopping_or_corrupt_is_not_chosen(bool leaderStops)
+    {
+        using var cluster = VirtualCluster.Started(1, configure: options => options with { DataGroups = 2 });
+        var (first, declining) = (cluster.Nodes[0], cluster.Nodes[1]);
+        cluster.Network.Filter = (from, _, frame) =>
+        {
+            foreach (var message in frame.Messages) message.DeclinesLeadership = from == declining.Id;
+            return true;
+        };
+        foreach (var group in cluster.Map.Groups)
+        {
+            cluster.WaitForLeaderOf(group.Id).Node.TransferLeadership(group.Id, first.Id);
+            cluster.RunUntil(() => cluster.LeaderOf(group.Id) == first, TimeSpan.FromSeconds(5));
+        }
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+
+        if (leaderStops) _ = first.Node.StopAsync(TimeSpan.FromSeconds(5));
+        cluster.RunUntil(() => Led(cluster).Skip(1).Sum() == (leaderStops ? 2 : 1), TimeSpan.FromMinutes(1));
+
+        Assert.Equal(0, Led(cluster)[1]);
+    }
+
     private static List<int> Led(VirtualCluster cluster) =>
         [.. cluster.Nodes.Select(node => cluster.Map.Groups.Count(
             group => group.Id != GroupId.Meta && cluster.LeaderOf(group.Id) == node))];

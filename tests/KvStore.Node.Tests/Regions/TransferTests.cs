@@ -104,6 +104,7 @@ public sealed class TransferTests(ITestOutputHelper output)
 
         List<SnapshotChunk> chunks = [];
         world.Network.Sent = (_, _, frame) => chunks.AddRange(frame.Chunks);
+        world.Network.Filter = EarlierReleases.TakeNoStatePieces;
         world.RunUntil(Reseed(cluster, ValueBytes), Enough);
         Assert.InRange(chunks[0].State.CalculateSize(), ChunkBytes, int.MaxValue);
         Assert.Empty(chunks[0].Records);

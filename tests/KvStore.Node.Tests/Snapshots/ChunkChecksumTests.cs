@@ -31,6 +31,7 @@ public class ChunkChecksumTests
             chunk => chunk.State.AppliedIndex++, chunk => chunk.State = null, chunk => chunk.Records[0].Incarnation++,
             chunk => chunk.Records[0].Revision++, chunk => chunk.Records[0].Sub++,
             chunk => chunk.Records[0].Record = ByteString.CopyFromUtf8("record byteS"), chunk => chunk.Records.Clear(),
+            chunk => chunk.StateBytes++, chunk => chunk.StatePiece = ByteString.CopyFromUtf8("piece"),
         ];
         var sums = changes.Select(change =>
         {

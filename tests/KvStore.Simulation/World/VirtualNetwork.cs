@@ -81,6 +81,7 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         Sent?.Invoke(from.Node, to, frame);
         var link = LinkOf(from.Node, to);
         var bytes = _encoder.Encode(frame);
+        Invariant.That(bytes.Span.Length <= ITransport.FrameBytesMax, "a node sends only frames that fit");
         trace.Sent(from.Node, to, bytes.Hash);
         var arrival = clock.Now + TimeSpan.FromMicroseconds(50 + random.Next(1000)) + link.Slowness;
         if (Regions is { } regions) arrival += TravelTime(regions, from.Node, to, link, bytes.Span.Length);

@@ -1,0 +1,81 @@
+using KvStore.Node.Memory;
+using KvStore.Raft;
+
+namespace KvStore.Node.Tests.Memory;
+
+/// <summary>A follower with the smallest memory limit returns to peers that have no limit.</summary>
+public sealed class CatchUpMemoryTests
+{
+    private static readonly string Mebibyte = new('x', 1 << 20);
+
+    [Fact]
+    public void A_full_follower_refuses_a_few_large_entries()
+    {
+        using var world = VirtualCluster.Started(5, configure: KeepsLog);
+        var (follower, group) = Leave(world, () => PutMebibytes(world, 5));
+        follower.Node.Memory.Level = MemoryLevel.Full;
+
+        AssertStaysBehind(world, follower, group);
+
+        follower.Node.Memory.Level = MemoryLevel.Normal;
+        world.WaitUntilReady();
+    }
+
+    [Fact]
+    public void A_follower_accepts_only_as_many_entries_as_it_has_memory_to_apply()
+    {
+        using var world = VirtualCluster.Started(5, configure: KeepsLog);
+        var (follower, group) = Leave(world, () => PutMebibytes(world, 8));
+        follower.Node.Memory.FreeBytes = 1 << 20;
+        follower.Workers.Stalled = "apply-0";
+        var before = world.StatusOf(follower, group).Last;
+
+        world.RunFor(TimeSpan.FromSeconds(1));
+
+        Assert.InRange(world.StatusOf(follower, group).Last.Value - before.Value, 1UL, 3UL);
+        follower.Workers.Stalled = null;
+        world.WaitUntilConverged(group);
+    }
+
+    [Fact]
+    public void A_leader_keeps_no_more_entries_in_flight_than_the_follower_asks_for()
+    {
+        using var world = VirtualCluster.Started(5, configure: KeepsLog);
+        var leader = world.WaitForLeaderOf(world.RangeOf("a").Group);
+        var (follower, _) = Leave(world, () => { });
+        world.WaitUntilReady();
+        var sent = 0L;
+        world.Network.Cut(follower.Id, leader.Id);
+        world.Network.Sent = (_, to, frame) => sent += to == follower.Id ? frame.CalculateSize() : 0;
+
+        PutMebibytes(world, 8);
+
+        Assert.InRange(sent >> 20, 1, 3);
+    }
+
+    private static NodeOptions KeepsLog(NodeOptions options) => options with { CheckpointLogBytes = 64 << 20 };
+
+    private static void PutMebibytes(VirtualCluster world, int count)
+    {
+        for (var i = 0; i < count; i++) world.PutUntilAcknowledged($"a{i}", Mebibyte);
+    }
+
+    /// <summary>Stops a follower during the writes, and then starts it with the smallest limit.</summary>
+    private static (VirtualNode Follower, GroupId Group) Leave(VirtualCluster world, Action write)
+    {
+        var group = world.RangeOf("a").Group;
+        var follower = world.Nodes.First(node => node != world.WaitForLeaderOf(group));
+        follower.Kill();
+        write();
+        follower.Configure = MemoryPlan.For((long)MemoryPlan.LimitMebibytesMin << 20).Fit;
+        follower.Start();
+        return (follower, group);
+    }
+
+    private static void AssertStaysBehind(VirtualCluster world, VirtualNode follower, GroupId group)
+    {
+        world.RunFor(TimeSpan.FromSeconds(5));
+        Assert.Equal(0, world.StatusOf(follower, group).Keys);
+        world.PutUntilAcknowledged("a0", "the group continues");
+    }
+}

@@ -1,0 +1,104 @@
+using Google.Protobuf;
+using KvStore.Node.Tests.Cluster;
+using KvStore.Node.Tests.HandOffs;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Tests.Snapshots;
+
+/// <summary>The state of a group can be larger than a frame.</summary>
+public sealed class LargeStateTests : IDisposable
+{
+    private readonly MovingCluster _cluster = new(VirtualCluster.Started(1, configure: options => options with
+    {
+        DataGroups = 2, CheckpointLogBytes = 1 << 20, FollowerLagBytesMax = 1000, SessionBytesMax = 80 << 20,
+    }));
+
+    private VirtualCluster World => _cluster.World;
+
+    private GroupId Group => World.RangeOf("a").Group;
+
+    public void Dispose() => _cluster.Dispose();
+
+    [Fact]
+    public void A_state_above_the_frame_limit_is_kept_from_earlier_releases_and_sent_to_this_one()
+    {
+        var follower = FillWithoutFollower(mebibytes: 65);
+        var chunks = 0;
+        World.Network.Sent = (_, _, frame) => chunks += frame.Chunks.Count(chunk => chunk.GroupId == Group.Value);
+        World.Network.Filter = EarlierReleases.TakeNoStatePieces;
+
+        follower.Start();
+        World.RunFor(TimeSpan.FromSeconds(3));
+        World.Put("a1", "the group continues");
+        Assert.Equal(0, chunks);
+
+        World.Network.Filter = null;
+        World.RunUntil(() => World.StatusOf(follower, Group).Sessions == 65, MovingCluster.Enough);
+        World.WaitUntilConverged(Group);
+    }
+
+    [Fact]
+    public void An_earlier_release_receives_a_state_that_fits_in_one_chunk()
+    {
+        var follower = FillWithoutFollower(mebibytes: 2);
+        var sessions = new HashSet<int>();
+        World.Network.Sent = (_, _, frame) => sessions.UnionWith(frame.Chunks
+            .Where(chunk => chunk.State?.GroupId == Group.Value).Select(chunk => chunk.State.Sessions.Count));
+        World.Network.Filter = EarlierReleases.TakeNoStatePieces;
+
+        follower.Start();
+
+        World.WaitUntilConverged(Group);
+        Assert.Equal([2], sessions);
+    }
+
+    [Fact]
+    public void A_state_in_pieces_survives_lost_chunks_a_restart_and_a_move()
+    {
+        var follower = FillWithoutFollower(mebibytes: 2);
+        var (session, pieces, largest) = (World.OpenSession(Group), 0, 0);
+        var (sessionGroup, stored) = (Group, World.Run(_cluster.SendAsync("a", Mismatch(), (session, Group))));
+        World.Network.Filter = (_, _, frame) =>
+        {
+            if (frame.Chunks is not [var chunk] || chunk.GroupId != Group.Value) return true;
+            if (chunk.Records.Count == 0) largest = Math.Max(largest, chunk.CalculateSize());
+            return ++pieces % 5 != 0;
+        };
+
+        follower.Start();
+        World.RunUntil(() => World.StatusOf(follower, Group).Sessions == 3, MovingCluster.Enough);
+        World.Network.Filter = null;
+        follower.Crash();
+        follower.Start();
+        World.WaitUntilReady();
+        _cluster.Lead(Group, (int)follower.Id.Value - 1);
+        Assert.Equal(HandOffPhase.Committed, _cluster.End(_cluster.Begin("a")));
+        World.Put("a", "changed");
+
+        Assert.InRange(largest, 1, 300 << 10);
+        var repeated = World.Run(_cluster.SendAsync("a", Mismatch(), (session, sessionGroup)));
+        Assert.True(repeated.Current!.Value.Value.Span.SequenceEqual(stored.Current!.Value.Value.Span));
+    }
+
+    private static Command Mismatch() => new()
+    {
+        CompareAndSwap = new() { Key = ByteString.CopyFromUtf8("a"), NewValue = ByteString.Empty }, Sequence = 1,
+    };
+
+    /// <summary>Each session stores the value of 1 MiB that made its compare-and-swap fail.</summary>
+    /// <returns>A stopped follower that needs a snapshot.</returns>
+    private VirtualNode FillWithoutFollower(int mebibytes)
+    {
+        var leader = World.WaitForLeaderOf(Group);
+        var follower = World.Nodes.First(node => node != leader);
+        var last = World.StatusOf(follower, Group).Last;
+        follower.Crash();
+        for (var i = 0; i < 3; i++) World.PutUntilAcknowledged("a", new string('x', 1 << 20));
+        World.RunUntil(() => World.StatusOf(leader, Group).First > last.Next, MovingCluster.Enough);
+        for (var i = 0; i < mebibytes; i++)
+            World.Run(_cluster.SendAsync("a", Mismatch(), (World.OpenSession(Group), Group)));
+        return follower;
+    }
+}
