@@ -45,11 +45,9 @@ var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchro
 using var starting = new CancellationTokenSource();
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
-await using var server = new KvStoreServer(settings.Options, loggers)
-{
-    OwnProcess = ProcessMemory.OfProgram(settings.Options.MemoryMebibytesMax),
-};
-var crashes = CrashLog.Install();
+var memory = new HeapReserve(ProcessMemory.OfProgram(settings.Options.MemoryMebibytesMax));
+var crashes = CrashLog.Install(memory);
+await using var server = new KvStoreServer(settings.Options, loggers) { OwnProcess = memory };
 var logger = new ThrottledLoggerFactory(loggers).CreateLogger<KvStoreServer>();
 // Readiness is reported to systemd only after the node's ports are serving.
 var started = new TaskCompletionSource();

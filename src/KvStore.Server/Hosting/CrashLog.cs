@@ -9,21 +9,17 @@ namespace KvStore.Server.Hosting;
 internal sealed class CrashLog
 {
     private readonly Stream _errors = Console.OpenStandardError();
-    private readonly bool _hasHeapLimit = GC.GetConfigurationVariables()["GCHeapHardLimit"] is > 0L;
+    private readonly HeapReserve _heap;
     private bool _isWritten;
 
-    private CrashLog()
-    {
-    }
+    private CrashLog(HeapReserve heap) => _heap = heap;
 
-    /// <summary>Changes the whole process. Call it after the heap limit has been set.</summary>
-    public static CrashLog Install()
+    /// <summary>Changes the whole process, so an embedded node does not call it.</summary>
+    public static CrashLog Install(HeapReserve heap)
     {
-        var log = new CrashLog();
-        // The first write initializes the console, and the higher limit has no effect until it is refreshed.
+        var log = new CrashLog(heap);
+        // The first write allocates, because it initializes the console.
         log._errors.Write([]);
-        if (log._hasHeapLimit)
-            AppContext.SetData("GCHeapHardLimit", 2 * (ulong)GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
         // This handler is called without an allocation, but only the event covers the main thread.
         ExceptionHandling.SetUnhandledExceptionHandler(failure =>
         {
@@ -44,7 +40,7 @@ internal sealed class CrashLog
             _errors.Write("The node stopped because of a failure: "u8);
             if (failure is OutOfMemoryException) _errors.Write("it has run out of memory. Raise its memory limit.\n"u8);
             // Formatting the stack trace and closing the node need memory.
-            if (_hasHeapLimit) GC.RefreshMemoryLimit();
+            _heap.Open();
             Console.Error.WriteLine(failure is OutOfMemoryException ? failure.ToString() : failure.Message);
         }
     }

@@ -13,7 +13,8 @@ public sealed class CrashLogTests : IAsyncLifetime
 
     [Theory]
     [InlineData("a broken thread", "a broken thread")]
-    [InlineData("exhaust", "it has run out of memory")]
+    [InlineData("allocate", "it has run out of memory")]
+    [InlineData("grow", "it has run out of memory")]
     public async Task An_exception_on_any_thread_is_reported_with_its_cause(string order, string cause)
     {
         var options = _home.Options;

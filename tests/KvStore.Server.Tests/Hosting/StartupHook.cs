@@ -8,7 +8,14 @@ internal static class StartupHook
 
     public static void Initialize() => new Thread(() =>
     {
-        if (Console.ReadLine() is not "exhaust" and var line) throw new InvalidOperationException(line);
-        while (true) _retained = [_retained!, new byte[4000]];
+        var order = Console.ReadLine();
+        if (order == "allocate") _retained = new object[1 << 28];
+        if (order != "grow") throw new InvalidOperationException(order);
+        // The heap grows as far as its current limit safely allows, however slowly the node reacts.
+        while (true)
+        {
+            SpinWait.SpinUntil(() => GC.GetTotalMemory(false) < 0.85 * GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+            _retained = [_retained!, new byte[40_000]];
+        }
     }) { IsBackground = true }.Start();
 }
