@@ -33,10 +33,11 @@ internal static class CallRecords
         };
     }
 
+    /// <summary>The response is never null, because a message with only default values has no bytes.</summary>
     public static CommandResult Result(GroupCallReply reply) =>
         new((CommandStatus)reply.Status, new Revision(reply.Revision), reply.Flag, reply.Number)
         {
-            Response = reply.Response.IsEmpty ? null : reply.Response.ToByteArray(),
+            Response = reply.Response.IsEmpty ? [] : reply.Response.ToByteArray(),
         };
 
     public static NodeError Error(CallError error) => new((NodeErrorCode)error.Code, error.Message)

@@ -52,7 +52,8 @@ internal static class HoldCommands
     /// part may still write to the range.
     /// </summary>
     public static ulong CoveredSecond(in CommandResult held) =>
-        held.Response is { } oldestPart ? BinaryPrimitives.ReadUInt64LittleEndian(oldestPart) : held.HeldSecond;
+        held.Response is { Length: > 0 } oldestPart
+            ? BinaryPrimitives.ReadUInt64LittleEndian(oldestPart) : held.HeldSecond;
 
     /// <summary>
     /// Releases a backup's holds. A closed range keeps its hold, because Close has captured the hold for the target
