@@ -96,6 +96,7 @@ internal sealed class NodeTls : IDisposable
             if ((CertificateCheck.Refusal(certificate, chain, errors)
                 ?? RefuseCluster(CertificateIdentity.Of((X509Certificate2)certificate!))) is not { } refusal)
                 return true;
+            if (certificate is null) refusal += "; clients can sign in with only a password after kvctl user init";
             TlsLog.CallerRefused(_logger, RemoteHost.Of((remote as IPEndPoint)?.Address) ?? "?", refusal);
             return false;
         };
