@@ -46,12 +46,14 @@ internal sealed class EtcdApi
         var callers = new EtcdCallers(access.Gate, access.Callers, access.EtcdTokens, keyspaces);
         var passwords =
             new EtcdPasswords(access.Gate, access.Passwords, access.EtcdTokens, native, options.EtcdBcryptCost);
+        var leader = new RequiredLeader(node, keyspaces, options.ToNodeOptions().WatchLeaderlessMax);
         inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
-            new EtcdWatchService(node, keyspaces, revisions, headers, access.ForWatches, stopping)))));
+            new EtcdWatchService(node, keyspaces, revisions, headers, leader, access.ForWatches, stopping)))));
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.
         ServerServiceDefinition[] services =
         [
-            inner.Add(relay.Wrap(KV.BindService(new EtcdKvService(native, keyspaces, headers, options.ValueBytesMax)))),
+            inner.Add(relay.Wrap(KV.BindService(
+                new EtcdKvService(native, keyspaces, headers, new LeasedPuts(access.Leases), options.ValueBytesMax)))),
             inner.Add(relay.Wrap(Lease.BindService(new EtcdLeaseService(native, keyspaces, revisions, headers)))),
             Watch.BindService(new WatchSignIn(inner, access.Gate, keyspaces, headers)),
             access.Calls.Wrap(relay.WrapStreams(Maintenance.BindService(maintenance))),
@@ -64,8 +66,8 @@ internal sealed class EtcdApi
         var calls = new CallMetrics();
         Services =
         [
-            .. services.Select(whenFull.Wrap).Select(BudgetedResponses.Wrap).Select(service =>
-                EtcdCalls.Wrap(StreamShutdownBinder.Wrap(InvalidCallFilter.Wrap(service), stopping), callers, calls)),
+            .. services.Select(whenFull.Wrap).Select(BudgetedResponses.Wrap).Select(service => EtcdCalls.Wrap(
+                StreamShutdownBinder.Wrap(InvalidCallFilter.Wrap(service), stopping), callers, leader, calls)),
         ];
         Authenticator = new EarlyAuthenticator(access.Gate, access.Callers, callers);
         var methods = new GatewayMethods(Services, new GatewayAdmission(Authenticator, options.ValueBytesMax));

@@ -9,14 +9,14 @@ namespace KvStore.Server.Etcd;
 /// The outermost layer of every etcd service. It identifies the caller before the handler runs, because the choice of
 /// keyspace and the relaying depend on the caller. It also translates errors and counts calls.
 /// </summary>
-internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCallers callers, CallMetrics metrics)
-    : PassThroughBinder(builder)
+internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCallers callers, RequiredLeader leader,
+    CallMetrics metrics) : PassThroughBinder(builder)
 {
     public static ServerServiceDefinition Wrap(ServerServiceDefinition service, EtcdCallers callers,
-        CallMetrics metrics)
+        RequiredLeader leader, CallMetrics metrics)
     {
         var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new EtcdCalls(builder, callers, metrics));
+        service.BindService(new EtcdCalls(builder, callers, leader, metrics));
         return builder.Build();
     }
 
@@ -26,10 +26,11 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCal
         var counts = metrics.Add(method);
         Builder.AddMethod(counts.CountingBytes(method), async (TRequest request, ServerCallContext context) =>
         {
-            var (began, code) = (counts.Begin(), StatusCode.OK);
+            var (began, code) = (Begin(counts, context), StatusCode.OK);
             try
             {
                 await callers.IdentifyAsync(context).ConfigureAwait(false);
+                leader.Check(context);
                 return await handler!(request, context).ConfigureAwait(false);
             }
             catch (Exception e) when (Translate(e, context, out code) is { } translated)
@@ -49,7 +50,7 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCal
         var counts = metrics.Add(method);
         Builder.AddMethod(counts.CountingBytes(method),
             (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
-                StreamAsync(context, counts, () => handler!(request, responses, context)));
+                StreamAsync(context, counts, call => handler!(request, responses, call)));
     }
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
@@ -59,16 +60,16 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCal
         Builder.AddMethod(counts.CountingBytes(method),
             (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
                 ServerCallContext context) =>
-                StreamAsync(context, counts, () => handler!(requests, responses, context)));
+                StreamAsync(context, counts, call => handler!(requests, responses, call)));
     }
 
-    private async Task StreamAsync(ServerCallContext context, MethodCounts counts, Func<Task> run)
+    private async Task StreamAsync(ServerCallContext context, MethodCounts counts, Func<ServerCallContext, Task> run)
     {
-        var (began, code) = (counts.Begin(), StatusCode.OK);
+        var (began, code) = (Begin(counts, context), StatusCode.OK);
         try
         {
             await callers.IdentifyAsync(context).ConfigureAwait(false);
-            await run().ConfigureAwait(false);
+            await leader.RunAsync(context, run).ConfigureAwait(false);
         }
         catch (Exception e) when (Translate(e, context, out code) is { } translated)
         {
@@ -78,6 +79,13 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCal
         {
             counts.End(began, code);
         }
+    }
+
+    private long Begin(MethodCounts counts, ServerCallContext context)
+    {
+        metrics.Requests.Add(counts.Method.Type,
+            context.GetHttpContext().Request.Headers[ClientRequestCounts.VersionHeader]);
+        return counts.Begin();
     }
 
     /// <summary>

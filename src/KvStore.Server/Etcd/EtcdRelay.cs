@@ -49,7 +49,8 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         return await router.ServeAsync(context, new Routing(ReplicaRequirement.Leader, effect), () =>
             keyspaces.Of(context),
             static found => found.Group, _ => here(request, context),
-            (channel, options) => there(channel, request, With(options, keyspace)).ResponseAsync).ConfigureAwait(false);
+            (channel, options) => there(channel, request, With(options, keyspace, context)).ResponseAsync)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -76,7 +77,7 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         try
         {
             await there(channel.CreateCallInvoker(),
-                With(Router.Options(context), keyspace).WithCancellationToken(ended.Token), ended)
+                With(Router.Options(context), keyspace, context).WithCancellationToken(ended.Token), ended)
                 .ConfigureAwait(false);
         }
         catch (Exception e) when (stopping.IsCancellationRequested && e is RpcException or OperationCanceledException)
@@ -91,9 +92,10 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         }
     }
 
-    private static CallOptions With(CallOptions options, EtcdKeyspace keyspace)
+    private static CallOptions With(CallOptions options, EtcdKeyspace keyspace, ServerCallContext context)
     {
         options.Headers!.Add(EtcdKeyspaces.RelayHeader, keyspace.Name);
+        if (RequiredLeader.IsRequested(context)) options.Headers.Add(RequiredLeader.Header, "true");
         return options;
     }
 

@@ -60,7 +60,7 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
         {
             await foreach (var part in new SnapshotWriter(content).WriteAsync(cancellationToken).ConfigureAwait(false))
             {
-                part.Header = header;
+                (part.Header, part.Version) = (header, EtcdStatus.Version);
                 await responses.WriteAsync(part, cancellationToken).WaitAsync(ReaderTimeout, cancellationToken)
                     .ConfigureAwait(false);
                 gate.Shares?.Answered(keyspace.Caller, part.Blob.Length);

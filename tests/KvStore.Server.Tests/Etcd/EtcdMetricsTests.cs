@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Etcd.V3;
+using KvStore.Server.Etcd.Metrics;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Etcd;
@@ -23,9 +24,10 @@ public sealed class EtcdMetricsTests
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("a"), Value = ByteString.CopyFrom(new byte[1000]) };
         var response = await keys.PutAsync(put);
         await Assert.ThrowsAsync<RpcException>(() => keys.PutAsync(new()).ResponseAsync);
-        var read = await keys.RangeAsync(new() { Key = put.Key });
+        var read = await keys.RangeAsync(new() { Key = put.Key }, new Metadata { { "client-api-version", "3.6" } });
 
         var before = await ScrapeAsync(other);
+        Assert.Equal((2, 1), (before[Requests("unknown")], before[Requests("3.6")]));
         Assert.Equal(2, before[$"grpc_server_started_total{{{Put}}}"]);
         Assert.Equal(1, before[$"grpc_server_handled_total{{grpc_code=\"OK\",{Put}}}"]);
         Assert.Equal(1, before[$"grpc_server_handled_total{{grpc_code=\"InvalidArgument\",{Put}}}"]);
@@ -48,6 +50,22 @@ public sealed class EtcdMetricsTests
             "the new leader and the lost peer are reported");
 
         bool Rose(Dictionary<string, double> now, string series) => now[series] > before[series];
+
+        static string Requests(string version) =>
+            $"etcd_server_client_requests_total{{client_api_version=\"{version}\",type=\"unary\"}}";
+    }
+
+    [Fact]
+    public void Clients_cannot_create_series_without_bound()
+    {
+        var requests = new ClientRequestCounts();
+        foreach (var version in Enumerable.Range(0, 1000).Select(minor => $"3.{minor}").Prepend("nonsense"))
+            requests.Add(MethodType.DuplexStreaming, version);
+
+        var series = requests.Read().Series;
+        Assert.InRange(series.Count, 2, 100);
+        Assert.Equal(1001, series.Sum(each => each.Value));
+        Assert.DoesNotContain(series, each => each.Labels[0].Value is "nonsense");
     }
 
     /// <summary>Returns the leader's id once all nodes know a leader, and 0 before.</summary>

@@ -13,7 +13,7 @@ namespace KvStore.Server.Etcd.Keys;
 /// <summary>Implements etcdserverpb.KV. Each write is one call of a native handler, and so one log entry.</summary>
 /// <param name="requestBytesMax">The size limit of a request that may write.</param>
 internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspaces, EtcdHeaders headers,
-    int requestBytesMax) : KV.KVBase
+    LeasedPuts leasedPuts, int requestBytesMax) : KV.KVBase
 {
     private const string Service = "kvstore.v1.Kv";
     /// <summary>
@@ -64,6 +64,7 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
             response.Header = transaction.Header;
             return response;
         }
+        await leasedPuts.CheckAsync(keyspace, request.Lease, context).ConfigureAwait(false);
         var put = new Native.PutRequest
         {
             Keyspace = keyspace.Name, Key = request.Key, Value = request.Value, Lease = (ulong)request.Lease,
@@ -123,6 +124,7 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
         if (keyspace.RaisedAlarms.Count > 0
             && TxnTranslation.Contains(request, static operation => operation.RequestPut is not null))
             throw EtcdError.NoSpace.ToException();
+        await leasedPuts.CheckAsync(keyspace, request, context).ConfigureAwait(false);
         var transaction = TxnTranslation.ToNative(request);
         transaction.Keyspace = keyspace.Name;
         if (TxnTranslation.Contains(request, ReturnsInterval))

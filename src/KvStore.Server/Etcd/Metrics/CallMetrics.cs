@@ -11,6 +11,8 @@ internal sealed class CallMetrics
     /// <summary>The list is complete before the node serves its first call.</summary>
     private readonly List<MethodCounts> _methods = [];
 
+    public ClientRequestCounts Requests { get; } = new();
+
     public MethodCounts Add(IMethod method)
     {
         _methods.Add(new MethodCounts(method));
@@ -22,6 +24,7 @@ internal sealed class CallMetrics
         var writes = _methods.FindAll(each => Writes.Contains(each.Method.Name));
         return
         [
+            Requests.Read(),
             new("grpc_server_started_total", "Calls of the etcd API that have started.", MetricKind.Counter,
                 [.. _methods.Select(each => new MetricSeries(LabelsOf(each.Method), each.Started))]),
             // Every code has a series from the start, because a rate needs a zero sample before the first failure.

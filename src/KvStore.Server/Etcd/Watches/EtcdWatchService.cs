@@ -2,7 +2,6 @@ using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
 using KvStore.Node;
-using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Requests;
 
@@ -11,11 +10,9 @@ namespace KvStore.Server.Etcd.Watches;
 /// <summary>Implements etcdserverpb.Watch on the node's watches, with the authorization of native watches.</summary>
 /// <param name="stopping">Cancelled when the server stops.</param>
 internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, EtcdRevisions revisions,
-    EtcdHeaders headers, Func<ServerCallContext, WatchAccess?> accessOf, CancellationToken stopping) : Watch.WatchBase
+    EtcdHeaders headers, RequiredLeader leader, Func<ServerCallContext, WatchAccess?> accessOf,
+    CancellationToken stopping) : Watch.WatchBase
 {
-    /// <summary>With this header a client asks to be told if the node has no leader.</summary>
-    public const string RequireLeaderHeader = "hasleader";
-
     public override async Task Watch(IAsyncStreamReader<WatchRequest> requestStream,
         IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context)
     {
@@ -30,14 +27,10 @@ internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, Etc
                 .RunAsync(requestStream, ended.Token).ConfigureAwait(false);
         }
         catch (NodeException e) when (EtcdError.NoLeader.Matches(EtcdErrors.Translate(e.Error, context))
-            && !MustReportNoLeader(keyspace, context))
+            && !leader.IsMissing(context))
         {
             // Go's client closes its watches on "no leader", and resumes them on any other Unavailable.
             throw new RpcException(EtcdError.LeaderChanged.Status, Errors.TrailersOf(e.Error));
         }
     }
-
-    private bool MustReportNoLeader(EtcdKeyspace keyspace, ServerCallContext context) =>
-        context.GetHttpContext().Request.Headers[RequireLeaderHeader] == "true"
-        && node.Hears(keyspace.Group) && node.LeaderOf(keyspace.Group) == NodeId.None;
 }

@@ -70,14 +70,17 @@ internal sealed class AuthCaller(CallInvoker connection, string token = "")
         Assert.Contains("permission denied", (await watches.CreateAsync(EtcdWatchCall.Of(Folder("bob")))).CancelReason,
             StringComparison.Ordinal);
         var lease = (await ann.Data.GrantAsync()).ID;
-        await root.Data.PutAsync("bob/secret", lease: lease);
         await ann.Data.PutAsync("ann/key", lease: lease);
+        await root.Data.PutAsync("bob/secret", lease: lease);
         Assert.Equal(Bytes("ann/key"), Assert.Single(await watches.EventsAsync(1)).Kv.Key);
         Assert.Equal([Bytes("ann/key")], (await ann.Data.TimeToLiveAsync(lease)).Keys);
         Assert.Equal([(lease, 3600)], await ann.Data.KeepAliveAsync(lease));
         Assert.Contains((await bob.Data.Leases.LeaseLeasesAsync(new())).Leases, each => each.ID == lease);
         var shared = (await ann.Data.GrantAsync()).ID;
         await bob.Data.PutAsync("bob/shared", lease: shared);
+        await ann.CheckCannotAttachAsync("ann/intruder", shared);
+        await bob.Data.PutAsync("bob/second", lease: shared);
+        await RefusedAsync(EtcdError.LeaseNotFound, bob.Data.PutAsync("bob/key", lease: 404));
         Assert.Equal([(shared, 3600)], await bob.Data.KeepAliveAsync(shared));
         await bob.Data.RevokeAsync(shared);
         var held = await bob.Locks.LockAsync(new() { Name = Bytes("bob/lock") });
@@ -88,6 +91,7 @@ internal sealed class AuthCaller(CallInvoker connection, string token = "")
         })
         {
             await RefusedAsync(error, caller.Data.PutAsync("ann/key"));
+            await RefusedAsync(error, caller.Data.PutAsync("bob/key", lease: lease));
             await RefusedAsync(error, caller.Data.RangeAsync(Folder("ann")));
             await RefusedAsync(error, caller.Data.TxnAsync(Get(Key("ann/key"))));
             await RefusedAsync(error, caller.Data.TxnAsync(Put("bob/key"), Get(Key("ann/key"))));
@@ -118,7 +122,8 @@ internal sealed class AuthCaller(CallInvoker connection, string token = "")
         await RefusedAsync(EtcdError.PermissionDenied, ann.Data.Maintenance.AlarmAsync(alarm).ResponseAsync);
         await root.Data.Maintenance.DefragmentAsync(new());
         using (var saved = root.Data.Maintenance.Snapshot(new()))
-            Assert.NotEmpty(await saved.ResponseStream.ReadAllAsync().ToListAsync());
+            Assert.Equal(["3.6.0"],
+                await saved.ResponseStream.ReadAllAsync().Select(part => part.Version).Distinct().ToListAsync());
         await root.Data.RevokeAsync(lease);
         await watches.EventsAsync(1);
 
@@ -126,5 +131,18 @@ internal sealed class AuthCaller(CallInvoker connection, string token = "")
         Assert.Contains("permission denied", (await watches.NextAsync()).CancelReason, StringComparison.Ordinal);
         await root.Auth.UserChangePasswordAsync(new() { Name = "bob", Password = "bob-pw" });
         await UntilRefusedAsync(EtcdError.InvalidAuthToken, () => bob.Data.PutAsync("bob/key"));
+    }
+
+    /// <summary>Tries every way to put a key that the caller may write on a lease with another user's keys.</summary>
+    private async Task CheckCannotAttachAsync(string key, long lease)
+    {
+        var put = new PutRequest { Key = Bytes(key), Lease = lease };
+        var nested = new RequestOp { RequestTxn = new() { Failure = { new RequestOp { RequestPut = put } } } };
+        Task[] calls =
+        [
+            Data.PutAsync(put), Data.PutAsync(new PutRequest(put) { PrevKv = true }), Data.TxnAsync(nested),
+            Locks.LockAsync(new() { Name = put.Key, Lease = lease }).ResponseAsync,
+        ];
+        foreach (var call in calls) await RefusedAsync(EtcdError.PermissionDenied, call);
     }
 }

@@ -75,6 +75,20 @@ public sealed class EtcdWatchTests(EtcdNode node) : IClassFixture<EtcdNode>, IDi
         Assert.Equal(kept, Assert.Single(await _stream.EventsAsync(1)).Kv.ModRevision);
     }
 
+    /// <summary>Some clients resume after the revision of a header, so it must not pass an unsent event.</summary>
+    [Fact]
+    public async Task The_header_of_a_watch_that_catches_up_stays_below_the_next_event()
+    {
+        var put = new PutRequest { Key = Bytes("behind"), Value = ByteString.CopyFrom(new byte[700_000]) };
+        var first = (await _etcd.PutAsync(put)).Header.Revision;
+        await _etcd.PutAsync(put);
+        await _etcd.PutAsync("unwatched");
+        await _stream.CreateAsync(Of(Key("behind"), first));
+
+        Assert.Equal(first, (await _stream.NextAsync()).Header.Revision);
+        Assert.Equal(first + 1, Assert.Single((await _stream.NextAsync()).Events).Kv.ModRevision);
+    }
+
     [Fact]
     public async Task A_watch_from_the_future_reports_nothing_earlier()
     {
