@@ -130,17 +130,22 @@ public sealed class FailureTests
         Assert.Equal(1, (await client.IncrementAsync("a")).Value);
     }
 
-    [Fact]
-    public async Task A_leader_that_hangs_is_left_for_its_successor()
+    [Theory]
+    [InlineData(KvTransport.Session)]
+    [InlineData(KvTransport.Unary)]
+    public async Task A_leader_that_hangs_is_left_for_its_successor_long_before_the_deadline(KvTransport transport)
     {
         await using var cluster = await FakeCluster.StartAsync();
-        await using var client =
-            await cluster.ConnectAsync(KvTransport.Session, o => o.AttemptTimeout = TimeSpan.FromMilliseconds(50));
+        var (clock, attempt) = (new ClientClock(), TimeSpan.FromMinutes(1));
+        await using var client = await cluster.ConnectAsync(transport,
+            o => (o.TimeProvider, o.AttemptTimeout, o.Timeout) = (clock, attempt, LongTimeout));
         await client.PutAsync("a", "0");
         cluster.Node(1).Next(Fate.Silence);
-        var increment = client.IncrementAsync("a");
+        var increment = client.IncrementAsync("a").AsTask();
+        Assert.True(await cluster.Node(1).Silenced.WaitAsync(TimeLimit));
         cluster.State.Lead(1, 3);
-        Assert.Equal(1, (await increment).Value);
+        clock.Advance(attempt * 4);
+        Assert.Equal(1, (await increment.WaitAsync(TimeLimit)).Value);
     }
 
     [Theory]
@@ -196,17 +201,6 @@ public sealed class FailureTests
             await Assert.ThrowsAsync<KvTimeoutException>(
                 async () => await client.GetAsync("a", new KvReadOptions { Timeout = TimeSpan.FromMilliseconds(60) }));
         Assert.False(read.OutcomeUnknown);
-    }
-
-    [Fact]
-    public async Task A_unary_attempt_without_an_answer_is_made_again_long_before_the_deadline()
-    {
-        await using var cluster = await FakeCluster.StartAsync(nodes: 1);
-        await using var client =
-            await cluster.ConnectAsync(KvTransport.Unary, o => o.AttemptTimeout = TimeSpan.FromMilliseconds(200));
-        await client.PutAsync("a", "0");
-        cluster.Node(1).Next([Fate.Silence]);
-        Assert.NotNull(await client.GetAsync("a"));
     }
 
     [Fact]

@@ -84,6 +84,8 @@ internal sealed class Dispatcher
 
     public uint UnaryAttemptMilliseconds { get; }
 
+    public TimeProvider Time => _time;
+
     public long Now => _time.GetTimestamp();
 
     public TimeSpan Elapsed(long since) => _time.GetElapsedTime(since);

@@ -93,7 +93,7 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
                 if (fate == Fate.BreakAfterApply)
                     throw new RpcException(new Status(StatusCode.Unavailable, "broken by the test"));
             }
-            await responseStream.WriteAsync(response);
+            if (response.Results.Count > 0) await responseStream.WriteAsync(response);
         }
     }
 
@@ -154,7 +154,11 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
         Interlocked.Increment(ref Operations);
         TraceParents.Add(context.RequestHeaders.GetValue("traceparent"));
         var fate = NextFate();
-        if (fate == Fate.Silence) await Task.Delay(Timeout.Infinite, context.CancellationToken);
+        if (fate == Fate.Silence)
+        {
+            Silenced.Release();
+            await Task.Delay(Timeout.Infinite, context.CancellationToken);
+        }
         if (fate == Fate.BreakBeforeApply)
             throw new RpcException(new Status(StatusCode.Unavailable, "broken by the test"));
         var result = Serve(operation, route, write, fate);

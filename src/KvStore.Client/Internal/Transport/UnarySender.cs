@@ -12,7 +12,7 @@ namespace KvStore.Client.Internal.Transport;
 internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatcher) : IOperationSender
 {
     private readonly AttemptTimer _limit =
-        new(TimeSpan.FromMilliseconds(dispatcher.UnaryAttemptMilliseconds), TimeProvider.System);
+        new(TimeSpan.FromMilliseconds(dispatcher.UnaryAttemptMilliseconds), dispatcher.Time);
 
     public void Enqueue(Operation operation) => _ = SendAsync(operation);
 
