@@ -3,41 +3,29 @@ using KvStore.Node.Users;
 using KvStore.Server.Audit;
 using KvStore.Server.Configuration;
 using KvStore.Server.RateLimits;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
 
-/// <summary>Makes all authorization decisions of a node (docs/internals/decisions/users.md). Thread-safe.</summary>
-/// <param name="mayBeEtcd">False only for a keyspace that is known not to be an etcd keyspace.</param>
-internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options, Func<string, bool> mayBeEtcd,
-    UserRateLimiter? shares = null, AuditLog? audit = null)
+/// <summary>
+/// Applies the <see cref="Authorizer"/> to this node's current state, and audits and rate-limits its decisions.
+/// Thread-safe.
+/// </summary>
+internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options, Func<ClusterMap?> map,
+    UserRateLimiter rateLimiter, AuditLog? audit)
 {
-    private static readonly NodeError
-        CutOff = new(NodeErrorCode.Unavailable,
-            "this node has lost contact with the meta group and cannot check permissions; try another node or retry "
-            + "later")
-        {
-            RetryAfter = TimeSpan.FromMilliseconds(50),
-        },
-        NodeCertificateOnly = new(NodeErrorCode.PermissionDenied,
-            "administrators cannot be verified while the meta group has no quorum; present a node certificate instead "
-            + "(--cert node-1.crt)"),
-        NoCertificate = new(NodeErrorCode.Unauthenticated,
-            "a client certificate is required because the cluster has no users");
-
     /// <summary>False if calls need neither authorization nor auditing, so that they can bypass the gate.</summary>
     public bool IsOn => IsGuarding || audit is { IsExplicitlyEnabled: true };
 
     /// <summary>The last user table that this node has seen, which may be arbitrarily stale.</summary>
     public UserTable LastUsers => users.Last;
 
-    /// <summary>
-    /// Whether this node checks permissions. Users can be created only if all nodes require TLS, and an etcd keyspace
-    /// can be protected only if each node requires TLS or allows etcd passwords without it. A node with either setting
-    /// therefore checks even while it knows no users, because its user table may be stale.
-    /// </summary>
-    public bool IsGuarding => options.Tls == TlsMode.Required || options.EtcdPasswordsWithoutTls
-        || users.Last is { IsEmpty: false } or { HasEtcdAuth: true };
+    /// <summary>The mode according to <see cref="LastUsers"/>.</summary>
+    public SecurityMode Mode => new SecurityState(options, users.Last).Mode;
+
+    /// <summary>Whether this node checks permissions. The first condition only saves the lookup of the table.</summary>
+    public bool IsGuarding => SecurityState.IsNeverOpen(options) || Mode != SecurityMode.Open;
 
     /// <summary>
     /// Returns the reason for denying the request, or null if it is allowed. The user table is refreshed before a
@@ -60,31 +48,17 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
     /// so a caller who passes is neither audited nor charged here.
     /// </summary>
     /// <exception cref="NodeException">The caller is refused.</exception>
-    public async ValueTask RequireUserAsync(Caller caller, string method, MetaGroupLossPolicy whenCutOff,
+    public async ValueTask RequireUserAsync(Caller caller, string method, MetaGroupLossPolicy policy,
         CancellationToken cancellationToken)
     {
-        var access = new AccessRequest(method, Scope.User) { WhenCutOff = whenCutOff };
+        var access = new AccessRequest(method, Scope.User) { WhenCutOff = policy };
         if (Check(caller, access) is null) return;
         await RefreshAsync(cancellationToken).ConfigureAwait(false);
         if (Check(caller, access) is { } refusal) throw new NodeException(Conclude(caller, access, refusal)!);
     }
 
-    /// <summary>
-    /// Whether a caller may see a keyspace's revision and size. This requires a permission on one of its keys, or any
-    /// admin permission, since administrators can read the same figures in the metrics.
-    /// </summary>
-    public bool MayInspect(Caller caller, string keyspace)
-    {
-        var known = users.Last;
-        if ((known.IsEmpty && !known.Protects(keyspace)) || caller.Kind == CallerKind.Node) return true;
-        if (EtcdAuthorizer.UserOf(known, caller) is not null) return caller.Keyspace == keyspace;
-        return caller.Kind is CallerKind.Certificate or CallerKind.Token && known.RightsOf(caller.Name) is { } rights
-            && (rights.Admin != AdminPermissions.None || rights.HasKeysIn(keyspace));
-    }
-
-    /// <summary>Checks a request against the given user table only. The caller must already be admitted.</summary>
-    public static NodeError? RefusalBy(UserTable known, Caller caller, AccessRequest access) => known.IsEmpty
-        ? EtcdAuthorizer.OpenClusterRefusal(known, caller, access) : Authorizer.Refusal(known, caller, access);
+    /// <inheritdoc cref="Authorizer.MayInspect"/>
+    public bool MayInspect(Caller caller, string keyspace) => Authorizer.MayInspect(users.Last, caller, keyspace);
 
     /// <summary>
     /// Returns the reason for denying the request based on this node's user table, or null if it is allowed. The check
@@ -92,28 +66,11 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
     /// </summary>
     public NodeError? Check(Caller caller, AccessRequest access)
     {
+        // Asking for a recent table makes the node confirm it with the meta group, which an open node need not do.
         if (!IsGuarding) return null;
-        var known = users.Recent()
-            ?? (caller.Kind == CallerKind.Node || access.WhenCutOff == MetaGroupLossPolicy.UseLastKnownUsers
-            ? users.Last : null);
-        if (known is null)
-        {
-            // If the cluster accepts plain text and has no users, only an etcd keyspace can have become protected since
-            // this node lost contact with the meta group.
-            if (options.Tls != TlsMode.Required && users.Last.IsEmpty
-                && EtcdAuthorizer.FindKeyspace(caller, access, mayBeEtcd, static (test, name) => test(name)) is null)
-                return null;
-            return access.WhenCutOff == MetaGroupLossPolicy.NodeCertificateOnly ? NodeCertificateOnly : CutOff;
-        }
-        var refusal = RefusalBy(known, caller, access);
-        if (refusal is not null || !known.IsEmpty || options.Tls != TlsMode.Required) return refusal;
-        // On this node, only a caller with a certificate is identified as an etcd user.
-        if (caller.Kind is CallerKind.Certificate or CallerKind.Node or CallerKind.EtcdUser
-            || access.Scope == Scope.Anybody)
-            return null;
-        if (users.Recent() is null) return CutOff;
-        // While a cluster migrates to TLS, other nodes still admit plain-text callers and forward their calls.
-        return caller is { IsForwarded: true, Kind: CallerKind.Nobody } ? null : NoCertificate;
+        var state = users.Recent() is { } recent ? new SecurityState(options, recent)
+            : new SecurityState(options, users.Last) { IsStale = true, Map = map() };
+        return Authorizer.Refusal(state, caller, access);
     }
 
     /// <summary>
@@ -123,13 +80,13 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
     public NodeError? Conclude(Caller caller, AccessRequest access, NodeError? refusal)
     {
         if (access.IsRelayedUnchecked && caller.IsForwarded) caller = caller with { IsForwarded = false };
-        refusal ??= shares?.Admit(caller, access);
+        refusal ??= rateLimiter.Admit(caller, access);
         audit?.Note(caller, access, refusal);
         return refusal;
     }
 
     /// <summary>The rate limiter to which the sizes of responses are charged, or null if no limit is set.</summary>
-    public UserRateLimiter? Shares => shares is { IsOn: true } ? shares : null;
+    public UserRateLimiter? Shares => rateLimiter.IsOn ? rateLimiter : null;
 
     /// <summary>Waits until the user table is current, or until reading it from the meta group has failed.</summary>
     public async ValueTask RefreshAsync(CancellationToken cancellationToken)
@@ -142,6 +99,17 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
         {
             // Check uses the last known user table, and refuses requests if that table is too old.
         }
+    }
+
+    /// <summary>
+    /// Returns the mode. The table is refreshed first if it has no users, because another node may just have created
+    /// the first one, and with it the key that signs tokens.
+    /// </summary>
+    public async ValueTask<SecurityMode> ConfirmModeAsync(CancellationToken cancellationToken)
+    {
+        if (Mode == SecurityMode.Users) return SecurityMode.Users;
+        await RefreshAsync(cancellationToken).ConfigureAwait(false);
+        return Mode;
     }
 
     /// <summary>Returns the id of the user who owns the caller's leases and client sessions, or 0 if none.</summary>

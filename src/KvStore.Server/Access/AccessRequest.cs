@@ -1,5 +1,3 @@
-using KvStore.StateMachine.Users;
-
 namespace KvStore.Server.Access;
 
 /// <summary>
@@ -20,6 +18,12 @@ internal sealed class AccessRequest(string method, Scope scope)
     /// admin permission.
     /// </summary>
     public bool AllowsEtcdRoot { get; init; }
+
+    /// <summary>
+    /// The call returns only revisions or TTLs, which a backup needs. A native caller may therefore make it on a
+    /// protected etcd keyspace of a cluster without users.
+    /// </summary>
+    public bool IsNeededByBackups { get; init; }
 
     /// <summary>A description of the target of an administrative call, for the audit log.</summary>
     public string Subject { get; set; } = "";
@@ -51,40 +55,4 @@ internal sealed class AccessRequest(string method, Scope scope)
 
     /// <summary>The size of the request.</summary>
     public int Bytes { get; set; }
-}
-
-/// <summary>
-/// Access to a single key if End is null, and otherwise to [Key, End). An empty End means the end of the keyspace.
-/// </summary>
-internal readonly record struct KeyAccess(string Operation, KeyPermissions Rights, string Keyspace,
-    ReadOnlyMemory<byte> Key,
-    ReadOnlyMemory<byte>? End = null);
-
-/// <summary>The callers who may make a call.</summary>
-internal enum Scope
-{
-    /// <summary>No rule covers the call, so it is always denied.</summary>
-    Nobody,
-    Anybody,
-    User,
-    /// <summary>A user with a permission on at least one key.</summary>
-    Keys,
-    /// <summary>A user with any admin permission.</summary>
-    Metrics,
-    Cluster,
-    Users,
-    Backups,
-}
-
-/// <summary>How a node handles a call when it has lost contact with the meta group.</summary>
-internal enum MetaGroupLossPolicy
-{
-    /// <summary>The call fails, and the caller should try another node or retry later.</summary>
-    Unavailable,
-    /// <summary>
-    /// The last known users apply. This is for diagnostic calls that access no keys and change nothing.
-    /// </summary>
-    UseLastKnownUsers,
-    /// <summary>A node certificate is required. This is for recovery from a permanent loss of the meta group.</summary>
-    NodeCertificateOnly,
 }

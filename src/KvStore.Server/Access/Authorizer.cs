@@ -1,100 +1,113 @@
-using System.Runtime.InteropServices;
 using KvStore.Node;
 using KvStore.Server.Accounts;
-using KvStore.StateMachine.Transactions;
 using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
 
-/// <summary>
-/// Decides whether a caller's permissions cover a request. A denial never depends on stored keys, and it names only a
-/// key that the request itself contains.
-/// </summary>
+/// <summary>Decides requests. Every method is a pure function (docs/internals/decisions/users.md).</summary>
 internal static class Authorizer
 {
-    public static readonly NodeError TokenEnded = new(NodeErrorCode.TokenExpired,
+    public static readonly NodeError InvalidToken = new(NodeErrorCode.TokenExpired,
         "the token has expired, was invalidated by a change to its user, or was issued by another cluster; sign in "
         + "again");
 
     private static readonly NodeError
+        MetaGroupLost = new(NodeErrorCode.Unavailable,
+            "this node has lost contact with the meta group and cannot check permissions; try another node or retry "
+            + "later")
+        {
+            RetryAfter = TimeSpan.FromMilliseconds(50),
+        },
+        NodeCertificateOnly = new(NodeErrorCode.PermissionDenied,
+            "administrators cannot be verified while the meta group has no quorum; present a node certificate instead "
+            + "(--cert node-1.crt)"),
+        NoCertificate = new(NodeErrorCode.Unauthenticated,
+            "a client certificate is required because the cluster has no users"),
         ForeignLock = new(NodeErrorCode.PermissionDenied,
             "the user who granted the lease may not write a lock that the lease claims"),
         NoRule = new(NodeErrorCode.PermissionDenied, "the call is denied because no authorization rule covers it"),
         NotSignedIn = new(NodeErrorCode.Unauthenticated,
             "authentication is required: present a user certificate, or sign in with a user name and password over "
-            + "TLS"),
-        // The session's cached results belong to another user. On this error the SDK opens a new session.
-        ForeignSession = new(NodeErrorCode.SessionExpired,
-            "the client session belongs to another user; the write was not applied");
+            + "TLS");
 
     /// <summary>Returns the reason for denying the request, or null if it is allowed.</summary>
-    public static NodeError? Refusal(UserTable users, Caller caller, AccessRequest access)
+    public static NodeError? Refusal(in SecurityState state, Caller caller, AccessRequest access)
     {
+        if (state.Mode == SecurityMode.Open) return null;
         if (access.Scope == Scope.Nobody) return NoRule;
-        if (access.ClaimUser is { } granter) return ClaimRefusal(users, granter, access);
+        if (state.IsStale && caller.Kind != CallerKind.Node
+            && access.WhenCutOff != MetaGroupLossPolicy.UseLastKnownUsers)
+            return StaleRefusal(state, caller, access);
+        return PermissionRefusal(state.Users, caller, access)
+            ?? (state.Mode == SecurityMode.Certificates ? CertificateRefusal(state, caller, access) : null);
+    }
+
+    /// <summary>
+    /// The step of <see cref="Refusal"/> that depends only on the user table. It suffices for a further question about
+    /// a caller who has already been admitted.
+    /// </summary>
+    public static NodeError? PermissionRefusal(UserTable users, Caller caller, AccessRequest access)
+    {
+        if (access.ClaimUser is { } granter && !users.IsEmpty) return ClaimRefusal(users, granter, access);
         if (access.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
-        if (caller.Kind == CallerKind.EtcdUser) return EtcdAuthorizer.UserRefusal(users, caller, access);
-        if (caller.Kind == CallerKind.Nobody) return NotSignedIn;
-        if (caller.Kind == CallerKind.BadToken) return TokenEnded;
-        var rights = users.RightsOf(caller.Name);
-        if (caller.Kind == CallerKind.Token
-            && (rights?.User.Password is not { } password || Tokens.StampOf(password) != caller.Stamp))
-            return TokenEnded;
-        return rights is not null ? Refusal(rights, access)
-            : new NodeError(NodeErrorCode.Unauthenticated,
+        if (users.IsEmpty) return EtcdAuthorizer.RefusalWithoutClusterUsers(users, caller, access);
+        if (PermissionsOf(users, caller) is { } rights) return PermissionCheck.Refusal(rights, access);
+        return caller.Kind switch
+        {
+            CallerKind.EtcdUser => EtcdAuthorizer.UserRefusal(users, caller, access),
+            CallerKind.Nobody => NotSignedIn,
+            CallerKind.Token or CallerKind.BadToken => InvalidToken,
+            _ => new NodeError(NodeErrorCode.Unauthenticated,
                 $"the certificate was issued to '{caller.Name}', which is not a user of this cluster")
             {
                 Reason = NodeErrorReason.UnknownUser,
-            };
+            },
+        };
+    }
+
+    /// <summary>
+    /// Whether a caller may see a keyspace's revision and size. This requires a permission on one of its keys, or any
+    /// admin permission, since administrators can read the same figures in the metrics.
+    /// </summary>
+    public static bool MayInspect(UserTable users, Caller caller, string keyspace)
+    {
+        if ((users.IsEmpty && !users.Protects(keyspace)) || caller.Kind == CallerKind.Node) return true;
+        if (EtcdAuthorizer.UserOf(users, caller) is not null) return caller.Keyspace == keyspace;
+        return PermissionsOf(users, caller) is { } rights
+            && (rights.Admin != AdminPermissions.None || rights.HasKeysIn(keyspace));
+    }
+
+    /// <summary>Returns null unless the caller has proved to be a user of the cluster.</summary>
+    private static UserPermissions? PermissionsOf(UserTable users, Caller caller) => caller.Kind switch
+    {
+        CallerKind.Certificate => users.RightsOf(caller.Name),
+        CallerKind.Token when users.RightsOf(caller.Name) is { User.Password: { } password } rights
+            && Tokens.StampOf(password) == caller.Stamp => rights,
+        _ => null,
+    };
+
+    private static NodeError? StaleRefusal(in SecurityState state, Caller caller, AccessRequest access)
+    {
+        // While this node accepts plain text, no user of the cluster can have been created. Only an etcd keyspace can
+        // have become protected.
+        if (state.Mode == SecurityMode.EtcdUsers && EtcdAuthorizer.FindKeyspace(caller, access, state.Map,
+            static (map, name) => map?.FindKeyspace(name) is not { IsEtcd: false }) is null)
+            return null;
+        return access.WhenCutOff == MetaGroupLossPolicy.NodeCertificateOnly ? NodeCertificateOnly : MetaGroupLost;
+    }
+
+    private static NodeError? CertificateRefusal(in SecurityState state, Caller caller, AccessRequest access)
+    {
+        // In this mode, only a caller with a certificate is identified as an etcd user.
+        if (caller.Kind is CallerKind.Certificate or CallerKind.Node or CallerKind.EtcdUser
+            || access.Scope == Scope.Anybody)
+            return null;
+        if (state.IsStale) return MetaGroupLost;
+        // While a cluster migrates to TLS, other nodes still admit plain-text callers and forward their calls.
+        return caller is { IsForwarded: true, Kind: CallerKind.Nobody } ? null : NoCertificate;
     }
 
     private static NodeError? ClaimRefusal(UserTable users, uint granter, AccessRequest access) =>
-        users.FindUser(granter) is { } user && Refusal(users.RightsOf(user.Name)!, access) is null ? null : ForeignLock;
-
-    public static NodeError? Refusal(UserPermissions rights, AccessRequest access)
-    {
-        foreach (ref readonly var key in CollectionsMarshal.AsSpan(access.Keys))
-            if (!rights.May(key.Rights, key.Keyspace, key.Key.Span, key.End))
-                return Denied(rights, Lack(key, access));
-        if (Lack(rights, access.Scope) is { } lack) return Denied(rights, lack);
-        if (access.Keyspace is { } keyspace && !rights.HasKeysIn(keyspace))
-            return Denied(rights, $"has no permission on any key of the keyspace '{keyspace}'");
-        if (access.LeaseUser is { } holder && holder != rights.User.Id
-            && !rights.Admin.HasFlag(AdminPermissions.Cluster))
-            return Denied(rights, "may not use this lease, which was granted by someone else");
-        return access.SessionUser is { } opener && opener != rights.User.Id ? ForeignSession : null;
-    }
-
-    private static string Lack(in KeyAccess key, AccessRequest access)
-    {
-        var verb = key.Rights switch { KeyPermissions.Read => "read", KeyPermissions.Write => "write", _ =>
-            "read and write" };
-        var what = key.Operation == KeyAccessBuilder.LockOperation ? "this lock"
-            : access.Keys.Count(other => other.Operation != KeyAccessBuilder.LockOperation) > 1 ? NameOf(key)
-            : key.End is null ? "this key" : "all of these keys";
-        return $"may not {verb} {what}";
-    }
-
-    private static string NameOf(in KeyAccess key) => key.End switch
-    {
-        null => $"the key {KeyText.Of(key.Key.Span)}",
-        { IsEmpty: true } => $"all keys from {KeyText.Of(key.Key.Span)} to the end of the keyspace",
-        { } end => $"all keys from {KeyText.Of(key.Key.Span)} to {KeyText.Of(end.Span)}",
-    };
-
-    private static string? Lack(UserPermissions rights, Scope scope) => scope switch
-    {
-        Scope.User => null,
-        Scope.Keys => rights.HasKeys ? null : "has no permission on any key",
-        Scope.Metrics => rights.Admin != AdminPermissions.None ? null : "lacks the admin permission on metrics",
-        Scope.Cluster => rights.Admin.HasFlag(AdminPermissions.Cluster)
-            ? null : "lacks the admin permission on cluster",
-        Scope.Users => rights.Admin.HasFlag(AdminPermissions.Users) ? null : "lacks the admin permission on users",
-        Scope.Backups => rights.Admin.HasFlag(AdminPermissions.Backups)
-            ? null : "lacks the admin permission on backups",
-        _ => throw new ArgumentOutOfRangeException(nameof(scope)),
-    };
-
-    private static NodeError Denied(UserPermissions rights, string why) =>
-        new(NodeErrorCode.PermissionDenied, $"user {rights.User.Name} {why}");
+        users.FindUser(granter) is { } user && PermissionCheck.Refusal(users.RightsOf(user.Name)!, access) is null
+            ? null : ForeignLock;
 }

@@ -50,7 +50,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
         if (AwaitsUsers) return false;
         if (refusal?.Code == NodeErrorCode.PermissionDenied && header.Count is > 1 and <= FilteredOperationsMax)
         {
-            batch = Sift(batch, header);
+            batch = RemoveRefused(batch, header);
             header = BatchHeader.Read(batch.Span);
             if (header.Count == 0) return false;
             refusal = Check(batch, header);
@@ -91,18 +91,18 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
     /// Returns the batch without its refused operations, because a client combines the operations of many callers into
     /// one batch. The remaining batch must be checked again.
     /// </summary>
-    private ReadOnlyMemory<byte> Sift(ReadOnlyMemory<byte> batch, in BatchHeader header)
+    private ReadOnlyMemory<byte> RemoveRefused(ReadOnlyMemory<byte> batch, in BatchHeader header)
     {
         var route = new Batch { Route = new Route { RangeId = header.Range, Epoch = header.Epoch } }.ToByteArray();
-        var left = new ArrayBufferWriter<byte>(batch.Length);
+        var remaining = new ArrayBufferWriter<byte>(batch.Length);
         var reader = new WireReader(batch.Span);
         for (var start = 0; reader.TryReadTag(out var tag); start = reader.Position)
         {
             reader.Skip(tag);
             var field = batch.Span[start..reader.Position];
-            if (tag != OperationsTag || Passes([.. route, .. field])) left.Write(field);
+            if (tag != OperationsTag || Passes([.. route, .. field])) remaining.Write(field);
         }
-        return left.WrittenMemory;
+        return remaining.WrittenMemory;
 
         bool Passes(byte[] single)
         {

@@ -15,7 +15,12 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
     /// <summary>Whether another node admitted the call and forwarded it.</summary>
     public bool IsForwarded { get; init; }
 
-    /// <summary>The keyspace of a call of the etcd API, or null for a native call.</summary>
+    /// <summary>
+    /// Whether the call reached this node through the etcd API. Any native call for this caller is then nested in it.
+    /// </summary>
+    public bool UsesEtcdApi { get; init; }
+
+    /// <summary>The keyspace of an etcd call or of an etcd user. It is null for all other native calls.</summary>
     public string? Keyspace { get; init; }
 
     /// <summary>
@@ -27,24 +32,9 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
     /// <summary>Creates the value of <see cref="EtcdTokens.Header"/> for an etcd user's forwarded call.</summary>
     public Func<string>? Vouch { get; init; }
 
-    private static readonly Caller Unasked = new(CallerKind.Nobody, "", "");
+    private static readonly Caller Unidentified = new(CallerKind.Nobody, "", "");
 
     /// <summary>Returns the call's caller, who is anonymous if the call began while the gate was off.</summary>
-    public static Caller Of(ServerCallContext context) => context.GetHttpContext().Features.Get<Caller>() ?? Unasked;
-}
-
-/// <summary>How a caller authenticated. The numeric values are sent between nodes and must not change.</summary>
-internal enum CallerKind
-{
-    Nobody = 0,
-    Certificate = 1,
-    Token = 2,
-    /// <summary>
-    /// The holder of a node's private key, who controls a machine and therefore has every permission.
-    /// </summary>
-    Node = 3,
-    /// <summary>A caller who presented an expired or invalid token.</summary>
-    BadToken = 4,
-    /// <summary>A user of one etcd keyspace, who has no permission outside it.</summary>
-    EtcdUser = 5,
+    public static Caller Of(ServerCallContext context) =>
+        context.GetHttpContext().Features.Get<Caller>() ?? Unidentified;
 }

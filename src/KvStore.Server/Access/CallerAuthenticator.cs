@@ -26,29 +26,35 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
     public static string TextOf(Caller caller) => string.Create(CultureInfo.InvariantCulture,
         $"{(int)caller.Kind},{Uri.EscapeDataString(caller.Name)},{caller.Address},{caller.Stamp}");
 
-    public async ValueTask<Caller> IdentifyAsync(HttpContext http)
+    /// <summary>Returns the text after "Bearer ", or null if the header has another form.</summary>
+    public static string? BearerTokenOf(string header) =>
+        header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? header[Bearer.Length..] : null;
+
+    /// <summary>Identifies the caller of a native call, whose token is in the Authorization header.</summary>
+    public ValueTask<Caller> IdentifyAsync(HttpContext http) =>
+        IdentifyAsync(http, BearerTokenOf(http.Request.Headers.Authorization.ToString()));
+
+    /// <param name="token">The token of a user of the cluster, or null if the caller has presented none.</param>
+    public async ValueTask<Caller> IdentifyAsync(HttpContext http, string? token)
     {
-        var shown = ByCertificate(http.Connection);
-        var headers = http.Request.Headers;
+        var caller = ByCertificate(http.Connection);
         if (Router.IsForwarded(http))
         {
             // A forwarded call never gets the permissions of the forwarding node.
-            if (shown.Kind == CallerKind.Node)
-                shown = (Parse(headers[Header].ToString()) ?? new Caller(CallerKind.Nobody, "", shown.Address)) with
-                {
-                    IsForwarded = true,
-                };
-            if (await etcdTokens.ReadForwardedAsync(http, shown).ConfigureAwait(false) is { } user) return user;
-            if (shown.IsForwarded) return shown;
+            if (caller.Kind == CallerKind.Node)
+            {
+                var original = Parse(http.Request.Headers[Header].ToString());
+                caller = (original ?? new Caller(CallerKind.Nobody, "", caller.Address)) with { IsForwarded = true };
+            }
+            if (await etcdTokens.ReadForwardedAsync(http, caller).ConfigureAwait(false) is { } user) return user;
+            if (caller.IsForwarded) return caller;
         }
-        var authorization = headers.Authorization.ToString();
-        if (!authorization.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) || !http.HasTls()) return shown;
-        // The token signing key is created with the first user, whom this node may not have seen yet.
-        if (gate.LastUsers.IsEmpty) await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
-        if (gate.LastUsers.IsEmpty) return shown;
-        return tokens.Read(authorization.AsSpan(Bearer.Length), gate.LastUsers) is var (name, stamp)
-            ? new Caller(CallerKind.Token, name, shown.Address) { Stamp = stamp }
-            : new Caller(CallerKind.BadToken, "", shown.Address);
+        if (token is null || !http.HasTls()
+            || await gate.ConfirmModeAsync(http.RequestAborted).ConfigureAwait(false) != SecurityMode.Users)
+            return caller;
+        return tokens.Read(token, gate.LastUsers) is var (name, stamp)
+            ? new Caller(CallerKind.Token, name, caller.Address) { Stamp = stamp }
+            : new Caller(CallerKind.BadToken, "", caller.Address);
     }
 
     private Caller ByCertificate(ConnectionInfo connection)

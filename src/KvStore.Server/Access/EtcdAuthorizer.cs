@@ -16,23 +16,23 @@ internal static class EtcdAuthorizer
     /// <summary>Returns the reason for denying an etcd user's request, or null if it is allowed.</summary>
     public static NodeError? UserRefusal(UserTable users, Caller caller, AccessRequest access)
     {
-        if (UserOf(users, caller) is not { } user) return Authorizer.TokenEnded;
+        if (UserOf(users, caller) is not { } user) return Authorizer.InvalidToken;
         var isForRoot = access.AllowsEtcdRoot || (access.LeaseUser is not null && access.Keyspace == caller.Keyspace);
         return isForRoot && user.Roles.Contains(EtcdAuthTable.Root) ? null
-            : Authorizer.Refusal(users.EtcdAuthOf(caller.Keyspace)!.RightsOf(user), access);
+            : PermissionCheck.Refusal(users.EtcdAuthOf(caller.Keyspace)!.RightsOf(user), access);
     }
 
     /// <summary>
     /// Authorizes a request in a cluster without users, where only protected etcd keyspaces are restricted.
     /// </summary>
-    public static NodeError? OpenClusterRefusal(UserTable users, Caller caller, AccessRequest access)
+    public static NodeError? RefusalWithoutClusterUsers(UserTable users, Caller caller, AccessRequest access)
     {
-        if (!users.HasEtcdAuth || access.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
+        if (!users.HasEtcdAuth) return null;
         if (caller.Kind == CallerKind.EtcdUser && users.Protects(caller.Keyspace))
-            return Authorizer.Refusal(users, caller, access);
+            return UserRefusal(users, caller, access);
         if (FindKeyspace(caller, access, users, static (table, name) => table.Protects(name)) is not { } keyspace)
             return null;
-        return caller.Kind == CallerKind.BadToken ? Authorizer.TokenEnded : new NodeError(
+        return caller.Kind == CallerKind.BadToken ? Authorizer.InvalidToken : new NodeError(
             caller.Kind == CallerKind.Nobody ? NodeErrorCode.Unauthenticated : NodeErrorCode.PermissionDenied,
             $"the keyspace '{keyspace}' has etcd authentication enabled; sign in as one of its users through the etcd "
             + "API, or create users of the cluster with kvctl user init");
@@ -45,14 +45,10 @@ internal static class EtcdAuthorizer
         {
             if (matches(state, called)) return called;
         }
-        else if (IsPartOfBackup(access.Method)) return null;
+        else if (access.IsNeededByBackups) return null;
         if (access.Keyspace is { } named && matches(state, named)) return named;
         foreach (ref readonly var key in CollectionsMarshal.AsSpan(access.Keys))
             if (matches(state, key.Keyspace)) return key.Keyspace;
         return null;
     }
-
-    /// <summary>A backup needs these native calls, which return revisions and TTLs, but no protected keys.</summary>
-    private static bool IsPartOfBackup(string method) => method is "/kvstore.v1.Kv/Snapshot"
-        or "/kvstore.v1.Kv/HoldSnapshot" or "/kvstore.v1.Kv/DescribeHistory" or "/kvstore.v1.Lease/TimeToLive";
 }

@@ -7,7 +7,7 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Access;
 
 /// <summary>Authorizes every method of a service, and cancels long-running calls whose permission is revoked.</summary>
-internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers, AccessRequestBuilder demands,
+internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers, AccessRequestBuilder requestBuilder,
     RunningCalls running)
 {
     public ServerServiceDefinition Wrap(ServerServiceDefinition service)
@@ -23,34 +23,27 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
         ServerCallContext context)
     {
         var http = context.GetHttpContext();
-        // A native handler may serve a part of an etcd call, whose caller has been identified once for all parts.
-        var isPart = context.Method != method.FullName;
-        if (http.Features.Get<Caller>() is not { } caller || (!isPart && caller.Keyspace is null))
+        // The caller of an etcd call is identified once, for all the calls that are nested in it.
+        if (http.Features.Get<Caller>() is not { UsesEtcdApi: true } caller)
             http.Features.Set(caller = await callers.IdentifyAsync(http).ConfigureAwait(false));
-        var access = new AccessRequest(method.FullName, rule.Scope)
-        {
-            WhenCutOff = rule.WhenCutOff, Bytes = (request as IMessage)?.CalculateSize() ?? 0,
-            // A node without a replica relays an etcd call as a whole.
-            IsRelayedUnchecked = isPart,
-            AllowsEtcdRoot = rule.AllowsEtcdRoot,
-        };
-        NodeError? mistake = null;
+        var access = rule.RequestOf(method.FullName, caller);
+        access.Bytes = (request as IMessage)?.CalculateSize() ?? 0;
+        NodeError? invalid = null;
         try
         {
-            if (request is not null) demands.Fill(access, caller, request);
+            if (request is not null) requestBuilder.Fill(access, caller, request);
         }
         catch (NodeException e)
         {
             // A denial takes precedence, so that an unauthorized caller learns nothing from this error.
-            mistake = e.Error;
+            invalid = e.Error;
         }
         var refusal = await gate.DecideAsync(caller, access, context.CancellationToken).ConfigureAwait(false);
-        return (refusal ?? mistake) is { } error ? throw Errors.ToRpc(error) : access;
+        return (refusal ?? invalid) is { } error ? throw Errors.ToRpc(error) : access;
     }
 
-    private async Task<TResponse> AnswerAsync<TRequest,
-        TResponse>(IMethod method, MethodAccessRule rule, TRequest request,
-        ServerCallContext context, UnaryServerMethod<TRequest, TResponse> handler)
+    private async Task<TResponse> AnswerAsync<TRequest, TResponse>(IMethod method, MethodAccessRule rule,
+        TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> handler)
         where TRequest : class
         where TResponse : class
     {
@@ -60,9 +53,8 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
         return answer;
     }
 
-    private async Task<TResponse> WaitAsync<TRequest,
-        TResponse>(IMethod method, MethodAccessRule rule, TRequest request,
-        ServerCallContext context, UnaryServerMethod<TRequest, TResponse> handler)
+    private async Task<TResponse> WaitAsync<TRequest, TResponse>(IMethod method, MethodAccessRule rule,
+        TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> handler)
         where TRequest : class
         where TResponse : class
     {

@@ -152,7 +152,7 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
 
     /// <summary>Whether the caller lacks a required permission. The gate must already have admitted the call.</summary>
     private bool Lacks(ServerCallContext context, AccessRequest access) =>
-        AccessGate.RefusalBy(gate.LastUsers, Caller.Of(context), access) is not null;
+        Authorizer.PermissionRefusal(gate.LastUsers, Caller.Of(context), access) is not null;
 
     /// <summary>Returns the id of the user who granted the lease, or null if the lease does not exist.</summary>
     private async Task<uint?> FindUserAsync(ServerCallContext context, LeaseId lease, LeaseKeyspace? keyspace)

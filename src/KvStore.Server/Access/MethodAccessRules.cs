@@ -13,11 +13,12 @@ internal static class MethodAccessRules
         (service.StartsWith(Package, StringComparison.Ordinal) ? service[Package.Length..] : service, method) switch
         {
             ("Kv", "Get" or "Put" or "Delete" or "CompareAndSwap" or "Increment" or "Transaction" or "Scan"
-                or "Load" or "ReserveKeys" or "TakeTurn" or "OpenSession") => new(Scope.Keys),
-            ("Kv", "Snapshot" or "HoldSnapshot" or "Compact" or "DescribeHistory") => new(Scope.Keys),
+                or "Load" or "ReserveKeys" or "TakeTurn" or "OpenSession" or "Compact") => new(Scope.Keys),
+            ("Kv", "Snapshot" or "HoldSnapshot" or "DescribeHistory") or ("Lease", "TimeToLive") =>
+                new(Scope.Keys) { IsNeededByBackups = true },
             // Each batch and each watch in these streams is authorized separately.
             ("Kv", "Session") or ("Watch", "Watch") => new(Scope.User),
-            ("Lease", "Grant" or "KeepAlive" or "Revoke" or "TimeToLive" or "List") => new(Scope.Keys),
+            ("Lease", "Grant" or "KeepAlive" or "Revoke" or "List") => new(Scope.Keys),
             ("Lock", "Acquire") or ("Election", "Campaign") => new(Scope.Keys) { Waits = true },
             ("Lock", "Release" or "Withdraw" or "Describe" or "List") => new(Scope.Keys),
             ("Election", "Proclaim" or "Resign" or "Leader" or "Observe") => new(Scope.Keys),
@@ -40,18 +41,6 @@ internal static class MethodAccessRules
             ("Users", "WhoAmI") => new(Scope.User),
             ("Users", _) => new(Scope.Users),
             ("grpc.reflection.v1.ServerReflection" or "grpc.reflection.v1alpha.ServerReflection", _) => new(Scope.User),
-            _ => EtcdRules.Of(service, method),
+            _ => EtcdRules.Of(service, method) with { IsEtcd = true },
         };
-}
-
-internal readonly record struct MethodAccessRule(Scope Scope, MetaGroupLossPolicy WhenCutOff =
-    MetaGroupLossPolicy.Unavailable)
-{
-    /// <summary>
-    /// Whether this unary call can block indefinitely, so that it must be checked again like a stream.
-    /// </summary>
-    public bool Waits { get; init; }
-
-    /// <inheritdoc cref="AccessRequest.AllowsEtcdRoot"/>
-    public bool AllowsEtcdRoot { get; init; }
 }

@@ -16,20 +16,18 @@ internal sealed class NodeAccess : IDisposable
     private readonly RunningCalls _running;
 
     public NodeAccess(KvNode node, RangeResolver ranges, Router router, KvStoreServerOptions options, ITimeSource time,
-        UserRateLimiter shares, AuditLog? audit, TimeProvider wallClock)
+        UserRateLimiter rateLimiter, AuditLog? audit, TimeProvider wallClock)
     {
-        Gate = new AccessGate(node.Users, options, name => node.Map?.FindKeyspace(name) is not { IsEtcd: false },
-            shares, audit);
+        Gate = new AccessGate(node.Users, options, () => node.Map, rateLimiter, audit);
         (_ranges, _running) = (ranges, new RunningCalls(node.Users));
         var (tokens, passwords) = (new Tokens(wallClock), new Passwords());
         EtcdTokens = new EtcdTokens(Gate, tokens, options);
-        var (callers, signIns) = (new CallerAuthenticator(Gate, tokens, EtcdTokens),
-            new PasswordAuthenticator(Gate, node.Users, passwords));
-        Callers = callers;
-        Calls = new GuardedCalls(Gate, callers, new AccessRequestBuilder(ranges), _running);
+        Callers = new CallerAuthenticator(Gate, tokens, EtcdTokens);
+        var signIns = new PasswordAuthenticator(Gate, node.Users, passwords);
+        Calls = new GuardedCalls(Gate, Callers, new AccessRequestBuilder(ranges), _running);
         Leases = new LeaseAccess(node, router, Gate);
         Claims = new ClaimAccess(node, router, Gate, Leases);
-        Metrics = new MetricsAccess(Gate, callers, signIns);
+        Metrics = new MetricsAccess(Gate, Callers, signIns);
         var changes = new UserChanges(node, ranges, router, options.Tls, time);
         EtcdAccounts = new EtcdAccounts(node, ranges, Gate, changes, options);
         Passwords = passwords;

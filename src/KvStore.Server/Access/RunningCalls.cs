@@ -9,7 +9,7 @@ namespace KvStore.Server.Access;
 /// </summary>
 internal sealed class RunningCalls : IDisposable
 {
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly ConcurrentDictionary<Entry, bool> _calls = [];
     private readonly KnownUsers _users;
@@ -19,7 +19,7 @@ internal sealed class RunningCalls : IDisposable
     public RunningCalls(KnownUsers users)
     {
         _users = users;
-        _timer = new Timer(_ => Look());
+        _timer = new Timer(_ => CheckAll());
     }
 
     /// <summary>
@@ -30,26 +30,26 @@ internal sealed class RunningCalls : IDisposable
     {
         var entry = new Entry(this, check);
         _calls[entry] = true;
-        if (Interlocked.Exchange(ref _started, 1) == 0) _timer.Change(LookInterval, LookInterval);
+        if (Interlocked.Exchange(ref _started, 1) == 0) _timer.Change(CheckInterval, CheckInterval);
         return entry;
     }
 
     public void Dispose() => _timer.Dispose();
 
-    private void Look()
+    private void CheckAll()
     {
         if (_calls.IsEmpty) return;
         var users = _users.Recent();
-        foreach (var (entry, _) in _calls) entry.CheckBy(users);
+        foreach (var (entry, _) in _calls) entry.CheckIfChanged(users);
     }
 
     private sealed class Entry(RunningCalls calls, Action check) : IDisposable
     {
-        private UserTable? _checkedBy;
+        private UserTable? _checkedWith;
 
-        public void CheckBy(UserTable? users)
+        public void CheckIfChanged(UserTable? users)
         {
-            if (Interlocked.Exchange(ref _checkedBy, users) != users || users is null) check();
+            if (Interlocked.Exchange(ref _checkedWith, users) != users || users is null) check();
         }
 
         public void Dispose() => calls._calls.TryRemove(this, out _);

@@ -51,7 +51,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
         {
             var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
             // The permission is checked against the same user table that the change is based on.
-            if (AccessGate.RefusalBy(users, caller, access) is { } refusal) throw new NodeException(refusal);
+            if (Authorizer.PermissionRefusal(users, caller, access) is { } refusal) throw new NodeException(refusal);
             var before = RecordOf(users, keyspace);
             var after = new EtcdAuthRecord(before) { KeyspaceId = IdOf(keyspace) };
             edit(after);
@@ -90,8 +90,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
     {
         const string Rule = "etcd authentication can be enabled only when every node has Tls = required or "
             + "EtcdPasswordsWithoutTls = true";
-        if (options.Tls != TlsMode.Required && !options.EtcdPasswordsWithoutTls)
-            throw UserChanges.TakesPlainText(Rule, node.Id);
+        if (!SecurityState.IsNeverOpen(options)) throw UserChanges.TakesPlainText(Rule, node.Id);
         return changes.RequireOfOthersAsync(static status => status.RequiresTls || status.EtcdPasswordsWithoutTls, Rule,
             context);
     }

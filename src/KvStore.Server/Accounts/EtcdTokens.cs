@@ -25,12 +25,22 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
     /// <summary>Whether passwords and tokens may arrive on this connection.</summary>
     public bool Accepts(HttpContext http) => http.HasTls() || options.EtcdPasswordsWithoutTls;
 
+    /// <summary>Whether the token has the form of those that this class makes.</summary>
+    public static bool HasPrefix(string token) => token.StartsWith(Prefix, StringComparison.Ordinal);
+
+    /// <summary>
+    /// Whether <see cref="ReadAsync"/> judges the token of an etcd call. Without users of the cluster, it also judges
+    /// tokens of other forms, so that a token of the replaced etcd fails with the error that makes clients sign in.
+    /// </summary>
+    public bool AppliesTo(string token, HttpContext http) => token.Length > 0 && Accepts(http)
+        && (HasPrefix(token) || (gate.Mode != SecurityMode.Users && gate.LastUsers.HasEtcdAuth));
+
     public string Make(Caller user) => Prefix + tokens.Make(user.EtcdName, user.Stamp, KeyOf(user.Keyspace!));
 
     /// <summary>Returns the caller as a user of the keyspace.</summary>
-    public Caller As(Caller shown, string keyspace, string name, ulong stamp)
+    public Caller AsUser(Caller caller, string keyspace, string name, ulong stamp)
     {
-        var user = shown with
+        var user = caller with
         {
             Kind = CallerKind.EtcdUser, Name = $"{keyspace}/{name}", Keyspace = keyspace, EtcdName = name,
             Stamp = stamp,
@@ -41,32 +51,31 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
     /// <summary>
     /// Returns the caller that the token identifies. An invalid token is ignored if no token is required.
     /// </summary>
-    /// <param name="shown">The caller according to the connection.</param>
-    public async ValueTask<Caller> ReadAsync(string token, string keyspace, Caller shown, HttpContext http)
+    /// <param name="caller">The caller according to the connection.</param>
+    public async ValueTask<Caller> ReadAsync(string token, string keyspace, Caller caller, HttpContext http)
     {
-        // A cluster that requires TLS and has no users admits only callers with a certificate.
-        if (options.Tls == TlsMode.Required && shown is { Kind: CallerKind.Nobody, IsForwarded: false })
-        {
-            if (gate.LastUsers.IsEmpty) await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
-            if (gate.LastUsers.IsEmpty) return shown;
-        }
+        // A token is no substitute for the certificate that this mode requires.
+        if (caller is { Kind: CallerKind.Nobody, IsForwarded: false } && gate.Mode == SecurityMode.Certificates
+            && await gate.ConfirmModeAsync(http.RequestAborted).ConfigureAwait(false) == SecurityMode.Certificates)
+            return caller;
         if (Read() is { } user) return user;
         // Authentication may have been enabled a moment ago through another node.
         await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
-        return Read() ?? (gate.LastUsers is { IsEmpty: true } users && !users.Protects(keyspace)
-            && shown.Kind != CallerKind.EtcdUser ? shown : shown with { Kind = CallerKind.BadToken, Name = "" });
+        var needsToken = gate.Mode == SecurityMode.Users || gate.LastUsers.Protects(keyspace)
+            || caller.Kind == CallerKind.EtcdUser;
+        return Read() ?? (needsToken ? caller with { Kind = CallerKind.BadToken, Name = "" } : caller);
 
-        Caller? Read() => token.StartsWith(Prefix, StringComparison.Ordinal)
+        Caller? Read() => HasPrefix(token)
             && tokens.Read(token.AsSpan(Prefix.Length), KeyOf(keyspace), _renewals) is var (name, stamp)
-                ? As(shown, keyspace, name, stamp) : null;
+                ? AsUser(caller, keyspace, name, stamp) : null;
     }
 
     /// <summary>Returns the caller that <see cref="Header"/> proves, or null if the header does not apply.</summary>
-    public async ValueTask<Caller?> ReadForwardedAsync(HttpContext http, Caller shown)
+    public async ValueTask<Caller?> ReadForwardedAsync(HttpContext http, Caller caller)
     {
-        var mayBeNode = shown.IsForwarded || (options.EtcdPasswordsWithoutTls && options.Tls != TlsMode.Required);
+        var mayBeNode = caller.IsForwarded || (options.EtcdPasswordsWithoutTls && options.Tls != TlsMode.Required);
         return mayBeNode && http.Request.Headers[Header].ToString().Split(',') is [var keyspace, var token]
-            ? await ReadAsync(token, Uri.UnescapeDataString(keyspace), shown, http).ConfigureAwait(false) : null;
+            ? await ReadAsync(token, Uri.UnescapeDataString(keyspace), caller, http).ConfigureAwait(false) : null;
     }
 
     private ReadOnlySpan<byte> KeyOf(string keyspace) =>

@@ -11,9 +11,10 @@ internal sealed class PasswordAuthenticator(AccessGate gate, KnownUsers users, P
 {
     private const string Method = "/kvstore.v1.Users/SignIn";
     private static readonly NodeError
-        Wrong = new(NodeErrorCode.Unauthenticated, "wrong name or password"),
-        Plain = new(NodeErrorCode.Unauthenticated, "passwords are accepted only over TLS; use an https:// endpoint"),
-        Unknown = new(NodeErrorCode.Unavailable,
+        WrongPassword = new(NodeErrorCode.Unauthenticated, "wrong name or password"),
+        PlainText = new(NodeErrorCode.Unauthenticated,
+            "passwords are accepted only over TLS; use an https:// endpoint"),
+        StaleUsers = new(NodeErrorCode.Unavailable,
             "the name or password does not match, but this node has lost contact with the meta group and its list of "
             + "users may be stale; try another node");
 
@@ -21,7 +22,7 @@ internal sealed class PasswordAuthenticator(AccessGate gate, KnownUsers users, P
     /// <exception cref="NodeException">The sign-in is refused.</exception>
     public async Task<Caller> CheckAsync(HttpContext http, Caller caller, string name, string password)
     {
-        if (!http.HasTls()) throw new NodeException(Plain);
+        if (!http.HasTls()) throw new NodeException(PlainText);
         var user = users.Last.FindUser(name);
         var matches = await MatchesAsync().ConfigureAwait(false);
         if (!matches)
@@ -35,7 +36,7 @@ internal sealed class PasswordAuthenticator(AccessGate gate, KnownUsers users, P
             caller = new Caller(CallerKind.Token, name, caller.Address) { Stamp = Tokens.StampOf(user!.Password) };
         // An unknown user name is not logged, because it may be a password typed into the wrong field.
         var access = new AccessRequest(Method, Scope.User) { Subject = user?.Name ?? "", Operations = 0 };
-        var refusal = matches ? null : users.Recent() is null ? Unknown : Wrong;
+        var refusal = matches ? null : users.Recent() is null ? StaleUsers : WrongPassword;
         return gate.Conclude(caller, access, refusal) is { } error ? throw new NodeException(error) : caller;
 
         Task<bool> MatchesAsync() => passwords.MatchesAsync(password, user?.Password, http.RequestAborted);

@@ -12,8 +12,8 @@ namespace KvStore.Server.Accounts;
 /// Hashes passwords with Argon2id, or with bcrypt for the users of etcd keyspaces. Concurrency and queue length are
 /// limited, so that a burst of sign-ins cannot exhaust a node's CPU or memory. Thread-safe.
 /// </summary>
-/// <param name="turns">Limits the number of concurrent hash computations.</param>
-internal sealed partial class Passwords(SemaphoreSlim turns)
+/// <param name="slots">Limits the number of concurrent hash computations.</param>
+internal sealed partial class Passwords(SemaphoreSlim slots)
 {
     public const int LengthMin = 8, LengthMax = 1024, WaitingMax = 16;
     /// <summary>A hash with the highest cost occupies a hashing slot for about a second.</summary>
@@ -26,7 +26,7 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
     /// A dummy record that is checked if a user has no password or does not exist, so that the response time reveals
     /// nothing.
     /// </summary>
-    private static readonly PasswordRecord Unmatched = Unhashed();
+    private static readonly PasswordRecord Dummy = Unhashed();
     /// <summary>
     /// Limits the bcrypt hashes that wait for a hashing slot, which leaves room in the queue for the cluster's users.
     /// </summary>
@@ -58,7 +58,7 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
     public async Task<bool> MatchesAsync(string password, PasswordRecord? record, CancellationToken cancellationToken)
     {
         if (password.Length is 0 or > LengthMax) return false;
-        record ??= Unmatched;
+        record ??= Dummy;
         var hash = await DeriveAsync(password, record, cancellationToken).ConfigureAwait(false);
         return CryptographicOperations.FixedTimeEquals(hash, record.Hash.Span);
     }
@@ -88,17 +88,17 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
         {
             Interlocked.Decrement(ref _bcryptWaiting);
         }
-        var hasTurn = false;
+        var hasSlot = false;
         try
         {
-            await TakeTurnAsync(cancellationToken).ConfigureAwait(false);
-            hasTurn = true;
+            await AcquireSlotAsync(cancellationToken).ConfigureAwait(false);
+            hasSlot = true;
             // The hash runs on the thread pool, because the calling thread may serve connections.
             return await Task.Run(hash, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            if (hasTurn) turns.Release();
+            if (hasSlot) slots.Release();
             _bcryptQueue.Release();
         }
     }
@@ -115,30 +115,30 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
         Passes = Passes,
     };
 
-    private async Task<byte[]> DeriveAsync(string password, PasswordRecord like, CancellationToken cancellationToken)
+    private async Task<byte[]> DeriveAsync(string password, PasswordRecord record, CancellationToken cancellationToken)
     {
-        await TakeTurnAsync(cancellationToken).ConfigureAwait(false);
+        await AcquireSlotAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             using var argon = new Argon2id(Encoding.UTF8.GetBytes(password))
             {
-                Salt = like.Salt.ToByteArray(), MemorySize = (int)like.MemoryKibibytes, Iterations = (int)like.Passes,
-                DegreeOfParallelism = 1,
+                Salt = record.Salt.ToByteArray(), MemorySize = (int)record.MemoryKibibytes,
+                Iterations = (int)record.Passes, DegreeOfParallelism = 1,
             };
             return await argon.GetBytesAsync(HashBytes).ConfigureAwait(false);
         }
         finally
         {
-            turns.Release();
+            slots.Release();
         }
     }
 
-    private async Task TakeTurnAsync(CancellationToken cancellationToken)
+    private async Task AcquireSlotAsync(CancellationToken cancellationToken)
     {
         try
         {
             if (Interlocked.Increment(ref _waiting) > WaitingMax) throw TooMany();
-            await turns.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         finally
         {

@@ -15,8 +15,8 @@ namespace KvStore.Server.Accounts;
 internal sealed class Tokens(TimeProvider time)
 {
     public const int KeyBytes = 32;
-    public static readonly TimeSpan Life = TimeSpan.FromHours(1);
-    private const int EndAt = HMACSHA256.HashSizeInBytes, StampAt = EndAt + 8, NameAt = StampAt + 8;
+    public static readonly TimeSpan Lifetime = TimeSpan.FromHours(1);
+    private const int ExpiryAt = HMACSHA256.HashSizeInBytes, StampAt = ExpiryAt + 8, NameAt = StampAt + 8;
 
     /// <summary>Returns a value that changes each time the password is set.</summary>
     public static ulong StampOf(PasswordRecord password) => BinaryPrimitives.ReadUInt64LittleEndian(password.Salt.Span);
@@ -26,9 +26,9 @@ internal sealed class Tokens(TimeProvider time)
     public string Make(string name, ulong stamp, ReadOnlySpan<byte> key)
     {
         Span<byte> token = [.. new byte[NameAt], .. Encoding.UTF8.GetBytes(name)];
-        BinaryPrimitives.WriteInt64LittleEndian(token[EndAt..], (time.GetUtcNow() + Life).ToUnixTimeSeconds());
+        BinaryPrimitives.WriteInt64LittleEndian(token[ExpiryAt..], (time.GetUtcNow() + Lifetime).ToUnixTimeSeconds());
         BinaryPrimitives.WriteUInt64LittleEndian(token[StampAt..], stamp);
-        HMACSHA256.HashData(key, token[EndAt..], token[..EndAt]);
+        HMACSHA256.HashData(key, token[ExpiryAt..], token[..ExpiryAt]);
         return Base64Url.EncodeToString(token);
     }
 
@@ -45,11 +45,13 @@ internal sealed class Tokens(TimeProvider time)
             || Base64Url.DecodeFromChars(text, token, out _, out var length) != System.Buffers.OperationStatus.Done
             || length <= NameAt)
             return null;
-        Span<byte> expected = stackalloc byte[EndAt];
-        HMACSHA256.HashData(key, token[EndAt..length], expected);
-        if (!CryptographicOperations.FixedTimeEquals(expected, token[..EndAt])) return null;
-        var (end, now) = (BinaryPrimitives.ReadInt64LittleEndian(token[EndAt..]), time.GetUtcNow().ToUnixTimeSeconds());
-        if (!(renewals?.TryRenew(BinaryPrimitives.ReadUInt128LittleEndian(token), end, now) ?? end > now)) return null;
+        Span<byte> expected = stackalloc byte[ExpiryAt];
+        HMACSHA256.HashData(key, token[ExpiryAt..length], expected);
+        if (!CryptographicOperations.FixedTimeEquals(expected, token[..ExpiryAt])) return null;
+        var expiry = BinaryPrimitives.ReadInt64LittleEndian(token[ExpiryAt..]);
+        var now = time.GetUtcNow().ToUnixTimeSeconds();
+        if (!(renewals?.TryRenew(BinaryPrimitives.ReadUInt128LittleEndian(token), expiry, now) ?? expiry > now))
+            return null;
         return (Encoding.UTF8.GetString(token[NameAt..length]),
             BinaryPrimitives.ReadUInt64LittleEndian(token[StampAt..]));
     }

@@ -37,16 +37,15 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
             var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
             if (id != 0 && users.State.ChangeIds.Contains(id)) return;
             // Without this check, an administrator whose permission was just revoked could grant it back.
-            if (!users.IsEmpty
-                && Authorizer.Refusal(users, Caller.Of(context), new AccessRequest(context.Method, scope))
-                    is { } refusal)
+            var access = new AccessRequest(context.Method, scope);
+            if (!users.IsEmpty && Authorizer.PermissionRefusal(users, Caller.Of(context), access) is { } refusal)
                 throw new NodeException(refusal);
             var change = edit(new UserEdits(users));
             (change.Revision, change.ChangeId) = (users.State.Revision, id);
             UserRules.Check(users, change);
             if (users.IsEmpty)
             {
-                await RequireClosedClusterAsync(context).ConfigureAwait(false);
+                await RequireTlsOnAllNodesAsync(context).ConfigureAwait(false);
                 change.TokenKey = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tokens.KeyBytes));
             }
             if (await TryProposeAsync(change, context).ConfigureAwait(false)) return;
@@ -75,7 +74,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     /// Requires TLS on all nodes. If a node accepts plain text, anybody can impersonate a node and bypass
     /// authorization.
     /// </summary>
-    private async Task RequireClosedClusterAsync(ServerCallContext context)
+    private async Task RequireTlsOnAllNodesAsync(ServerCallContext context)
     {
         var map = ranges.Map.Require(ClusterFeature.Users);
         const string Rule = "users can be created only when all nodes have Tls = required";
@@ -93,14 +92,15 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
         {
             try
             {
-                var status = await new Cluster.ClusterClient(router.ChannelTo(other) ?? throw Silent(rule, other))
+                var channel = router.ChannelTo(other) ?? throw NoResponse(rule, other);
+                var status = await new Cluster.ClusterClient(channel)
                     .StatusAsync(new StatusRequest(), deadline: DateTime.UtcNow + NodeTimeout,
                         cancellationToken: context.CancellationToken).ResponseAsync.ConfigureAwait(false);
                 if (!satisfies(status)) throw TakesPlainText(rule, other);
             }
             catch (RpcException)
             {
-                throw Silent(rule, other);
+                throw NoResponse(rule, other);
             }
         }
     }
@@ -108,6 +108,6 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     public static NodeException TakesPlainText(string rule, NodeId id) =>
         UserRules.Impossible($"{rule}, but node {id} accepts plain text");
 
-    private static NodeException Silent(string rule, NodeId id) =>
+    private static NodeException NoResponse(string rule, NodeId id) =>
         new(new NodeError(NodeErrorCode.Unavailable, $"{rule}, but node {id} did not respond to the check"));
 }

@@ -50,33 +50,33 @@ internal sealed class UserEdits(UserTable table)
         Users = { Users.State.Users.Where(user => user.Roles.Contains(name)).Select(user => Without(user, name)) },
     };
 
-    public ChangeUsers GrantRights(RoleRecord given)
+    public ChangeUsers GrantRights(RoleRecord granted)
     {
-        var role = RoleOf(Users, given.Name).Clone();
-        role.Admin |= given.Admin;
-        foreach (var permission in given.Permissions)
+        var role = RoleOf(Users, granted.Name).Clone();
+        role.Admin |= granted.Admin;
+        foreach (var permission in granted.Permissions)
         {
-            if (OnSameKeys(role, permission) is { } there) there.Rights |= permission.Rights;
+            if (OnSameKeys(role, permission) is { } existing) existing.Rights |= permission.Rights;
             else role.Permissions.Add(permission.Clone());
         }
         return Put(role);
     }
 
-    public ChangeUsers RevokeRights(RoleRecord taken)
+    public ChangeUsers RevokeRights(RoleRecord revoked)
     {
-        var role = RoleOf(Users, taken.Name).Clone();
-        if (taken.Admin != 0 && (role.Admin & taken.Admin) == 0) throw NotGiven();
-        role.Admin &= ~taken.Admin;
-        foreach (var permission in taken.Permissions)
+        var role = RoleOf(Users, revoked.Name).Clone();
+        if (revoked.Admin != 0 && (role.Admin & revoked.Admin) == 0) throw NotGranted();
+        role.Admin &= ~revoked.Admin;
+        foreach (var permission in revoked.Permissions)
         {
-            if (OnSameKeys(role, permission) is not { } there || (there.Rights & permission.Rights) == 0)
-                throw NotGiven();
-            there.Rights &= ~permission.Rights;
-            if (there.Rights == 0) role.Permissions.Remove(there);
+            if (OnSameKeys(role, permission) is not { } existing || (existing.Rights & permission.Rights) == 0)
+                throw NotGranted();
+            existing.Rights &= ~permission.Rights;
+            if (existing.Rights == 0) role.Permissions.Remove(existing);
         }
         return Put(role);
 
-        Exception NotGiven() => Impossible(
+        Exception NotGranted() => Impossible(
             $"role {role.Name} does not have that permission; kvctl role list shows its permissions");
     }
 

@@ -25,7 +25,7 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
             return new SignInResponse
             {
                 Token = tokens.Make(user.Name, user.Stamp, gate.LastUsers),
-                TtlMs = (ulong)Tokens.Life.TotalMilliseconds,
+                TtlMs = (ulong)Tokens.Lifetime.TotalMilliseconds,
             };
         });
 

@@ -17,15 +17,15 @@ internal readonly record struct UserRateLimit(int Operations, long Bytes)
     /// </summary>
     public static Dictionary<string, UserRateLimit>? ParseList(string text)
     {
-        var shares = new Dictionary<string, UserRateLimit>(StringComparer.Ordinal);
+        var limits = new Dictionary<string, UserRateLimit>(StringComparer.Ordinal);
         foreach (var item in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             if (item.Split('=', StringSplitOptions.TrimEntries) is not [{ Length: > 0 } user, var amounts]
-                || Parse(amounts) is not { } share || !shares.TryAdd(user, share))
+                || Parse(amounts) is not { } limit || !limits.TryAdd(user, limit))
                 return null;
         }
 
-        return shares;
+        return limits;
     }
 
     private static UserRateLimit? Parse(string text) =>

@@ -14,18 +14,19 @@ internal sealed class UserRateLimiter(ITimeSource time)
 {
     private readonly ConcurrentDictionary<string, long> _refusals = new(StringComparer.Ordinal);
     /// <summary>The current limits, or null if no user is limited.</summary>
-    private volatile RateLimitTable? _plan;
+    private volatile RateLimitTable? _table;
 
-    public bool IsOn => _plan is not null;
+    public bool IsOn => _table is not null;
 
     /// <summary>Applies the settings and resets all recorded usage. It must not be called concurrently.</summary>
     /// <exception cref="ConfigurationException">The settings are malformed.</exception>
     public void Change(KvStoreServerOptions options)
     {
-        var usual = new UserRateLimit(options.ShareOperationsPerSecond, options.ShareBytesPerSecond);
-        var own = UserRateLimit.ParseList(options.SharesOfUsers) ?? throw new ConfigurationException("configuration",
-            nameof(options.SharesOfUsers), options.SharesOfUsers, UserRateLimit.Expected);
-        _plan = usual.IsUnlimited && own.Count == 0 ? null : new RateLimitTable(usual, own, time);
+        var defaultLimit = new UserRateLimit(options.ShareOperationsPerSecond, options.ShareBytesPerSecond);
+        var overrides = UserRateLimit.ParseList(options.SharesOfUsers) ?? throw new ConfigurationException(
+            "configuration", nameof(options.SharesOfUsers), options.SharesOfUsers, UserRateLimit.Expected);
+        _table = defaultLimit.IsUnlimited && overrides.Count == 0
+            ? null : new RateLimitTable(defaultLimit, overrides, time);
     }
 
     /// <summary>
@@ -33,20 +34,20 @@ internal sealed class UserRateLimiter(ITimeSource time)
     /// </summary>
     public NodeError? Admit(Caller caller, AccessRequest access)
     {
-        if (access is not { Scope: Scope.Keys, Operations: > 0 } || AccountOf(caller) is not { } account) return null;
+        if (access is not { Scope: Scope.Keys, Operations: > 0 } || BucketOf(caller) is not { } bucket) return null;
         var operations = Math.Max(access.Operations, access.Keys.Count);
         if (IsExemptFromThrottling(access.Method))
         {
-            account.Take(operations, access.Bytes);
+            bucket.Take(operations, access.Bytes);
             return null;
         }
 
-        var refusal = account.TryTake(operations, access.Bytes);
-        if (refusal is not null) _refusals.AddOrUpdate(AccountName(caller), 1, static (_, count) => count + 1);
+        var refusal = bucket.TryTake(operations, access.Bytes);
+        if (refusal is not null) _refusals.AddOrUpdate(BucketName(caller), 1, static (_, count) => count + 1);
         return refusal;
     }
 
-    public void Answered(Caller caller, int bytes) => AccountOf(caller)?.Take(0, bytes);
+    public void Answered(Caller caller, int bytes) => BucketOf(caller)?.Take(0, bytes);
 
     public IEnumerable<Measurement<long>> MeasureRefusals() => _refusals.Select(
         user => new Measurement<long>(user.Value, new KeyValuePair<string, object?>("user", user.Key)));
@@ -58,27 +59,29 @@ internal sealed class UserRateLimiter(ITimeSource time)
         or "/kvstore.v1.Lease/Revoke" or "/kvstore.v1.Lock/Release" or "/kvstore.v1.Lock/Withdraw"
         or "/kvstore.v1.Election/Resign";
 
-    private UserTokenBucket? AccountOf(Caller caller) =>
+    private UserTokenBucket? BucketOf(Caller caller) =>
         caller is { Kind: CallerKind.Certificate or CallerKind.Token or CallerKind.EtcdUser, IsForwarded: false }
-            ? _plan?.AccountOf(AccountName(caller)) : null;
+            ? _table?.BucketOf(BucketName(caller)) : null;
 
     /// <summary>
     /// All users of an etcd keyspace share one rate limit, because its root can create any number of users.
     /// </summary>
-    private static string AccountName(Caller caller) =>
+    private static string BucketName(Caller caller) =>
         caller.Kind == CallerKind.EtcdUser ? $"{caller.Keyspace}/*" : caller.Name;
 
-    private sealed class RateLimitTable(UserRateLimit usual, Dictionary<string, UserRateLimit> own, ITimeSource time)
+    private sealed class RateLimitTable(UserRateLimit defaultLimit, Dictionary<string, UserRateLimit> overrides,
+        ITimeSource time)
     {
         /// <summary>
         /// Holds only authorized users, so unauthenticated callers cannot make it grow. A null value means no limit.
         /// </summary>
-        private readonly ConcurrentDictionary<string, UserTokenBucket?> _accounts = new(StringComparer.Ordinal);
+        private readonly ConcurrentDictionary<string, UserTokenBucket?> _buckets = new(StringComparer.Ordinal);
 
-        public UserTokenBucket? AccountOf(string user) =>
-            _accounts.GetOrAdd(user, static (name, plan) => plan.Open(name), this);
+        public UserTokenBucket? BucketOf(string user) =>
+            _buckets.GetOrAdd(user, static (name, table) => table.Create(name), this);
 
-        private UserTokenBucket? Open(string user) => own.GetValueOrDefault(user, usual) is { IsUnlimited: false } share
-            ? new UserTokenBucket(user, share, time) : null;
+        private UserTokenBucket? Create(string user) =>
+            overrides.GetValueOrDefault(user, defaultLimit) is { IsUnlimited: false } limit
+                ? new UserTokenBucket(user, limit, time) : null;
     }
 }

@@ -7,11 +7,11 @@ namespace KvStore.Server.RateLimits;
 /// The token bucket of one user. A call is admitted while any quota remains, and may exceed that quota. No call is
 /// therefore too large to be admitted, and responses can be charged once their size is known. Thread-safe.
 /// </summary>
-internal sealed class UserTokenBucket(string user, UserRateLimit share, ITimeSource time)
+internal sealed class UserTokenBucket(string user, UserRateLimit limit, ITimeSource time)
 {
     private const long Second = 1_000_000_000, Millisecond = 1_000_000;
     /// <summary>The burst size: unused quota accumulates for at most this time.</summary>
-    private const long SavedMax = Second;
+    private const long BurstMax = Second;
     /// <summary>The maximum period over which the retries of throttled calls are spread.</summary>
     private const long RetrySpreadMax = Second;
 
@@ -38,13 +38,13 @@ internal sealed class UserTokenBucket(string user, UserRateLimit share, ITimeSou
                 return null;
             }
 
-            var turn = Math.Clamp(_nextRetryTime, paid, paid + RetrySpreadMax);
-            _nextRetryTime = turn + Math.Max(Cost(operations, share.Operations), Cost(bytes, share.Bytes));
-            var limit = paid == _bytesPaid ? $"{share.Bytes} bytes" : $"{share.Operations} operations";
+            var retryAt = Math.Clamp(_nextRetryTime, paid, paid + RetrySpreadMax);
+            _nextRetryTime = retryAt + Math.Max(Cost(operations, limit.Operations), Cost(bytes, limit.Bytes));
+            var exceeded = paid == _bytesPaid ? $"{limit.Bytes} bytes" : $"{limit.Operations} operations";
             return new NodeError(NodeErrorCode.ResourceExhausted,
-                $"user {user} has exceeded the rate limit of {limit} per second on this node; retry later")
+                $"user {user} has exceeded the rate limit of {exceeded} per second on this node; retry later")
             {
-                RetryAfter = TimeSpan.FromMilliseconds((turn - now + Millisecond - 1) / Millisecond),
+                RetryAfter = TimeSpan.FromMilliseconds((retryAt - now + Millisecond - 1) / Millisecond),
             };
         }
     }
@@ -57,8 +57,8 @@ internal sealed class UserTokenBucket(string user, UserRateLimit share, ITimeSou
 
     private void Take(int operations, int bytes, long now)
     {
-        _operationsPaid = Math.Max(_operationsPaid, now - SavedMax) + Cost(operations, share.Operations);
-        _bytesPaid = Math.Max(_bytesPaid, now - SavedMax) + Cost(bytes, share.Bytes);
+        _operationsPaid = Math.Max(_operationsPaid, now - BurstMax) + Cost(operations, limit.Operations);
+        _bytesPaid = Math.Max(_bytesPaid, now - BurstMax) + Cost(bytes, limit.Bytes);
     }
 
     private static long Cost(int amount, long perSecond) => perSecond == 0 ? 0 : amount * Second / perSecond;

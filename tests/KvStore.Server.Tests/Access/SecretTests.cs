@@ -23,7 +23,7 @@ public sealed class SecretTests
             Assert.Null(tokens.Read(token.AsSpan(0, i), users));
             Assert.Null(tokens.Read($"{token[..i]}{(token[i] == 'A' ? 'B' : 'A')}{token[(i + 1)..]}", users));
         }
-        clock.Now += Tokens.Life;
+        clock.Now += Tokens.Lifetime;
         Assert.Null(tokens.Read(token, users));
     }
 

@@ -48,27 +48,27 @@ public sealed class UserTokenBucketTests
     [Fact]
     public void Only_a_users_own_calls_about_keys_are_refused()
     {
-        var shares = new UserRateLimiter(_clock);
-        shares.Change(new KvStoreServerOptions { ShareOperationsPerSecond = 1 });
+        var limiter = new UserRateLimiter(_clock);
+        limiter.Change(new KvStoreServerOptions { ShareOperationsPerSecond = 1 });
         var app = new Caller(CallerKind.Certificate, "app", "");
         var batch = new AccessRequest("/kvstore.v1.Kv/Session", Scope.Keys) { Operations = 10 };
-        Assert.Null(shares.Admit(app, batch));
-        Assert.NotNull(shares.Admit(app with { Kind = CallerKind.Token }, batch));
-        Assert.Null(shares.Admit(app with { Name = "web" }, batch));
-        Assert.Null(shares.Admit(app with { IsForwarded = true }, batch));
-        Assert.Null(shares.Admit(app, new AccessRequest("/kvstore.v1.Members/Drain", Scope.Cluster)));
+        Assert.Null(limiter.Admit(app, batch));
+        Assert.NotNull(limiter.Admit(app with { Kind = CallerKind.Token }, batch));
+        Assert.Null(limiter.Admit(app with { Name = "web" }, batch));
+        Assert.Null(limiter.Admit(app with { IsForwarded = true }, batch));
+        Assert.Null(limiter.Admit(app, new AccessRequest("/kvstore.v1.Members/Drain", Scope.Cluster)));
     }
 
     [Fact]
     public void The_users_of_an_etcd_keyspace_share_one_rate_limit()
     {
-        var shares = new UserRateLimiter(_clock);
-        shares.Change(new KvStoreServerOptions { ShareOperationsPerSecond = 1, SharesOfUsers = "free/*=0/0" });
+        var limiter = new UserRateLimiter(_clock);
+        limiter.Change(new KvStoreServerOptions { ShareOperationsPerSecond = 1, SharesOfUsers = "free/*=0/0" });
         var puts = new AccessRequest("/kvstore.v1.Kv/Transaction", Scope.Keys) { Operations = 10 };
-        Assert.Null(shares.Admit(User("blue", "root"), puts));
-        Assert.NotNull(shares.Admit(User("blue", "new"), puts));
+        Assert.Null(limiter.Admit(User("blue", "root"), puts));
+        Assert.NotNull(limiter.Admit(User("blue", "new"), puts));
         foreach (var keyspace in (string[])["green", "free", "free"])
-            Assert.Null(shares.Admit(User(keyspace, "root"), puts));
+            Assert.Null(limiter.Admit(User(keyspace, "root"), puts));
 
         static Caller User(string keyspace, string name) =>
             new(CallerKind.EtcdUser, $"{keyspace}/{name}", "") { Keyspace = keyspace, EtcdName = name };

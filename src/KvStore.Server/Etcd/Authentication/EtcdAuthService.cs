@@ -28,7 +28,7 @@ internal sealed class EtcdAuthService(EtcdKeyspaces keyspaces, EtcdHeaders heade
     public override async Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
     {
         var keyspace = keyspaces.Of(context);
-        if (gate.IsGuarding && gate.LastUsers.IsEmpty)
+        if (gate.Mode is SecurityMode.EtcdUsers or SecurityMode.Certificates)
             await accounts.ReadAsync(keyspace.Name, context.CancellationToken).ConfigureAwait(false);
         var users = gate.LastUsers;
         return new AuthStatusResponse

@@ -49,7 +49,7 @@ internal sealed class EtcdPasswords(AccessGate gate, Passwords passwords, EtcdTo
             if (user is { NoPassword: false } && await passwords
                 .MatchesBcryptAsync(password, user.PasswordHash, context.CancellationToken).ConfigureAwait(false))
             {
-                var caller = tokens.As(keyspace.Caller, keyspace.Name, name, user.Stamp);
+                var caller = tokens.AsUser(keyspace.Caller, keyspace.Name, name, user.Stamp);
                 return gate.Conclude(caller, access, null) is { } error
                     ? throw new NodeException(error) : (tokens.Make(caller), caller);
             }

@@ -1,0 +1,28 @@
+namespace KvStore.Server.Access;
+
+/// <summary>The permission that one gRPC method requires, and its exemptions.</summary>
+internal readonly record struct MethodAccessRule(Scope Scope,
+    MetaGroupLossPolicy WhenCutOff = MetaGroupLossPolicy.Unavailable)
+{
+    /// <summary>
+    /// Whether this unary call can block indefinitely, so that it must be checked again like a stream.
+    /// </summary>
+    public bool Waits { get; init; }
+
+    /// <summary>Whether the method is outside the native API.</summary>
+    public bool IsEtcd { get; init; }
+
+    /// <inheritdoc cref="AccessRequest.AllowsEtcdRoot"/>
+    public bool AllowsEtcdRoot { get; init; }
+
+    /// <inheritdoc cref="AccessRequest.IsNeededByBackups"/>
+    public bool IsNeededByBackups { get; init; }
+
+    /// <summary>Creates the access request for a call of the method. Its keys are added later.</summary>
+    public AccessRequest RequestOf(string method, Caller caller) => new(method, Scope)
+    {
+        WhenCutOff = WhenCutOff, AllowsEtcdRoot = AllowsEtcdRoot, IsNeededByBackups = IsNeededByBackups,
+        // A node without a replica relays an etcd call as a whole, without checking the native calls nested in it.
+        IsRelayedUnchecked = caller.UsesEtcdApi && !IsEtcd,
+    };
+}

@@ -1,0 +1,28 @@
+using KvStore.Server.Configuration;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Access;
+
+/// <summary>Everything that a decision depends on, apart from the caller and the request. Immutable.</summary>
+internal readonly struct SecurityState(KvStoreServerOptions options, UserTable users)
+{
+    public SecurityMode Mode { get; } = !users.IsEmpty ? SecurityMode.Users
+        : options.Tls == TlsMode.Required ? SecurityMode.Certificates
+        : users.HasEtcdAuth || IsNeverOpen(options) ? SecurityMode.EtcdUsers : SecurityMode.Open;
+
+    public UserTable Users => users;
+
+    /// <summary>Whether the node has lost contact with the meta group, so that the table may be outdated.</summary>
+    public bool IsStale { get; init; }
+
+    /// <summary>The cluster map, or null if there is none yet. It is read only if the table is stale.</summary>
+    public ClusterMap? Map { get; init; }
+
+    /// <summary>
+    /// Whether a node with these settings checks permissions even while it knows no users. Users can be created, and
+    /// etcd keyspaces protected, only if all nodes do, because any node's table may be stale.
+    /// </summary>
+    public static bool IsNeverOpen(KvStoreServerOptions options) =>
+        options.Tls == TlsMode.Required || options.EtcdPasswordsWithoutTls;
+}

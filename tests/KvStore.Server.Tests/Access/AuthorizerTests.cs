@@ -1,0 +1,197 @@
+using Google.Protobuf;
+using KvStore.Node;
+using KvStore.Server.Access;
+using KvStore.Server.Accounts;
+using KvStore.Server.Configuration;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Tests.Access;
+
+/// <summary>The decisions for every security mode and kind of caller.</summary>
+public sealed class AuthorizerTests
+{
+    private static readonly PasswordRecord Password = new() { Salt = ByteString.CopyFromUtf8("sixteen letters.") };
+
+    /// <summary>The keyspace "etcd" is protected. Its user ann may only write there.</summary>
+    private static readonly UserTable EtcdUsers = UserTable.Empty.WithEtcdAuth(
+    [
+        new EtcdAuthRecord
+        {
+            Keyspace = "etcd", Enabled = true,
+            Users =
+            {
+                new EtcdUserRecord { Name = "root", Id = 101, Roles = { "root" } },
+                new EtcdUserRecord { Name = "ann", Id = 102, Roles = { "writer" } },
+            },
+            Roles =
+            {
+                new EtcdRoleRecord
+                {
+                    Name = "writer",
+                    Permissions = { new EtcdPermissionRecord { Type = 1, Key = ByteString.CopyFromUtf8("k") } },
+                },
+            },
+        },
+    ]);
+
+    /// <summary>The cluster's user app may only read the keyspace "default".</summary>
+    private static readonly UserTable AllUsers = EtcdUsers.After(new ChangeUsers
+    {
+        Users =
+        {
+            new UserRecord { Name = "admin", Roles = { "admin" } },
+            new UserRecord { Name = "app", Roles = { "reader" }, Password = Password },
+        },
+        Roles =
+        {
+            new RoleRecord
+            {
+                Name = "reader",
+                Permissions = { new PermissionRecord { Keyspace = "default", Rights = (uint)KeyPermissions.Read } },
+            },
+        },
+    });
+
+    private static readonly ClusterMap Map = new(default, revision: 1, clusterVersion: 4, [], [], [],
+        [new(new KeyspaceId(100), "default", default), new(KeyspaceId.Etcd, "etcd", default)]);
+
+    private static readonly Caller Token = new(CallerKind.Token, "app", "") { Stamp = Tokens.StampOf(Password) };
+
+    private static readonly Caller[] Callers =
+    [
+        new(CallerKind.Nobody, "", ""), new(CallerKind.Nobody, "", "") { IsForwarded = true },
+        new(CallerKind.Certificate, "admin", ""), new(CallerKind.Certificate, "app", ""),
+        new(CallerKind.Certificate, "stranger", ""),
+        Token, Token with { Stamp = 1 }, new(CallerKind.BadToken, "", ""),
+        EtcdUser("root"), EtcdUser("ann"), EtcdUser("root") with { Stamp = 1 },
+        new(CallerKind.Node, "1", ""),
+    ];
+
+    /// <summary>
+    /// Each letter is the decision for one of <see cref="Callers"/>, which are grouped as follows:
+    /// anonymous (direct, forwarded); certificates (admin, app, no user); tokens (valid, of an old password, invalid);
+    /// etcd users (root, ann, of an old password); a node. The decisions are: + allowed, D denied, A unauthenticated,
+    /// T invalid token, U unavailable.
+    /// </summary>
+    [Theory]
+    [InlineData("Open", "Kv/Get etcd", "++ +++ +++ +++ +", "++ +++ +++ +++ +")]
+    [InlineData("Open", "Recovery/Any", "++ +++ +++ +++ +", "++ +++ +++ +++ +")]
+    [InlineData("EtcdUsers", "Kv/Get default", "++ +++ +++ DDT +", "++ +++ +++ UUU +")]
+    [InlineData("EtcdUsers", "Kv/Get etcd", "AA DDD DDT +DT +", "UU UUU UUU UUU +")]
+    [InlineData("EtcdUsers", "Kv/Get unknown", "++ +++ +++ DDT +", "UU UUU UUU UUU +")]
+    [InlineData("EtcdUsers", "Kv/Snapshot etcd", "++ +++ +++ +DT +", "++ +++ +++ UUU +")]
+    [InlineData("EtcdUsers", "Cluster/Status", "++ +++ +++ DDT +", "++ +++ +++ DDT +")]
+    [InlineData("EtcdUsers", "Recovery/Any", "++ +++ +++ DDT +", "++ +++ +++ DDD +")]
+    [InlineData("EtcdUsers", "Users/SignIn", "++ +++ +++ +++ +", "++ +++ +++ +++ +")]
+    [InlineData("EtcdUsers", "Kv/Unlisted", "DD DDD DDD DDD D", "DD DDD DDD DDD D")]
+    [InlineData("Certificates", "Kv/Get default", "A+ +++ AAA DDT +", "UU UUU UUU UUU +")]
+    [InlineData("Certificates", "Kv/Get etcd", "AA DDD DDT +DT +", "UU UUU UUU UUU +")]
+    [InlineData("Certificates", "Kv/Snapshot etcd", "A+ +++ AAA +DT +", "UU UUU UUU UUU +")]
+    [InlineData("Certificates", "Cluster/Status", "A+ +++ AAA DDT +", "UU +++ UUU DDT +")]
+    [InlineData("Certificates", "Recovery/Any", "A+ +++ AAA DDT +", "DD DDD DDD DDD +")]
+    [InlineData("Certificates", "Users/SignIn", "++ +++ +++ +++ +", "++ +++ +++ +++ +")]
+    [InlineData("Certificates", "Kv/Unlisted", "DD DDD DDD DDD D", "DD DDD DDD DDD D")]
+    [InlineData("Users", "Kv/Get default", "AA ++A +TT DDT +", "UU UUU UUU UUU +")]
+    [InlineData("Users", "Kv/Get etcd", "AA +DA DTT +DT +", "UU UUU UUU UUU +")]
+    [InlineData("Users", "Kv/Snapshot etcd", "AA +DA DTT +DT +", "UU UUU UUU UUU +")]
+    [InlineData("Users", "Users/WhoAmI", "AA ++A +TT ++T +", "UU UUU UUU UUU +")]
+    [InlineData("Users", "Cluster/Status", "AA +DA DTT DDT +", "AA +DA DTT DDT +")]
+    [InlineData("Users", "Recovery/Any", "AA +DA DTT DDT +", "DD DDD DDD DDD +")]
+    [InlineData("Users", "Users/SignIn", "++ +++ +++ +++ +", "++ +++ +++ +++ +")]
+    [InlineData("Users", "Kv/Unlisted", "DD DDD DDD DDD D", "DD DDD DDD DDD D")]
+    [InlineData("Users", "etcdserverpb.Maintenance/Defragment", "AA +DA DTT +DT +", "UU UUU UUU UUU +")]
+    public void A_decision_follows_from_the_mode_the_caller_and_the_request(string mode, string call, string expected,
+        string expectedWhenStale)
+    {
+        var state = StateOf(Enum.Parse<SecurityMode>(mode));
+        Assert.Equal(expected.Replace(" ", "", StringComparison.Ordinal), Decide(state));
+        Assert.Equal(expectedWhenStale.Replace(" ", "", StringComparison.Ordinal),
+            Decide(state with { IsStale = true }));
+
+        string Decide(SecurityState given) => string.Concat(Callers.Select(caller => LetterOf(given, caller, call)));
+    }
+
+    [Fact]
+    public void The_table_has_every_kind_of_caller() =>
+        Assert.Equal(Enum.GetValues<CallerKind>(), Callers.Select(caller => caller.Kind).Distinct().Order());
+
+    /// <summary>The modes are those without any users, with a protected etcd keyspace, and with users.</summary>
+    [Theory]
+    [InlineData(TlsMode.Off, false, "Open EtcdUsers Users")]
+    [InlineData(TlsMode.Off, true, "EtcdUsers EtcdUsers Users")]
+    [InlineData(TlsMode.Optional, false, "Open EtcdUsers Users")]
+    [InlineData(TlsMode.Required, false, "Certificates Certificates Users")]
+    [InlineData(TlsMode.Required, true, "Certificates Certificates Users")]
+    public void The_mode_follows_from_the_settings_and_the_users(TlsMode tls, bool plainPasswords, string modes)
+    {
+        var options = new KvStoreServerOptions { Tls = tls, EtcdPasswordsWithoutTls = plainPasswords };
+        UserTable[] tables = [UserTable.Empty, EtcdUsers, AllUsers];
+        Assert.Equal(modes, string.Join(' ', tables.Select(users => new SecurityState(options, users).Mode)));
+    }
+
+    [Theory]
+    [InlineData("Kv/Snapshot etcd")]
+    [InlineData("Kv/HoldSnapshot etcd")]
+    [InlineData("Kv/DescribeHistory etcd")]
+    [InlineData("Lease/TimeToLive etcd")]
+    public void The_exemption_for_backups_does_not_apply_to_a_nested_call(string call)
+    {
+        var (state, native) = (StateOf(SecurityMode.EtcdUsers), Callers[0]);
+        Assert.Equal('+', LetterOf(state, native, call));
+        Assert.Equal('A', LetterOf(state, native with { UsesEtcdApi = true, Keyspace = "etcd" }, call));
+    }
+
+    [Fact]
+    public void Only_a_nested_call_is_audited_by_the_node_that_it_was_relayed_to()
+    {
+        var etcdCaller = EtcdUser("ann") with { UsesEtcdApi = true };
+        Assert.True(RequestOf("Kv/Get", etcdCaller).IsRelayedUnchecked);
+        Assert.False(RequestOf("Kv/Get", EtcdUser("ann")).IsRelayedUnchecked);
+        Assert.False(RequestOf("etcdserverpb.Maintenance/Defragment", etcdCaller).IsRelayedUnchecked);
+    }
+
+    [Fact]
+    public void A_token_of_an_old_password_does_not_reveal_the_revision()
+    {
+        Assert.True(Authorizer.MayInspect(AllUsers, Token, "default"));
+        Assert.False(Authorizer.MayInspect(AllUsers, Token with { Stamp = 1 }, "default"));
+    }
+
+    private static Caller EtcdUser(string name) =>
+        new(CallerKind.EtcdUser, $"etcd/{name}", "") { Keyspace = "etcd", EtcdName = name };
+
+    private static SecurityState StateOf(SecurityMode mode)
+    {
+        var (tls, users) = mode switch
+        {
+            SecurityMode.Open => (TlsMode.Off, UserTable.Empty),
+            SecurityMode.EtcdUsers => (TlsMode.Off, EtcdUsers),
+            SecurityMode.Certificates => (TlsMode.Required, EtcdUsers),
+            _ => (TlsMode.Required, AllUsers),
+        };
+        return new SecurityState(new KvStoreServerOptions { Tls = tls }, users) { Map = Map };
+    }
+
+    /// <param name="call">SERVICE/METHOD, followed by a keyspace if the call reads a key.</param>
+    private static AccessRequest RequestOf(string call, Caller caller)
+    {
+        var words = call.Split('/', ' ');
+        var access = MethodAccessRules.Of(words[0], words[1]).RequestOf(call, caller);
+        if (words is [_, _, var keyspace]) new KeyAccessBuilder(access, keyspace).Get("k"u8.ToArray());
+        return access;
+    }
+
+    private static char LetterOf(SecurityState state, Caller caller, string call) =>
+        Authorizer.Refusal(state, caller, RequestOf(call, caller))?.Code switch
+        {
+            null => '+',
+            NodeErrorCode.PermissionDenied => 'D',
+            NodeErrorCode.Unauthenticated => 'A',
+            NodeErrorCode.TokenExpired => 'T',
+            NodeErrorCode.Unavailable => 'U',
+            _ => '?',
+        };
+}
