@@ -51,7 +51,7 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
     public async ValueTask RequireUserAsync(Caller caller, string method, MetaGroupLossPolicy policy,
         CancellationToken cancellationToken)
     {
-        var access = new AccessRequest(method, Scope.User) { WhenCutOff = policy };
+        var access = new AccessRequest(method, Scope.User) { OnMetaGroupLoss = policy };
         if (Check(caller, access) is null) return;
         await RefreshAsync(cancellationToken).ConfigureAwait(false);
         if (Check(caller, access) is { } refusal) throw new NodeException(Conclude(caller, access, refusal)!);

@@ -11,7 +11,7 @@ internal sealed class AccessRequest(string method, Scope scope)
 
     public Scope Scope { get; set; } = scope;
 
-    public MetaGroupLossPolicy WhenCutOff { get; init; }
+    public MetaGroupLossPolicy OnMetaGroupLoss { get; init; }
 
     /// <summary>
     /// The call concerns only the caller's etcd keyspace, so that keyspace's root role is accepted in place of the

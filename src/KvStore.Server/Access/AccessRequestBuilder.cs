@@ -69,7 +69,7 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges)
             case OpenSessionRequest or LeaseGrantRequest or LeaseRevokeRequest or LeaseTimeToLiveRequest
                 or LeaseListRequest:
                 break;
-            default: access.Scope = Scope.Nobody; break;
+            default: access.Scope = Scope.Denied; break;
         }
 
         KeyAccessBuilder In(string keyspace, Route? route) => new(access, ranges.KeyspaceOf(keyspace, route));

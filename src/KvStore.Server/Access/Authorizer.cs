@@ -34,9 +34,9 @@ internal static class Authorizer
     public static NodeError? Refusal(in SecurityState state, Caller caller, AccessRequest access)
     {
         if (state.Mode == SecurityMode.Open) return null;
-        if (access.Scope == Scope.Nobody) return NoRule;
+        if (access.Scope == Scope.Denied) return NoRule;
         if (state.IsStale && caller.Kind != CallerKind.Node
-            && access.WhenCutOff != MetaGroupLossPolicy.UseLastKnownUsers)
+            && access.OnMetaGroupLoss != MetaGroupLossPolicy.UseLastKnownUsers)
             return StaleRefusal(state, caller, access);
         return PermissionRefusal(state.Users, caller, access)
             ?? (state.Mode == SecurityMode.Certificates ? CertificateRefusal(state, caller, access) : null);
@@ -93,7 +93,7 @@ internal static class Authorizer
         if (state.Mode == SecurityMode.EtcdUsers && EtcdAuthorizer.FindKeyspace(caller, access, state.Map,
             static (map, name) => map?.FindKeyspace(name) is not { IsEtcd: false }) is null)
             return null;
-        return access.WhenCutOff == MetaGroupLossPolicy.NodeCertificateOnly ? NodeCertificateOnly : MetaGroupLost;
+        return access.OnMetaGroupLoss == MetaGroupLossPolicy.NodeCertificateOnly ? NodeCertificateOnly : MetaGroupLost;
     }
 
     private static NodeError? CertificateRefusal(in SecurityState state, Caller caller, AccessRequest access)

@@ -133,7 +133,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
                     foreach (var put in command.Puts) keys.Put(PartOf(batch, CommandView.ReadPut(put).Key));
                     break;
                 case CommandKind.None: break; // Validation rejects such a batch later.
-                default: _access.Scope = Scope.Nobody; break;
+                default: _access.Scope = Scope.Denied; break;
             }
         }
     }
@@ -152,7 +152,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
                 case Operation.OperationOneofCase.Get: keys.Get(operation.Get.Key.Memory); break;
                 case Operation.OperationOneofCase.Scan: keys.Scan(operation.Scan); break;
                 case Operation.OperationOneofCase.OpenSession or Operation.OperationOneofCase.None: break;
-                default: _access.Scope = Scope.Nobody; break;
+                default: _access.Scope = Scope.Denied; break;
             }
         }
     }

@@ -30,7 +30,7 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
     public string EtcdName { get; init; } = "";
 
     /// <summary>Creates the value of <see cref="EtcdTokens.Header"/> for an etcd user's forwarded call.</summary>
-    public Func<string>? Vouch { get; init; }
+    public Func<string>? CreateEtcdUserHeader { get; init; }
 
     private static readonly Caller Unidentified = new(CallerKind.Nobody, "", "");
 

@@ -28,7 +28,7 @@ internal sealed class EarlyAuthenticator(AccessGate gate, CallerAuthenticator ca
             if (isEtcd && http.Features.Get<Caller>() is null)
                 await etcdCallers.IdentifyAsync(call).ConfigureAwait(false);
             var caller = http.Features.Get<Caller>() ?? await callers.IdentifyAsync(http).ConfigureAwait(false);
-            await gate.RequireUserAsync(caller, call.Method, MethodAccessRules.Of(name[1], name[2]).WhenCutOff,
+            await gate.RequireUserAsync(caller, call.Method, MethodAccessRules.Of(name[1], name[2]).OnMetaGroupLoss,
                 call.CancellationToken).ConfigureAwait(false);
         }
         catch (NodeException e)

@@ -6,7 +6,7 @@ namespace KvStore.Server.Access;
 /// </summary>
 internal static class EtcdRules
 {
-    /// <summary>Returns <see cref="Scope.Nobody"/> for a call that is not named here.</summary>
+    /// <summary>Returns <see cref="Scope.Denied"/> for a call that is not named here.</summary>
     public static MethodAccessRule Of(string service, string method) => (service, method) switch
     {
         // Each watch of the stream is authorized separately.
@@ -19,6 +19,6 @@ internal static class EtcdRules
         ("etcdserverpb.Maintenance", "MoveLeader") => new(Scope.Cluster),
         // This call only answers Unimplemented.
         ("etcdserverpb.Maintenance", "Downgrade") => new(Scope.Anybody, MetaGroupLossPolicy.UseLastKnownUsers),
-        _ => new(Scope.Nobody),
+        _ => new(Scope.Denied),
     };
 }

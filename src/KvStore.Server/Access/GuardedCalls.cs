@@ -69,7 +69,7 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
         var access = await AdmitAsync(method, rule, request, context).ConfigureAwait(false);
         var caller = Caller.Of(context);
         using var call = new CancellableCall(context);
-        using var followed = running.Follow(() =>
+        using var registration = running.Register(() =>
         {
             if (gate.Check(caller, access) is { } refusal) call.End(refusal);
         });

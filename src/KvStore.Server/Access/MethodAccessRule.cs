@@ -2,7 +2,7 @@ namespace KvStore.Server.Access;
 
 /// <summary>The permission that one gRPC method requires, and its exemptions.</summary>
 internal readonly record struct MethodAccessRule(Scope Scope,
-    MetaGroupLossPolicy WhenCutOff = MetaGroupLossPolicy.Unavailable)
+    MetaGroupLossPolicy OnMetaGroupLoss = MetaGroupLossPolicy.Unavailable)
 {
     /// <summary>
     /// Whether this unary call can block indefinitely, so that it must be checked again like a stream.
@@ -21,7 +21,7 @@ internal readonly record struct MethodAccessRule(Scope Scope,
     /// <summary>Creates the access request for a call of the method. Its keys are added later.</summary>
     public AccessRequest RequestOf(string method, Caller caller) => new(method, Scope)
     {
-        WhenCutOff = WhenCutOff, AllowsEtcdRoot = AllowsEtcdRoot, IsNeededByBackups = IsNeededByBackups,
+        OnMetaGroupLoss = OnMetaGroupLoss, AllowsEtcdRoot = AllowsEtcdRoot, IsNeededByBackups = IsNeededByBackups,
         // A node without a replica relays an etcd call as a whole, without checking the native calls nested in it.
         IsRelayedUnchecked = caller.UsesEtcdApi && !IsEtcd,
     };

@@ -8,7 +8,7 @@ internal static class MethodAccessRules
 {
     private const string Package = "kvstore.v1.";
 
-    /// <summary>Returns the method's rule, which is <see cref="Scope.Nobody"/> for an unlisted method.</summary>
+    /// <summary>Returns the method's rule, which is <see cref="Scope.Denied"/> for an unlisted method.</summary>
     public static MethodAccessRule Of(string service, string method) =>
         (service.StartsWith(Package, StringComparison.Ordinal) ? service[Package.Length..] : service, method) switch
         {

@@ -43,7 +43,7 @@ internal sealed class MetricsAccess(AccessGate gate, CallerAuthenticator callers
             return e.Error;
         }
         var access =
-            new AccessRequest("/metrics", Scope.Metrics) { WhenCutOff = MetaGroupLossPolicy.UseLastKnownUsers };
+            new AccessRequest("/metrics", Scope.Metrics) { OnMetaGroupLoss = MetaGroupLossPolicy.UseLastKnownUsers };
         return await gate.DecideAsync(caller, access, http.RequestAborted).ConfigureAwait(false);
     }
 

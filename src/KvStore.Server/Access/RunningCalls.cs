@@ -26,7 +26,7 @@ internal sealed class RunningCalls : IDisposable
     /// Registers a check until the result is disposed. <paramref name="check"/> may still be running after the
     /// disposal.
     /// </summary>
-    public IDisposable Follow(Action check)
+    public IDisposable Register(Action check)
     {
         var entry = new Entry(this, check);
         _calls[entry] = true;

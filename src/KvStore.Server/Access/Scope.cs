@@ -4,7 +4,7 @@ namespace KvStore.Server.Access;
 internal enum Scope
 {
     /// <summary>No rule covers the call, so it is always denied.</summary>
-    Nobody,
+    Denied,
     Anybody,
     User,
     /// <summary>A user with a permission on at least one key.</summary>

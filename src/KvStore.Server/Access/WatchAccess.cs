@@ -21,10 +21,10 @@ internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeRe
             ? throw new NodeException(refusal) : access;
     }
 
-    /// <inheritdoc cref="RunningCalls.Follow"/>
-    public IDisposable Follow(Action check) => running.Follow(check);
+    /// <inheritdoc cref="RunningCalls.Register"/>
+    public IDisposable Register(Action check) => running.Register(check);
 
     /// <summary>Returns the reason for cancelling an admitted watch, or null if it may continue.</summary>
-    public NodeError? Withdrawal(AccessRequest access) =>
+    public NodeError? Recheck(AccessRequest access) =>
         gate.Check(caller, access) is { } refusal ? gate.Conclude(caller, access, refusal) : null;
 }

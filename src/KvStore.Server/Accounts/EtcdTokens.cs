@@ -45,7 +45,7 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
             Kind = CallerKind.EtcdUser, Name = $"{keyspace}/{name}", Keyspace = keyspace, EtcdName = name,
             Stamp = stamp,
         };
-        return user with { Vouch = () => $"{Uri.EscapeDataString(keyspace)},{Make(user)}" };
+        return user with { CreateEtcdUserHeader = () => $"{Uri.EscapeDataString(keyspace)},{Make(user)}" };
     }
 
     /// <summary>

@@ -64,8 +64,10 @@ internal sealed class LockService(LockRequests requests, AccessGate gate) : Lock
 
         bool MayRead(string name)
         {
-            var access =
-                new AccessRequest(context.Method, Scope.Keys) { WhenCutOff = MetaGroupLossPolicy.UseLastKnownUsers };
+            var access = new AccessRequest(context.Method, Scope.Keys)
+            {
+                OnMetaGroupLoss = MetaGroupLossPolicy.UseLastKnownUsers,
+            };
             KeyAccessBuilder.Lock(access, KeyPermissions.Read, name);
             return gate.Check(caller, access) is null;
         }

@@ -31,11 +31,11 @@ internal sealed class NodeMetrics : IDisposable
     /// <param name="disk">The space on the data directory's disk.</param>
     /// <param name="plain">The counts of connections without TLS.</param>
     /// <param name="tls">The node's TLS state, or null if it has no certificate.</param>
-    /// <param name="shares">The per-user rate limiter.</param>
+    /// <param name="rateLimiter">The per-user rate limiter.</param>
     /// <param name="audit">The audit log, or null if the node writes none.</param>
     public NodeMetrics(KvNode node, NodeWorkerMetrics measures, OperationCounts operations,
         IReadOnlyDictionary<string, ConnectionLimit> ports, DiskSpace disk, PlainConnections plain, NodeTls? tls,
-        UserRateLimiter shares, AuditLog? audit)
+        UserRateLimiter rateLimiter, AuditLog? audit)
     {
         _node = node;
         Gauge("kvstore_ready", () => node.NotReadyReason is null ? 1 : 0,
@@ -65,7 +65,7 @@ internal sealed class NodeMetrics : IDisposable
         Counters("kvstore_plain_connections_total", plain.Measure,
             "Plain-text connections accepted while `Tls` is `optional`, by port. Investigate if it still increases "
             + "when you are about to require TLS.");
-        Counters("kvstore_share_refusals_total", shares.MeasureRefusals,
+        Counters("kvstore_share_refusals_total", rateLimiter.MeasureRefusals,
             "Calls and batches throttled by the per-user rate limit, by user.");
         Counters("kvstore_audit_lines_lost_total", () => [new(audit?.LinesLost ?? 0)],
             "Records that could not be written to the audit log. Investigate if it increases.");

@@ -36,7 +36,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     /// </summary>
     public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests, CancellationTokenSource ended)
     {
-        using var followed = access?.Follow(EndWithdrawn);
+        using var registration = access?.Register(EndRevoked);
         var writing = WriteAsync(ended);
         try
         {
@@ -181,7 +181,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
         }
     }
 
-    private void EndWithdrawn()
+    private void EndRevoked()
     {
         StreamWatch[] admitted;
         lock (_lock) admitted = [.. _watches.Values.Where(watch => watch.AccessRequest is not null)];
@@ -190,7 +190,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
 
     private void EndIfRevoked(StreamWatch watch)
     {
-        if (access!.Withdrawal(watch.AccessRequest!) is not { } refusal) return;
+        if (access!.Recheck(watch.AccessRequest!) is not { } refusal) return;
         Cancel(watch);
         if (Take(watch)) Answer(WatchUpdates.Ended(watch.Id, refusal));
     }

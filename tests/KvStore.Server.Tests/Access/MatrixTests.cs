@@ -58,8 +58,8 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
     {
         Assert.Contains(Methods, method => method.Name == "Session");
         Assert.All(Methods, method =>
-            Assert.NotEqual(Scope.Nobody, MethodAccessRules.Of(method.ServiceName, method.Name).Scope));
-        Assert.Equal(Scope.Nobody, MethodAccessRules.Of("kvstore.v1.Kv", "Unheard").Scope);
+            Assert.NotEqual(Scope.Denied, MethodAccessRules.Of(method.ServiceName, method.Name).Scope));
+        Assert.Equal(Scope.Denied, MethodAccessRules.Of("kvstore.v1.Kv", "Unheard").Scope);
     }
 
     [Fact]

@@ -36,7 +36,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
     public async Task RunAsync(IAsyncStreamReader<WatchRequest> stream, CancellationToken cancellationToken)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var followed = access?.Follow(() =>
+        using var registration = access?.Register(() =>
         {
             Volatile.Write(ref _usersChanged, 1);
             Wake();
@@ -175,7 +175,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
     }
 
     private ValueTask EndIfWithdrawnAsync(EtcdWatch watch) =>
-        access?.Withdrawal(watch.Admission!) is { } refusal ? EndAsync(watch, refusal) : ValueTask.CompletedTask;
+        access?.Recheck(watch.Admission!) is { } refusal ? EndAsync(watch, refusal) : ValueTask.CompletedTask;
 
     /// <summary>Clients treat a cancellation as final, so a transient error fails the whole stream instead.</summary>
     private async ValueTask EndAsync(EtcdWatch watch, NodeError error)
