@@ -57,7 +57,7 @@ internal sealed class NodeRuntime
         Peers = new PeerIdentities(
             services.FileSystem, options.DataDirectory, directory.Identity, () => View.Map, logger);
         Budgets = new NodeBudgets(options);
-        Memory = new MemoryPressure(options.Id);
+        Memory = new MemoryPressure(options.Id) { Gauge = services.MemoryGauge };
         _background = new BackgroundWorker(time, failure);
         var maintenance = new MaintenanceQueue(_background,
             () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>(),
@@ -90,7 +90,7 @@ internal sealed class NodeRuntime
         Calls = new GroupCalls(options, () => View, transport, time, RoundTrips, random.Next(), failure);
         _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
         Watches = new WatchHub(options, Memory, time, () => View, failure);
-        var uses = new MemoryUses(() => View, services.RecordStores, Watches);
+        var uses = new MemoryUses(() => View, services.RecordStores, Watches, transport);
         MemoryMonitor = services.MemoryGauge is { } gauge
             ? new MemoryMonitor(gauge, options.Memory, Memory, uses.Estimate, uses.SpareBytes, time, failure, logger)
             : null;

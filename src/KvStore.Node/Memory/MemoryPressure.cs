@@ -5,6 +5,9 @@ namespace KvStore.Node.Memory;
 /// <summary>Publishes a node's memory level to the components that must react to a shortage. Thread-safe.</summary>
 internal sealed class MemoryPressure(NodeId node)
 {
+    /// <summary>The margins of the levels leave room for an allocation of this size.</summary>
+    private const long SmallBytes = 1 << 20;
+
     private volatile MemoryLevel _level;
     private long _freeBytes = long.MaxValue, _callBytes, _unsentBytes;
 
@@ -20,6 +23,20 @@ internal sealed class MemoryPressure(NodeId node)
     public long UnsentBytes => Volatile.Read(ref _unsentBytes);
 
     public void AddUnsentBytes(long bytes) => Interlocked.Add(ref _unsentBytes, bytes);
+
+    /// <summary>Null if the process is not measured.</summary>
+    public IMemoryGauge? Gauge { get; init; }
+
+    /// <summary>Whether one large allocation fits. The call may pause the process, so it must be rare.</summary>
+    public bool HasRoomFor(long bytes)
+    {
+        var free = FreeBytes;
+        if (bytes <= Math.Max(SmallBytes, free)) return true;
+        if (Gauge is not { } gauge) return false;
+        var before = gauge.Fill;
+        gauge.Reclaim();
+        return bytes <= free + (before - gauge.Fill) * gauge.LimitBytes;
+    }
 
     /// <param name="node">The node that is short of memory.</param>
     /// <param name="consequence">What is refused, and what the caller can do.</param>

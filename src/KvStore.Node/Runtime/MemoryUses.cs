@@ -1,5 +1,6 @@
 using KvStore.Node.Memory;
 using KvStore.Node.Replicas;
+using KvStore.Node.Transport;
 using KvStore.Node.Watches;
 using KvStore.StateMachine;
 using KvStore.Storage.Engine;
@@ -7,7 +8,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Runtime;
 
 /// <summary>Estimates a node's memory by use from the counters of its parts. Thread-safe.</summary>
-internal sealed class MemoryUses(Func<NodeView> view, IRecordStoreFactory stores, WatchHub watches)
+internal sealed class MemoryUses(Func<NodeView> view, IRecordStoreFactory stores, WatchHub watches,
+    ITransport transport)
 {
     /// <summary>The memory that the indexes have freed, but keep for later writes.</summary>
     public long SpareBytes() => stores.SpareIndexBytes
@@ -25,7 +27,7 @@ internal sealed class MemoryUses(Func<NodeView> view, IRecordStoreFactory stores
             new("sessions", machines.Sum(machine => machine.SessionBytes)),
             new("leases", machines.Sum(machine => machine.Leases.Bytes + machine.Locks.Bytes)),
             new("transactions", machines.Sum(machine => machine.Parts.Bytes)),
-            new("queues", replicas.Sum(replica => replica.QueuedBytes)),
+            new("queues", replicas.Sum(replica => replica.QueuedBytes) + transport.QueuedBytes),
         ];
     }
 }

@@ -2,6 +2,8 @@ using System.Globalization;
 using Google.Protobuf;
 using KvStore.Node.Peer;
 using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
 
@@ -10,6 +12,11 @@ namespace KvStore.Node.Snapshots;
 /// <summary>A Raft snapshot that is being received. Its chunks are written in order into a new store.</summary>
 internal sealed class IncomingSnapshot : IDisposable
 {
+    /// <summary>The state exists in its parsed form and in the copies that its checkpoint makes.</summary>
+    private const int StateCopies = 4;
+    /// <summary>The memory of a key in the expiry index, in addition to its length.</summary>
+    private const int ExpiringKeyBytes = 96;
+
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
     private readonly SnapshotInstall _install;
     private readonly long _bytesExpected;
@@ -18,6 +25,8 @@ internal sealed class IncomingSnapshot : IDisposable
     /// <summary>The received pieces of the state, or null if the state is complete.</summary>
     private List<ByteString>? _pieces;
     private long _stateBytes, _missingStateBytes;
+    /// <summary>The records with a TTL or a lease, whose keys the state machine will hold in memory.</summary>
+    private long _heldKeys, _heldKeyBytes, _leasedKeys;
     private long _bytes;
     private MonotonicTime _loggedAt;
 
@@ -50,6 +59,7 @@ internal sealed class IncomingSnapshot : IDisposable
     {
         Invariant.That(chunk.Number == Expected);
         AddState(chunk);
+        var holdsKeys = State.Leases.Count > 0 || State.Ranges.Any(range => range.ExpiringKeys > 0);
         foreach (var record in chunk.Records)
         {
             var id = new RecordId(new RangeIncarnation(record.Incarnation), new Revision(record.Revision), record.Sub);
@@ -60,12 +70,27 @@ internal sealed class IncomingSnapshot : IDisposable
                     + "not list");
             CheckOrder(record);
             range.Restore(id, record.Record.Span);
+            if (holdsKeys) CountHeldKey(StoredRecord.Parse(record.Record.Span, id));
             _bytes += record.Record.Length;
         }
         if (chunk.Done) CheckRevisions();
         (LastChunk, LastChunkAt) = (chunk, now);
         Expected++;
         return chunk.Done;
+    }
+
+    /// <summary>
+    /// Estimates the further memory that the installation needs at once, from the chunks that have arrived so far.
+    /// </summary>
+    /// <param name="replaced">The current state machine, whose expiry index is freed first.</param>
+    public long InstallBytes(GroupStateMachine? replaced)
+    {
+        var keyBytes = _heldKeyBytes / Math.Max(1, _heldKeys);
+        var expiring = State.Ranges.Sum(range => (double)range.ExpiringKeys) - (replaced?.Expiries.Count ?? 0);
+        // The records include history, so they can outnumber the keys.
+        var leased = Math.Min(_leasedKeys, _install.Store.Ranges.Sum(range => range.Keys));
+        return (long)(StateCopies * _stateBytes + Math.Max(0, expiring) * (ExpiringKeyBytes + keyBytes)
+            + State.Leases.Count * LeaseLimits.LeaseBytes + leased * (LeaseLimits.KeyBytes + keyBytes));
     }
 
     /// <summary>A description of the progress, for operators.</summary>
@@ -134,6 +159,13 @@ internal sealed class IncomingSnapshot : IDisposable
 
     private static InvalidDataException InvalidPieces() =>
         new("the pieces of the snapshot's state do not form the announced state");
+
+    private void CountHeldKey(StoredRecord record)
+    {
+        if ((record.Lease | record.Deadline) == 0) return;
+        (_heldKeys, _heldKeyBytes) = (_heldKeys + 1, _heldKeyBytes + record.Key.Length);
+        if (record.Lease != 0) _leasedKeys++;
+    }
 
     /// <summary>
     /// Validates the order of records. The store asserts that order, and data from a peer must not trigger an

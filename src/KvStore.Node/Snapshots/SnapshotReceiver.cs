@@ -40,6 +40,9 @@ internal sealed class SnapshotReceiver
     /// <summary>A stream from another node must wait until the current stream has been idle for this long.</summary>
     private static readonly TimeSpan SilentAfter = TimeSpan.FromSeconds(3);
 
+    /// <summary>The pause after a refusal for lack of memory. It doubles with each further refusal.</summary>
+    private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(1), PauseMax = TimeSpan.FromMinutes(1);
+
     /// <summary>The minimum ratio of record bytes to index memory, which holds even for the smallest records.</summary>
     private const int RecordBytesPerIndexByte = 2;
 
@@ -55,6 +58,11 @@ internal sealed class SnapshotReceiver
     /// The streams that wait for other streams to finish. They are not acknowledged, so their senders repeat them.
     /// </summary>
     private readonly Dictionary<GroupId, ulong> _waiting = [];
+    /// <summary>
+    /// The groups whose last snapshot did not fit into memory. Their next stream waits, because each attempt copies
+    /// records and can make the node refuse writes.
+    /// </summary>
+    private readonly Dictionary<GroupId, (MonotonicTime Until, TimeSpan Length)> _pauses = [];
 
     private enum ChunkOutcome { Taken, Refused, Held }
 
@@ -98,7 +106,7 @@ internal sealed class SnapshotReceiver
                 && (stream.Node == from
                     ? stream.Term.Value > chunk.Term : _time.Now - stream.LastChunkAt < SilentAfter))
                 return;
-            if (!IsHeld(chunk, applier) && MustWaitForOthers(group, chunk)) return;
+            if (!IsHeld(chunk, applier) && (IsPaused(group) || MustWaitForOthers(group, chunk))) return;
             stream = Begin(chunk, applier, from);
             if (stream is null)
             {
@@ -115,7 +123,7 @@ internal sealed class SnapshotReceiver
             Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Held);
             return;
         }
-        if (!HasRoom(group, stream.BytesLeft))
+        if (!HasRoom(applier.Replica, stream.BytesLeft))
         {
             Drop(stream, applier.Replica);
             Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Refused);
@@ -126,7 +134,13 @@ internal sealed class SnapshotReceiver
             var isWhole = chunk.Number == stream.Expected && stream.Add(chunk, _time.Now);
             applier.Replica.Receiving = stream.Progress;
             if (stream.IsLogDue(_time.Now)) NodeLog.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
-            if (isWhole) Install(stream, applier);
+            if ((isWhole || chunk.State is not null)
+                && !HasMemory(applier.Replica, stream.InstallBytes(applier.Replica.Machine)))
+            {
+                Drop(stream, applier.Replica);
+                Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Refused);
+            }
+            else if (isWhole) Install(stream, applier);
             else Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Taken);
         }
         catch (Exception refused) when (refused is InvalidDataException or RecordCorruptException)
@@ -142,7 +156,7 @@ internal sealed class SnapshotReceiver
         var group = applier.Replica.Group;
         if (chunk.Number != 0 || chunk.State is null || IsHeld(chunk, applier)) return null;
         if (_streams.TryGetValue(group, out var before)) Drop(before.Stream, before.Replica);
-        if (!HasRoom(group, (long)chunk.RecordBytes)) return null;
+        if (!HasRoom(applier.Replica, (long)chunk.RecordBytes)) return null;
         var stream = new IncomingSnapshot(chunk, from, _beginInstall(applier), _time.Now);
         _streams.Add(group, (stream, applier.Replica));
         NodeLog.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
@@ -165,18 +179,27 @@ internal sealed class SnapshotReceiver
     }
 
     /// <summary>Checks memory and disk space. The new store exists beside the old store until it is complete.</summary>
-    private bool HasRoom(GroupId group, long bytes)
+    private bool HasRoom(GroupReplica replica, long bytes)
     {
-        if (Memory.Level >= MemoryLevel.NearlyFull && group != GroupId.Meta)
-        {
-            NodeLog.SnapshotRefused(_logger, group, "the node is short of memory; raise its memory limit");
-            return false;
-        }
+        if (!HasMemory(replica, bytes: 0)) return false;
         if (_room.TryFit(bytes)) return true;
-        NodeLog.SnapshotRefused(_logger, group,
+        NodeLog.SnapshotRefused(_logger, replica.Group,
             $"the snapshot needs {(bytes >> 20) + 1} MiB of free disk space in addition to DiskReserveMebibytes");
         return false;
     }
+
+    private bool HasMemory(GroupReplica replica, long bytes)
+    {
+        var group = replica.Group;
+        if (group == GroupId.Meta || (Memory.Level < MemoryLevel.NearlyFull && Memory.HasRoomFor(bytes))) return true;
+        NodeLog.SnapshotRefused(_logger, group, "the node is short of memory; raise its memory limit");
+        var pause = TimeSpan.FromTicks(
+            Math.Clamp(2 * _pauses.GetValueOrDefault(group).Length.Ticks, PauseMin.Ticks, PauseMax.Ticks));
+        _pauses[group] = (_time.Now + pause, pause);
+        return false;
+    }
+
+    private bool IsPaused(GroupId group) => _pauses.TryGetValue(group, out var pause) && _time.Now < pause.Until;
 
     /// <summary>
     /// Whether the replica has already applied the snapshot's index. Returns false for a chunk that does not include
@@ -188,6 +211,7 @@ internal sealed class SnapshotReceiver
     private void Install(IncomingSnapshot stream, ReplicaApplier applier)
     {
         stream.IsInstalling = true;
+        _pauses.Remove(applier.Replica.Group);
         _maintenance.Install(applier, () => applier.Replica.ApplyWorker.Post(ApplyJob.Inspect(applier, Detach)));
 
         void Detach(ReplicaApplier detached)

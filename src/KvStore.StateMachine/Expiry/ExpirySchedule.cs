@@ -13,6 +13,7 @@ internal sealed class ExpirySchedule
     private bool _hasDeferredKeys;
     private ulong _nextDeadline;
     private long _keysAdded;
+    private long _count;
     private bool _hasChanged = true;
 
     public ExpirySchedule(RangeTable ranges, PartTable parts)
@@ -29,6 +30,9 @@ internal sealed class ExpirySchedule
     /// Thread-safe.
     /// </summary>
     public long KeysAdded => Volatile.Read(ref _keysAdded);
+
+    /// <summary>The number of keys with a TTL as of the last entry. Thread-safe.</summary>
+    public long Count => Volatile.Read(ref _count);
 
     /// <summary>Records that a key's deadline has changed. A deadline of 0 means that there is none.</summary>
     public void Move(HostedRange range, ReadOnlySpan<byte> key, ulong before, ulong after)
@@ -81,6 +85,7 @@ internal sealed class ExpirySchedule
     {
         if (!_hasChanged) return;
         _hasChanged = false;
+        Volatile.Write(ref _count, _ranges.CountExpiring());
         Volatile.Write(ref _nextDeadline, _ranges.NextToExpire()?.Expiries.NextDeadline ?? KeyTtl.Never);
     }
 }

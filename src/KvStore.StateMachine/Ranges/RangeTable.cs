@@ -101,6 +101,14 @@ internal sealed class RangeTable
         static (ulong, RangeId) OrderOf(HostedRange range) => (range.Expiries.NextDeadline, range.Descriptor.Id);
     }
 
+    /// <summary>The number of keys with a TTL. It runs after each entry that changes one, so it avoids LINQ.</summary>
+    public long CountExpiring()
+    {
+        var count = 0L;
+        foreach (var range in _ranges.Values) count += range.Expiries.Count;
+        return count;
+    }
+
     public bool Contains(RangeId range) => _ranges.ContainsKey(range);
 
     public bool IsRetired(RangeId range) => _retired.Contains(range);

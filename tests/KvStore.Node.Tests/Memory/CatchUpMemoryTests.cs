@@ -1,11 +1,14 @@
+using Google.Protobuf;
 using KvStore.Node.Memory;
 using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Memory;
 
 /// <summary>A follower with the smallest memory limit returns to peers that have no limit.</summary>
 public sealed class CatchUpMemoryTests
 {
+    private static readonly TimeSpan Enough = TimeSpan.FromSeconds(90);
     private static readonly string Mebibyte = new('x', 1 << 20);
 
     [Fact]
@@ -53,7 +56,35 @@ public sealed class CatchUpMemoryTests
         Assert.InRange(sent >> 20, 1, 3);
     }
 
+    [Fact]
+    public void A_snapshot_is_refused_while_the_index_of_its_deadlines_does_not_fit()
+    {
+        using var world = VirtualCluster.Started(5,
+            configure: options => options with { CheckpointLogBytes = 1000, FollowerLagBytesMax = 1000 });
+        var range = world.RangeOf("a");
+        var (follower, group) = Leave(world, () =>
+        {
+            // Only the length of the keys makes the index too large, and the state does not reveal that length.
+            foreach (var puts in Enumerable.Range(0, 1000).Select(ExpiringPut).Chunk(100))
+                world.Run(world.Propose(world.WaitForLeaderOf(range.Group), range, puts));
+        });
+        follower.Node.Memory.FreeBytes = 2 << 20;
+        var refused = new HashSet<ulong>();
+        world.Network.Sent = (_, _, frame) => refused.UnionWith(frame.Acknowledgements
+            .Where(each => each.GroupId == group.Value && each.Failed).Select(each => each.StreamId));
+
+        AssertStaysBehind(world, follower, group);
+
+        Assert.InRange(refused.Count, 1, 4);
+        follower.Node.Memory.FreeBytes = 8 << 20;
+        world.RunUntil(() => follower.Node.NotReadyReason is null, Enough);
+        Assert.Equal(1000 + 1, world.StatusOf(follower, group).Keys);
+    }
+
     private static NodeOptions KeepsLog(NodeOptions options) => options with { CheckpointLogBytes = 64 << 20 };
+
+    private static Command ExpiringPut(int number) =>
+        new() { Put = new() { Key = ByteString.CopyFromUtf8($"a{number:D3000}"), TtlMs = 3_600_000 } };
 
     private static void PutMebibytes(VirtualCluster world, int count)
     {
