@@ -11,7 +11,7 @@ namespace KvStore.Etcd.Snapshots;
 internal sealed class SnapshotFile
 {
     private const long TtlSecondsMax = 9_000_000_000;
-    private static readonly Version NewestStorage = new(3, 6, int.MaxValue);
+    private static readonly Version NewestStorage = new(3, 7, int.MaxValue);
 
     private readonly BoltReader _database;
     private readonly long _compaction;
@@ -35,7 +35,8 @@ internal sealed class SnapshotFile
                 _compaction = Math.Max(_compaction, SnapshotSchema.ParseRevision(value.Span).Revision);
             if (key.Span.SequenceEqual(SnapshotSchema.StorageVersion)
                 && Version.TryParse(Encoding.UTF8.GetString(value.Span), out var version) && version > NewestStorage)
-                throw new InvalidDataException($"has the storage version {version}, but 3.6 is the newest supported");
+                throw new InvalidDataException($"has the storage version {version}, but {NewestStorage.ToString(2)} is "
+                    + "the newest supported. Copy the running etcd with 'kvctl etcd migrate' instead.");
         }
         var revision = Math.Max(_compaction, 1);
         foreach (var record in Records())
@@ -90,6 +91,8 @@ internal sealed class SnapshotFile
                 && (revision, sub) != (previous.Revision + 1, 0))
                 throw Corrupted($"writes are missing after revision {previous.Revision}");
             previous = (revision, sub);
+            // `etcdutl snapshot restore --bump-revision` leaves an empty record, and compacts at its revision.
+            if (entry.Value.IsEmpty && !isDeletion && revision <= _compaction) continue;
             var record = Parse(KeyValue.Parser, entry, "a write");
             if (record.Key.IsEmpty || (!isDeletion && (record.ModRevision != revision || record.Version < 1
                 || record.CreateRevision < 1 || record.CreateRevision > revision)))

@@ -1,3 +1,4 @@
+using System.Text;
 using Google.Protobuf;
 using KvStore.Etcd.Snapshots;
 using KvStore.Etcd.V3;
@@ -23,6 +24,41 @@ public sealed class SnapshotFileTests
         await foreach (var part in new SnapshotWriter(content).WriteAsync()) part.Blob.WriteTo(file);
         return file.ToArray();
     }
+
+    /// <summary>
+    /// Returns the database of an etcd that has the key "k0" from revision 2, and whose revision was then raised by
+    /// <c>etcdutl snapshot restore --bump-revision --mark-compacted</c>.
+    /// </summary>
+    internal static byte[] BumpedFile(string storageVersion, long bumpedTo, long compaction)
+    {
+        var write = Content(records: 1).Records.Single();
+        write.Lease = 0;
+        BoltEntry[] keys =
+        [
+            new(SnapshotSchema.RevisionKey(2), write.ToByteArray()), new(SnapshotSchema.RevisionKey(bumpedTo), default),
+        ];
+        BoltEntry[] meta =
+        [
+            new(SnapshotSchema.ScheduledCompaction, SnapshotSchema.RevisionKey(compaction)),
+            new(SnapshotSchema.StorageVersion, Encoding.UTF8.GetBytes(storageVersion)),
+        ];
+        using var pages = new MemoryStream();
+        var (writer, buckets) = (new BoltWriter(pages), new List<BoltEntry>());
+        foreach (var name in SnapshotSchema.Buckets)
+        {
+            Array.ForEach(name == SnapshotSchema.Keys ? keys : name == SnapshotSchema.Meta ? meta : [], writer.Add);
+            buckets.Add(BoltWriter.Bucket(name, writer.FinishTree()));
+        }
+        buckets.ForEach(writer.Add);
+        return [.. BoltWriter.Preamble(writer.FinishTree(), writer.Pages), .. pages.ToArray()];
+    }
+
+    [Theory]
+    [InlineData("3.8.0", 1_000, "3.7 is the newest supported")]
+    [InlineData("3.6.0", 999, "is corrupted")]
+    public void A_later_format_and_an_empty_record_above_the_compaction_are_refused(string version, long compaction,
+        string message) => Assert.Contains(message, Assert.Throws<InvalidDataException>(
+            () => new SnapshotFile(new MemoryStream(BumpedFile(version, bumpedTo: 1_000, compaction)))).Message);
 
     /// <summary>A leaf holds two of these records, and a branch is written at the 102nd leaf.</summary>
     [Theory]

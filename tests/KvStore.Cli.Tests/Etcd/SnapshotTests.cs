@@ -147,6 +147,35 @@ public sealed class SnapshotTests : IDisposable
         Assert.Equal(good, (await saved.ResponseStream.ReadAllAsync().ToListAsync()).SelectMany(part => part.Blob));
     }
 
+    [Theory]
+    [InlineData("3.6.0")]
+    [InlineData("3.7.0")]
+    public async Task The_file_of_an_etcd_with_a_bumped_revision_is_loaded(string version)
+    {
+        await using var cluster = await KvTestCluster.StartAsync(1);
+        await File.WriteAllBytesAsync(In("a.db"), SnapshotFileTests.BumpedFile(version, 1_000, compaction: 1_000));
+
+        await RestoreAsync(cluster, In("a.db"), exitCode: 0);
+
+        await AssertCompactedAtAsync(cluster, 1_000);
+    }
+
+    /// <summary>Checks a keyspace with one key from revision 2, whose revision was then raised.</summary>
+    private static async Task AssertCompactedAtAsync(KvTestCluster cluster, long revision)
+    {
+        using var channel = EtcdProcess.Connect(cluster.Endpoints[0]);
+        var keys = new KV.KVClient(channel);
+        var all = await keys.RangeAsync(new() { Key = Unbounded, RangeEnd = Unbounded });
+        Assert.Equal((revision, 2), (all.Header.Revision, Assert.Single(all.Kvs).ModRevision));
+        using var watch = new Watch.WatchClient(channel).Watch(deadline: DateTime.UtcNow + Patiently.Limit);
+        await watch.RequestStream.WriteAsync(
+            new() { CreateRequest = new() { Key = Bytes("k0"), StartRevision = revision - 1 } });
+        Assert.Equal(revision,
+            (await watch.ResponseStream.ReadAllAsync().FirstAsync(each => each.Canceled)).CompactRevision);
+        await keys.PutAsync(new() { Key = Bytes("k0") });
+        Assert.Equal(2, Assert.Single(await EventsAsync(channel, revision + 1, revision + 1)).PrevKv.ModRevision);
+    }
+
     /// <summary>Writes enough for a tree of three levels with overflow pages, and returns the last revision.</summary>
     private static async Task<long> WriteAsync(GrpcChannel channel, long lease)
     {
