@@ -86,7 +86,7 @@ internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options,
     }
 
     /// <summary>The rate limiter to which the sizes of responses are charged, or null if no limit is set.</summary>
-    public UserRateLimiter? Shares => rateLimiter.IsOn ? rateLimiter : null;
+    public UserRateLimiter? RateLimiter => rateLimiter.IsOn ? rateLimiter : null;
 
     /// <summary>Waits until the user table is current, or until reading it from the meta group has failed.</summary>
     public async ValueTask RefreshAsync(CancellationToken cancellationToken)

@@ -55,7 +55,7 @@ internal static class Authorizer
         return caller.Kind switch
         {
             CallerKind.EtcdUser => EtcdAuthorizer.UserRefusal(users, caller, access),
-            CallerKind.Nobody => NotSignedIn,
+            CallerKind.Anonymous => NotSignedIn,
             CallerKind.Token or CallerKind.BadToken => InvalidToken,
             _ => new NodeError(NodeErrorCode.Unauthenticated,
                 $"the certificate was issued to '{caller.Name}', which is not a user of this cluster")
@@ -104,7 +104,7 @@ internal static class Authorizer
             return null;
         if (state.IsStale) return MetaGroupLost;
         // While a cluster migrates to TLS, other nodes still admit plain-text callers and forward their calls.
-        return caller is { IsForwarded: true, Kind: CallerKind.Nobody } ? null : NoCertificate;
+        return caller is { IsForwarded: true, Kind: CallerKind.Anonymous } ? null : NoCertificate;
     }
 
     private static NodeError? ClaimRefusal(UserTable users, uint granter, AccessRequest access) =>

@@ -32,7 +32,7 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
     /// <summary>Creates the value of <see cref="EtcdTokens.Header"/> for an etcd user's forwarded call.</summary>
     public Func<string>? CreateEtcdUserHeader { get; init; }
 
-    private static readonly Caller Unidentified = new(CallerKind.Nobody, "", "");
+    private static readonly Caller Unidentified = new(CallerKind.Anonymous, "", "");
 
     /// <summary>Returns the call's caller, who is anonymous if the call began while the gate was off.</summary>
     public static Caller Of(ServerCallContext context) =>

@@ -44,7 +44,7 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
             if (caller.Kind == CallerKind.Node)
             {
                 var original = Parse(http.Request.Headers[Header].ToString());
-                caller = (original ?? new Caller(CallerKind.Nobody, "", caller.Address)) with { IsForwarded = true };
+                caller = (original ?? new Caller(CallerKind.Anonymous, "", caller.Address)) with { IsForwarded = true };
             }
             if (await etcdTokens.ReadForwardedAsync(http, caller).ConfigureAwait(false) is { } user) return user;
             if (caller.IsForwarded) return caller;
@@ -62,7 +62,7 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
         var certificate = connection.ClientCertificate;
         if (certificate is not null && _ofConnection.TryGetValue(certificate, out var known)) return known;
         var address = RemoteHost.Of(connection.RemoteIpAddress) ?? "";
-        if (certificate is null) return new Caller(CallerKind.Nobody, "", address);
+        if (certificate is null) return new Caller(CallerKind.Anonymous, "", address);
         var named = CertificateIdentity.Of(certificate);
         var caller = new Caller(named?.Role == CertificateIdentity.NodeRole ? CallerKind.Node : CallerKind.Certificate,
             named?.Name ?? CommonName(certificate), address);

@@ -3,7 +3,7 @@ namespace KvStore.Server.Access;
 /// <summary>How a caller authenticated. The numeric values are sent between nodes and must not change.</summary>
 internal enum CallerKind
 {
-    Nobody = 0,
+    Anonymous = 0,
     Certificate = 1,
     Token = 2,
     /// <summary>

@@ -33,7 +33,7 @@ internal static class EtcdAuthorizer
         if (FindKeyspace(caller, access, users, static (table, name) => table.Protects(name)) is not { } keyspace)
             return null;
         return caller.Kind == CallerKind.BadToken ? Authorizer.InvalidToken : new NodeError(
-            caller.Kind == CallerKind.Nobody ? NodeErrorCode.Unauthenticated : NodeErrorCode.PermissionDenied,
+            caller.Kind == CallerKind.Anonymous ? NodeErrorCode.Unauthenticated : NodeErrorCode.PermissionDenied,
             $"the keyspace '{keyspace}' has etcd authentication enabled; sign in as one of its users through the etcd "
             + "API, or create users of the cluster with kvctl user init");
     }

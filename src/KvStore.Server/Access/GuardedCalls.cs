@@ -49,7 +49,8 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
     {
         await AdmitAsync(method, rule, request, context).ConfigureAwait(false);
         var answer = await handler(request, context).ConfigureAwait(false);
-        if (rule.Scope == Scope.Keys) gate.Shares?.Answered(Caller.Of(context), ((IMessage)answer).CalculateSize());
+        if (rule.Scope == Scope.Keys)
+            gate.RateLimiter?.ChargeResponse(Caller.Of(context), ((IMessage)answer).CalculateSize());
         return answer;
     }
 

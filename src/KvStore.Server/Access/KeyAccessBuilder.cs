@@ -51,7 +51,7 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
     /// Adds the keys of both branches, including nested transactions. Users of an etcd keyspace follow etcd's rules,
     /// under which a write needs read permission only if it returns the previous entries.
     /// </summary>
-    public void Transaction(TransactionRequest transaction, CallerKind caller = CallerKind.Nobody)
+    public void Transaction(TransactionRequest transaction, CallerKind caller = CallerKind.Anonymous)
     {
         var isStrict = caller != CallerKind.EtcdUser;
         // Even a transaction without keys returns the keyspace's revision.

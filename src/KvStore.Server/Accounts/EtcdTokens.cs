@@ -55,7 +55,7 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
     public async ValueTask<Caller> ReadAsync(string token, string keyspace, Caller caller, HttpContext http)
     {
         // A token is no substitute for the certificate that this mode requires.
-        if (caller is { Kind: CallerKind.Nobody, IsForwarded: false } && gate.Mode == SecurityMode.Certificates
+        if (caller is { Kind: CallerKind.Anonymous, IsForwarded: false } && gate.Mode == SecurityMode.Certificates
             && await gate.ConfirmModeAsync(http.RequestAborted).ConfigureAwait(false) == SecurityMode.Certificates)
             return caller;
         if (Read() is { } user) return user;

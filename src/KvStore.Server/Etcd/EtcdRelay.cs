@@ -59,7 +59,7 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
     /// TLS, the serving node also cannot learn that the caller's token was invalid.
     /// </summary>
     private ValueTask RefuseAnonymousAsync(ServerCallContext context) =>
-        Caller.Of(context) is { Kind: CallerKind.Nobody or CallerKind.BadToken } caller
+        Caller.Of(context) is { Kind: CallerKind.Anonymous or CallerKind.BadToken } caller
             ? gate.RequireUserAsync(caller, context.Method, MetaGroupLossPolicy.Unavailable, context.CancellationToken)
             : ValueTask.CompletedTask;
 

@@ -63,7 +63,7 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
                 (part.Header, part.Version) = (header, EtcdStatus.Version);
                 await responses.WriteAsync(part, cancellationToken).WaitAsync(ReaderTimeout, cancellationToken)
                     .ConfigureAwait(false);
-                gate.Shares?.Answered(keyspace.Caller, part.Blob.Length);
+                gate.RateLimiter?.ChargeResponse(keyspace.Caller, part.Blob.Length);
             }
         }
         catch (TimeoutException)

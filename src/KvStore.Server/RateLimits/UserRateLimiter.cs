@@ -47,7 +47,7 @@ internal sealed class UserRateLimiter(ITimeSource time)
         return refusal;
     }
 
-    public void Answered(Caller caller, int bytes) => BucketOf(caller)?.Take(0, bytes);
+    public void ChargeResponse(Caller caller, int bytes) => BucketOf(caller)?.Take(0, bytes);
 
     public IEnumerable<Measurement<long>> MeasureRefusals() => _refusals.Select(
         user => new Measurement<long>(user.Value, new KeyValuePair<string, object?>("user", user.Key)));

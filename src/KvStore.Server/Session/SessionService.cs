@@ -31,7 +31,8 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         ServerCallContext context)
     {
         var caller = Caller.Of(context);
-        var output = new SessionOutput(responses, gate.IsOn ? bytes => gate.Shares?.Answered(caller, bytes) : null)
+        var output = new SessionOutput(responses,
+            gate.IsOn ? bytes => gate.RateLimiter?.ChargeResponse(caller, bytes) : null)
         {
             IsBulk = context.RequestHeaders.Get(CallHeaders.Bulk) is not null, Memory = node.Memory,
             Origin = CallOrigins.Of(context), Call = CallMemory.Of(context),

@@ -62,7 +62,7 @@ public sealed class AuthorizerTests
 
     private static readonly Caller[] Callers =
     [
-        new(CallerKind.Nobody, "", ""), new(CallerKind.Nobody, "", "") { IsForwarded = true },
+        new(CallerKind.Anonymous, "", ""), new(CallerKind.Anonymous, "", "") { IsForwarded = true },
         new(CallerKind.Certificate, "admin", ""), new(CallerKind.Certificate, "app", ""),
         new(CallerKind.Certificate, "stranger", ""),
         Token, Token with { Stamp = 1 }, new(CallerKind.BadToken, "", ""),
