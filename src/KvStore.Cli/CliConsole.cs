@@ -25,6 +25,9 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     /// <summary>Whether standard error is a terminal, on which a line can be redrawn.</summary>
     public bool IsErrorTerminal { get; private init; }
 
+    /// <summary>Set by a command that reports its own progress, so that it gets no notice for being slow.</summary>
+    public bool ReportsProgress { get; set; }
+
     /// <summary>Asks the user for confirmation. Returns false if standard input is not a terminal.</summary>
     public async Task<bool> ConfirmsAsync(string question, CancellationToken cancellationToken)
     {

@@ -7,11 +7,8 @@ internal static class SlowCommandNotice
 
     public static async Task<T> WithNoticeAsync<T>(Task<T> work, CliConsole console)
     {
-        if (await Task.WhenAny(work, Task.Delay(NoticeAfter)) != work && !Silenced)
+        if (await Task.WhenAny(work, Task.Delay(NoticeAfter)) != work && !console.ReportsProgress)
             console.Error.WriteLine("kvctl: still working …");
         return await work;
     }
-
-    /// <summary>Set by commands that report progress themselves.</summary>
-    public static bool Silenced { get; set; }
 }

@@ -64,7 +64,7 @@ internal static class BackupCommand
         command.Add(keyFile);
         return builder.Runs(command, async (parsed, context, token) =>
         {
-            SlowCommandNotice.Silenced = true;
+            context.Console.ReportsProgress = true;
             using var reporter = new BackupReporter(context.Console);
             var options = full.Read(parsed, reporter);
             using var store = Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context, reporter);

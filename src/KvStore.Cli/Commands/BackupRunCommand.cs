@@ -26,7 +26,7 @@ internal static class BackupRunCommand
         command.Add(keyFile);
         return builder.Runs(command, async (parsed, context, token) =>
         {
-            SlowCommandNotice.Silenced = true;
+            context.Console.ReportsProgress = true;
             using var reporter = new BackupReporter(context.Console);
             var options = new KvContinuousBackupOptions
             {

@@ -75,7 +75,7 @@ internal static class ElectCommand
             await limit.RunAsync(
                 token => client.Elections.CampaignAsync(options.Name, ByteText.Bytes(options.Value), options.Lock,
                     token), cancellationToken);
-        SlowCommandNotice.Silenced = true;
+        context.Console.ReportsProgress = true;
         if (options.Command.Count > 0)
             return await LockHolderActions.RunAsync(options.Command, what, leadership.Fence,
                 LeaseValidity.Of(leadership, options.Lock.TimeToLive), context.Console, cancellationToken);
@@ -100,7 +100,7 @@ internal static class ElectCommand
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken);
-        SlowCommandNotice.Silenced = true;
+        context.Console.ReportsProgress = true;
         try
         {
             await foreach (var leader in client.Elections.ObserveAsync(name, cancellationToken))

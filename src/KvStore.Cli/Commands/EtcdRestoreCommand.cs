@@ -34,7 +34,7 @@ internal static class EtcdRestoreCommand
     private static async Task<ExitCode> RunAsync(string path, string keyspace, bool skipsUsers, CommandContext context,
         CancellationToken token)
     {
-        SlowCommandNotice.Silenced = true;
+        context.Console.ReportsProgress = true;
         using var reporter = new MigrationReporter(context.Console);
         await using var stream = Open(path);
         try

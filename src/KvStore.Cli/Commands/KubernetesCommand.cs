@@ -124,7 +124,7 @@ internal static class KubernetesCommand
         command.Add(name);
         return builder.Runs(command, async (parsed, context, token) =>
         {
-            SlowCommandNotice.Silenced = true;
+            context.Console.ReportsProgress = true;
             using var api = KubernetesApi.InPod(context.Console);
             await work(parsed, api, new HelmRelease(parsed.GetValue(name)!, KubernetesApi.OwnNamespace()), context,
                 token);

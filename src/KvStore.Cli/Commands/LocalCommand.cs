@@ -125,7 +125,7 @@ internal static class LocalCommand
 
     private static LocalCluster Cluster(ParseResult parsed, CommandContext context, Option<string> directory)
     {
-        SlowCommandNotice.Silenced = true;
+        context.Console.ReportsProgress = true;
         return new LocalCluster(Path.GetFullPath(parsed.GetValue(directory)!), parsed.GetValue(directory)!, context);
     }
 

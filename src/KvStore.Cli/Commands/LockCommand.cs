@@ -53,7 +53,7 @@ internal static class LockCommand
         await using var held =
             await limit.RunAsync(token => client.Locks.AcquireAsync(options.Name, options.Lock, token),
                 cancellationToken);
-        SlowCommandNotice.Silenced = true;
+        context.Console.ReportsProgress = true;
         if (options.Command.Count > 0)
             return await LockHolderActions.RunAsync(options.Command, what, held.Fence,
                 LeaseValidity.Of(held, options.Lock.TimeToLive),

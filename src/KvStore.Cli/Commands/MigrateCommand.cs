@@ -85,7 +85,7 @@ internal sealed class MigrateCommand
     private async Task<KvMigrationStatus> MigrateAsync(ParseResult parsed, CommandContext context, EtcdSource source,
         KvCluster cluster, string keyspace, TimeSpan quietPeriod, CancellationToken token)
     {
-        SlowCommandNotice.Silenced = true;
+        context.Console.ReportsProgress = true;
         using var reporter = new MigrationReporter(context.Console);
         var replication = new Replication(source, cluster.Migrations, reporter);
         var verification = new Verification(source, cluster, reporter, context.Show);

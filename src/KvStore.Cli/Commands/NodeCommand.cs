@@ -130,9 +130,14 @@ internal static class NodeCommand
         await using var client = await context.ConnectAsync(cancellationToken);
         await client.Cluster.DrainNodeAsync(node, cancellationToken);
         if (!waits) return ExitCode.Ok;
+        context.Console.ReportsProgress = true;
         try
         {
-            return await new NodeRemovalWait(client, context, node).DrainedAsync(cancellationToken);
+            var wait = new NodeRemovalWait(client, node, context.Console.Error);
+            context.Console.Error.WriteLine(await wait.DrainedAsync(cancellationToken)
+                ? $"kvctl: node {node} is empty; to remove it from the cluster, run: kvctl node remove {node}"
+                : $"kvctl: node {node} has left the cluster");
+            return ExitCode.Ok;
         }
         catch (OperationCanceledException)
         {
@@ -164,9 +169,10 @@ internal static class NodeCommand
             if (!await NodeReplacementWait.IsUnderWayAsync(client, node, cancellationToken)) throw;
         }
 
-        if (waits)
-            await NodeReplacementWait.WaitAsync(client, node, context.Console.Error, TimeProvider.System,
-                cancellationToken);
+        if (!waits) return ExitCode.Ok;
+        context.Console.ReportsProgress = true;
+        await NodeReplacementWait.WaitAsync(client, node, context.Console.Error, TimeProvider.System,
+            cancellationToken);
         return ExitCode.Ok;
     }
 
@@ -185,7 +191,11 @@ internal static class NodeCommand
             if (map.Nodes.All(each => each.Id <= node)) throw;
         }
 
-        return waits ? await new NodeRemovalWait(client, context, node).GoneAsync(cancellationToken)
-            : ExitCode.Ok;
+        if (!waits) return ExitCode.Ok;
+        context.Console.ReportsProgress = true;
+        await new NodeRemovalWait(client, node, context.Console.Error).GoneAsync(cancellationToken);
+        context.Console.Error.WriteLine(
+            $"kvctl: node {node} has left the cluster: you can stop its process and delete its data");
+        return ExitCode.Ok;
     }
 }

@@ -2,8 +2,8 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>Waits until a node has been drained or removed, and reports the progress.</summary>
-internal sealed class NodeRemovalWait(KvClient client, CommandContext context, ulong node)
+/// <summary>Waits until a node has been drained or removed. The caller reports the result and the next step.</summary>
+internal sealed class NodeRemovalWait(KvClient client, ulong node, TextWriter progressLog)
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
     /// <summary>The interval at which progress is reported while the reasons for waiting stay the same.</summary>
@@ -11,12 +11,16 @@ internal sealed class NodeRemovalWait(KvClient client, CommandContext context, u
 
     private KvClusterMap? _newest;
 
-    public async Task<ExitCode> DrainedAsync(CancellationToken cancellationToken)
+    /// <summary>The command that resumes an aborted wait, if it is not a command of kvctl.</summary>
+    public string? ResumeCommand { get; init; }
+
+    /// <summary>Returns whether the node is still a member of the cluster.</summary>
+    /// <exception cref="CommandException">The drain was cancelled or cannot finish.</exception>
+    public async Task<bool> DrainedAsync(CancellationToken cancellationToken)
     {
-        Cli.SlowCommandNotice.Silenced = true;
         var progress = new DrainProgress(node);
         var time = TimeProvider.System;
-        var obstacles = new ObstacleTimeout($"node drain {node}", time);
+        var obstacles = new ObstacleTimeout($"node drain {node}", time, ResumeCommand);
         var (begin, toldAt, told) = (time.GetTimestamp(), 0L, "");
         while (true)
         {
@@ -24,7 +28,7 @@ internal sealed class NodeRemovalWait(KvClient client, CommandContext context, u
             switch (map.Nodes.FirstOrDefault(each => each.Id == node))
             {
                 case null:
-                    return Say($"node {node} has left the cluster", ExitCode.Ok);
+                    return false;
                 case { State: KvNodeState.Draining or KvNodeState.Leaving }:
                     break;
                 case not null when told.Length == 0 && time.GetElapsedTime(begin) < TellInterval:
@@ -32,43 +36,42 @@ internal sealed class NodeRemovalWait(KvClient client, CommandContext context, u
                     await Task.Delay(LookInterval, cancellationToken);
                     continue;
                 default:
-                    return Say($"node {node} is no longer draining: the drain was cancelled", ExitCode.Error);
+                    throw new CommandException(ExitCode.Error,
+                        $"node {node} is no longer draining: the drain was cancelled");
             }
             var states = await NodeStates.AskAsync(client, map, cancellationToken);
             var reasons = progress.Reasons(map, states);
-            if (reasons.Length == 0)
-                return Say($"node {node} is empty; to remove it from the cluster, run: kvctl node remove {node}",
-                    ExitCode.Ok);
+            if (reasons.Length == 0) return true;
             obstacles.Observe(new Obstacles(map, states).ToDrain(node));
             var extent = progress.Extent(map, states, time.GetElapsedTime(begin), time.GetLocalNow());
             if (reasons != told || time.GetElapsedTime(toldAt) >= TellInterval)
             {
-                Say($"{extent}: {reasons}", ExitCode.Ok);
+                progressLog.WriteLine($"kvctl: {extent}: {reasons}");
                 (toldAt, told) = (time.GetTimestamp(), reasons);
             }
             await Task.Delay(LookInterval, cancellationToken);
         }
     }
 
-    public async Task<ExitCode> GoneAsync(CancellationToken cancellationToken)
+    /// <exception cref="CommandException">The removal was cancelled or cannot finish.</exception>
+    public async Task GoneAsync(CancellationToken cancellationToken)
     {
-        Cli.SlowCommandNotice.Silenced = true;
         string? told = null;
-        var obstacles = new ObstacleTimeout($"node remove {node}", TimeProvider.System);
+        var obstacles = new ObstacleTimeout($"node remove {node}", TimeProvider.System, ResumeCommand);
         var begin = TimeProvider.System.GetTimestamp();
         while (await MapAsync(cancellationToken) is var map
             && map.Nodes.FirstOrDefault(each => each.Id == node) is { } known)
         {
             // Allow some time, because the node that returned the map may not have applied the removal yet.
             if (known.State != KvNodeState.Leaving && TimeProvider.System.GetElapsedTime(begin) >= TellInterval)
-                return Say($"node {node} stays in the cluster: its removal was cancelled", ExitCode.Error);
+                throw new CommandException(ExitCode.Error,
+                    $"node {node} stays in the cluster: its removal was cancelled");
             var states = await NodeStates.AskAsync(client, map, cancellationToken);
             obstacles.Observe(new Obstacles(map, states).ToRemove(node));
             if (new DrainProgress(node).RemovalBlocker(map, states) is { } reason && reason != told)
-                Say(told = reason, ExitCode.Ok);
+                progressLog.WriteLine($"kvctl: {told = reason}");
             await Task.Delay(LookInterval, cancellationToken);
         }
-        return Say($"node {node} has left the cluster: you can stop its process and delete its data", ExitCode.Ok);
     }
 
     /// <summary>
@@ -78,11 +81,5 @@ internal sealed class NodeRemovalWait(KvClient client, CommandContext context, u
     {
         var map = await client.Cluster.MapAsync(cancellationToken);
         return _newest = _newest is { } known && known.Revision > map.Revision ? known : map;
-    }
-
-    private ExitCode Say(string line, ExitCode code)
-    {
-        context.Console.Error.WriteLine($"kvctl: {line}");
-        return code;
     }
 }

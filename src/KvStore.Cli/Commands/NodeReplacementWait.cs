@@ -13,7 +13,6 @@ internal static class NodeReplacementWait
     public static async Task WaitAsync(KvClient client, ulong node, TextWriter progress, TimeProvider time,
         CancellationToken cancellationToken)
     {
-        SlowCommandNotice.Silenced = true;
         var obstacles = new ObstacleTimeout($"node replace {node}", time);
         for (long? toldAt = null; ; await Task.Delay(LookInterval, cancellationToken))
         {

@@ -2,7 +2,8 @@ namespace KvStore.Cli.Commands;
 
 /// <summary>Aborts a waiting command when the same obstacle has lasted too long.</summary>
 /// <param name="command">The command to repeat, without the name of the program.</param>
-internal sealed class ObstacleTimeout(string command, TimeProvider time)
+/// <param name="resumeCommand">The command that resumes waiting, if it is another one.</param>
+internal sealed class ObstacleTimeout(string command, TimeProvider time, string? resumeCommand = null)
 {
     private Obstacle? _current;
     private long _since;
@@ -14,6 +15,6 @@ internal sealed class ObstacleTimeout(string command, TimeProvider time)
         if (obstacle != _current) (_current, _since) = (obstacle, time.GetTimestamp());
         if (obstacle is not null && time.GetElapsedTime(_since) >= obstacle.TimeLimit)
             throw new CommandException(ExitCode.Unavailable, $"{command} cannot finish: {obstacle.Message}. The "
-                + $"request stays in effect, and `kvctl {command}` resumes waiting for it.");
+                + $"request stays in effect, and `{resumeCommand ?? $"kvctl {command}"}` resumes waiting for it.");
     }
 }

@@ -67,7 +67,7 @@ internal static class PlaceCommand
                 if (!parsed.GetValue(wait)) return Print(context, placed, isGiven ? "accepted" : "none", null);
             }
             var status = parsed.GetValue(wait)
-                ? await WaitAsync(client, keyspace, context.Console.Error, token)
+                ? await WaitAsync(client, keyspace, context.Console, token)
                 : await StatusAsync(client, keyspace, token);
             return Print(context, status.Keyspace, StateOf(status), status.PlacementViolation);
         });
@@ -93,17 +93,17 @@ internal static class PlaceCommand
         }
     }
 
-    private static async Task<KvKeyspaceStatus> WaitAsync(KvClient client, string name, TextWriter progress,
+    private static async Task<KvKeyspaceStatus> WaitAsync(KvClient client, string name, CliConsole console,
         CancellationToken cancellationToken)
     {
-        SlowCommandNotice.Silenced = true;
+        console.ReportsProgress = true;
         var time = TimeProvider.System;
         for (long? reportedAt = null; ; await Task.Delay(PollInterval, cancellationToken))
         {
             var status = await StatusAsync(client, name, cancellationToken);
             if (status.PlacementViolation is not { } violation) return status;
             if (reportedAt is { } at && time.GetElapsedTime(at) < ReportInterval) continue;
-            progress.WriteLine($"kvctl: waiting, because {violation}");
+            console.Error.WriteLine($"kvctl: waiting, because {violation}");
             reportedAt = time.GetTimestamp();
         }
     }

@@ -72,7 +72,7 @@ internal static class RecoverCommand
                 "every group has a quorum, so no recovery is needed; use kvctl node replace or kvctl node drain, which "
                 + "lose no data. Nothing has changed");
         context.Print(plan.Describe(askedAt));
-        SlowCommandNotice.Silenced = true;
+        context.Console.ReportsProgress = true;
         var reconciliation = new ReconciliationWait(options.Lost, TimeProvider.System);
         if (!plan.TakeOvers.Any())
         {

@@ -72,7 +72,7 @@ internal static class RestoreCommand
     private static async Task<ExitCode> RunAsync(string location, string? keyFile, KvRestoreOptions options,
         CommandContext context, CancellationToken cancellationToken)
     {
-        SlowCommandNotice.Silenced = true;
+        context.Console.ReportsProgress = true;
         using var reporter = new BackupReporter(context.Console);
         using var store = BackupCommand.Open(location, keyFile, context, reporter);
         await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Bulk);

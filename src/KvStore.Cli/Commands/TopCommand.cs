@@ -83,7 +83,7 @@ internal static class TopCommand
         var report = await diagnostics.TopAsync(options.Top, cancellationToken);
         var code = Show(report, options, context);
         if (options.Interval is not { } interval) return code;
-        SlowCommandNotice.Silenced = true;
+        context.Console.ReportsProgress = true;
         try
         {
             while (true)

@@ -86,7 +86,7 @@ internal static class WatchCommand
         CancellationToken cancellationToken)
     {
         // Waiting for events is normal for a watch, so suppress the "still working" notice.
-        SlowCommandNotice.Silenced = true;
+        context.Console.ReportsProgress = true;
         await using var client = await context.ConnectAsync(cancellationToken);
         var shown = new TerminalText(context.Console);
         var left = options.Count > 0 ? options.Count : long.MaxValue;

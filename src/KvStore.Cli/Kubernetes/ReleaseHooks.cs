@@ -22,7 +22,7 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
             await issuer.IssueAsync([release.ClientCertificate(ChartUsers.Admin)], cancellationToken);
             await using var admin =
                 await AdminConnection.OpenAsync(api, release, record, context.Timeout, cancellationToken);
-            await new Scaling(api, release, record, issuer, admin.Client, context)
+            await new Scaling(api, release, record, issuer, admin.Client, context.Console.Error)
                 .RunAsync(replicas, cancellationToken);
         }
         await issuer.IssueAsync(CertificatesOf(record, clients), cancellationToken);

@@ -8,7 +8,7 @@ namespace KvStore.Cli.Kubernetes;
 /// finishes or reverts an interrupted one, according to the number of nodes that it is given.
 /// </summary>
 internal sealed class Scaling(KubernetesApi api, HelmRelease release, ReleaseRecord record, ICertificateIssuer issuer,
-    KvClient client, CommandContext context)
+    KvClient client, TextWriter log)
 {
     public static bool IsNeeded(ReleaseRecord record, int replicas) =>
         record.RetiringOrdinals.Count > 0 || !record.Ordinals.SequenceEqual(Enumerable.Range(1, replicas));
@@ -73,17 +73,12 @@ internal sealed class Scaling(KubernetesApi api, HelmRelease release, ReleaseRec
     private async Task RemoveAsync(int ordinal, CancellationToken cancellationToken)
     {
         var id = record.IdOf(ordinal);
-        var departure = new NodeRemovalWait(client, context, id);
-        Require(await departure.DrainedAsync(cancellationToken));
+        var wait = new NodeRemovalWait(client, id, log) { ResumeCommand = "helm upgrade" };
+        await wait.DrainedAsync(cancellationToken);
         // The leader rejects this call while the node has data, so acting on an outdated map is safe.
         await client.Cluster.RemoveNodeAsync(id, cancellationToken);
-        Require(await departure.GoneAsync(cancellationToken));
+        await wait.GoneAsync(cancellationToken);
         await DeleteAsync(ordinal, cancellationToken);
-
-        void Require(ExitCode code)
-        {
-            if (code != ExitCode.Ok) throw new CommandException(code, $"{release.Node(ordinal)} was not removed");
-        }
     }
 
     /// <summary>Cancels the removal of a node. If the node has already left, its ordinal becomes free.</summary>
@@ -110,5 +105,5 @@ internal sealed class Scaling(KubernetesApi api, HelmRelease release, ReleaseRec
         Log($"deleted {release.Node(ordinal)} with its volume claim and its certificate");
     }
 
-    private void Log(string line) => context.Console.Error.WriteLine($"kvctl: {line}");
+    private void Log(string line) => log.WriteLine($"kvctl: {line}");
 }

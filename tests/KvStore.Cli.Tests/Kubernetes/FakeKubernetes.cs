@@ -30,7 +30,10 @@ internal sealed class FakeKubernetes : HttpMessageHandler
     /// <summary>Returns the status with which a request, given as "METHOD PATH", fails.</summary>
     public Func<string, HttpStatusCode?> Failure { get; set; } = _ => null;
 
-    public CommandContext Context { get; } = new(new CliConsole(Stream.Null, TextWriter.Null, Stream.Null, _ => null),
+    /// <summary>The output of the jobs.</summary>
+    public StringWriter Log { get; } = new();
+
+    public CommandContext Context => new(new CliConsole(Stream.Null, Log, Stream.Null, _ => null),
         "", new CredentialPaths(null, null, null), TimeSpan.FromSeconds(60), "default", OutputFormat.Text, default);
 
     public ReleaseHooks Hooks => new(Api, Release, Context);

@@ -100,6 +100,8 @@ public sealed class ReleaseLifeTests : IAsyncLifetime
         await _kubernetes.PrepareAsync(3);
         await UntilNodesAsync("1 Active, 2 Active, 3 Active");
         Assert.DoesNotContain("NODE_ID_4", _kubernetes.Secret("kv-cluster").Keys);
+        // The job does these steps itself, so it must not tell the operator to do them.
+        Assert.DoesNotMatch("kvctl node remove|delete its data", _kubernetes.Log.ToString());
     }
 
     private string AddressOf(int ordinal, int port) => $"localhost:{_ports[3 * (ordinal - 1) + port]}";
