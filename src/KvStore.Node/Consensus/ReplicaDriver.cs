@@ -191,6 +191,8 @@ internal sealed class ReplicaDriver
     private void CatchUp(MonotonicTime now)
     {
         var isRecent = Replica.HasCaughtUp && !(now - Replica.FreshSince >= _services.Options.RecoveryPointInterval);
+        Replica.IsBehind = Replica.HasCaughtUp && _services.Options.RecoveryPointInterval is not null
+            && now - Replica.FreshSince > Readiness.BehindMax;
         if (isRecent || _raft.Leader == ReplicaId.None || _catchingUp is { IsDone: false }) return;
         _catchingUp = new ReadWaiter();
         _reads.Add(_catchingUp);

@@ -145,6 +145,9 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// <summary>Whether the replica has been up to date with its group at least once since the node started.</summary>
     public bool HasCaughtUp => FreshSince.Nanoseconds != long.MinValue;
 
+    /// <summary>Whether it has since been out of date for longer than <see cref="Readiness.BehindMax"/>.</summary>
+    public bool IsBehind { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Whether the replica had no term and no log when it started.</summary>
     public bool StartedEmpty { get; init; }
 

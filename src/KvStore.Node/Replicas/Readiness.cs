@@ -6,6 +6,11 @@ namespace KvStore.Node.Replicas;
 /// <summary>Determines whether a node is ready to serve requests, and describes the reason if it is not.</summary>
 internal static class Readiness
 {
+    private const int VotersToSpareOne = 3;
+
+    /// <summary>A group cannot spare another voter while one is further behind, for example without memory.</summary>
+    public static readonly TimeSpan BehindMax = TimeSpan.FromSeconds(30);
+
     /// <summary>A replica proves its freshness once per <see cref="NodeOptions.RecoveryPointInterval"/>.</summary>
     private static readonly TimeSpan LagMax = TimeSpan.FromSeconds(3);
 
@@ -18,19 +23,21 @@ internal static class Readiness
         && replica.Machine is { Reconciliation.BlocksRequests: false } && now - replica.FreshSince <= LagMax;
 
     /// <summary>
-    /// Returns the reason why the node is not ready, or null if it is. A ready node has the map, and all its replicas
-    /// are running, know a leader, have caught up since the start, and have the ranges that the map assigns to their
-    /// groups. A rolling restart that waits for each node to be ready therefore always leaves two of three replicas up
-    /// to date. Read replicas do not count, because the loss of their group's region must not take a node with other
-    /// keyspaces out of its load balancer.
+    /// Returns the reason why the node is not ready, or null if it is. A ready node has the map, and its meta replica
+    /// and its voters are running, know a leader, keep up, and have the ranges that the map assigns to their groups.
+    /// While all nodes are ready, any one of them can therefore stop, which rolling restarts and disruption budgets
+    /// rely on. Other learners count only if their group needs their vote, because a copy in progress or the loss of a
+    /// read replica's source region must not take a healthy node out of its load balancer.
     /// </summary>
     public static string? Reason(NodeId self, NodeView view)
     {
         if (view.Map is not { } map) return "there is no cluster map yet";
         foreach (var group in map.Groups)
         {
-            if (group.Replicas.All(replica => replica.Node != self || replica.IsReadReplica)
-                || IsBeingAdded(group, self, view)) continue;
+            var isAwaited = IsVoteAwaited(group, self, map);
+            var counts = isAwaited || group.Replicas.Any(replica =>
+                replica.Node == self && (replica.Kind == ReplicaKind.Voter || group.Id == GroupId.Meta));
+            if (!counts || IsBeingAdded(group, self, view)) continue;
             if (view.Find(group.Id) is not { } local) return $"the replica of group {group.Id} is being created";
             if (local.StoppedReason is { } stopped) return $"the replica of group {group.Id} has stopped: {stopped}";
             if (local.View.Leader == NodeId.None) return $"group {group.Id} has no leader";
@@ -38,12 +45,23 @@ internal static class Readiness
             if (!local.HasCaughtUp && local.Receiving is { } progress)
                 return $"the replica of group {group.Id} is receiving a snapshot: {progress}";
             if (!local.HasCaughtUp) return $"the replica of group {group.Id} is catching up";
+            if (local.IsBehind) return $"the replica of group {group.Id} is behind its leader";
+            if (isAwaited) return $"the replica of group {group.Id} is being rebuilt, and does not vote yet";
             if (machine.Reconciliation.BlocksRequests) return $"group {group.Id} is verifying leases after a recovery";
             if (map.Ranges.FirstOrDefault(
                 range => range.Group == group.Id && machine.Owned.Find(range.Id) is null) is { } missing)
                 return $"group {group.Id} does not hold range {missing.Id} yet";
         }
         return null;
+    }
+
+    /// <summary>Whether the node's voter is lost or being replaced, or its group needs it as a third voter.</summary>
+    private static bool IsVoteAwaited(GroupDescriptor group, NodeId self, ClusterMap map)
+    {
+        var voter = group.Voters.FirstOrDefault(replica => replica.Node == self);
+        if (voter is not null && map.IsLost(voter)) return true;
+        return group.Wanted.Any(each => each.Node == self && each.Kind == ReplicaKind.Voter && each.Id != voter?.Id)
+            && (voter is not null || group.Voters.Count() < VotersToSpareOne);
     }
 
     /// <summary>
