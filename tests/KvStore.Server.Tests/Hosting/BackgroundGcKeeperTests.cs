@@ -12,6 +12,7 @@ public sealed class BackgroundGcKeeperTests
         var path = Path.Combine(AppContext.BaseDirectory, "KvStore.Server.runtimeconfig.json");
         var properties = JsonNode.Parse(File.ReadAllText(path))!["runtimeOptions"]!["configProperties"]!;
         Assert.True((bool)properties["System.GC.Concurrent"]!);
+        Assert.Equal(99, (int?)properties["System.GC.HighMemoryPercent"]);
     }
 
     /// <summary>The mode is Batch if background collection is turned off. Each request would then block.</summary>
