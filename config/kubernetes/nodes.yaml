@@ -32,6 +32,8 @@ spec:
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           env:
             - { name: KVSTORE_NodeId, valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } } }
+            # Without a CPU limit, .NET would size its threads for the whole machine. Raise this with the CPU request.
+            - { name: DOTNET_PROCESSOR_COUNT, value: "2" }
             - { name: KVSTORE_Token, value: change-me }
             - { name: KVSTORE_Tls, value: required }
             - { name: KVSTORE_Insecure, value: "false" }

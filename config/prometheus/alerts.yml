@@ -1,6 +1,7 @@
 # critical: writes fail or soon will, or data is not being backed up. Page the on-call engineer.
 # warning: the cluster still serves requests. Investigate during working hours.
 # Each alert has a runbook in docs/operating/monitoring.md, under a heading with the alert's name.
+# The Helm chart has a copy of this file, because a chart cannot read files outside its directory.
 groups:
   - name: kvstore
     rules:
@@ -206,6 +207,15 @@ groups:
         annotations:
           summary: "The newest recovery point of backup {{ $labels.backup }} is {{ $value | humanizeDuration }} old."
           runbook: docs/operating/monitoring.md#kvstorebackupstopped
+      - alert: KvStoreBackupMissing
+        # The nodes know only of backups that have started. The Helm chart records kvstore:backup_expected. Elsewhere,
+        # add this rule if the cluster needs a continuous backup: { record: "kvstore:backup_expected", expr: vector(1) }
+        expr: kvstore:backup_expected unless on () kvstore_backup_age_seconds
+        for: 30m
+        labels: { severity: critical }
+        annotations:
+          summary: "A continuous backup is configured, but none has started."
+          runbook: docs/operating/monitoring.md#kvstorebackupmissing
       - alert: KvStoreBackupHoldsHistory
         expr: max by (backup) (kvstore_backup_held_bytes / ignoring (backup, range) group_left kvstore_backup_held_bytes_max) > 0.5
         for: 1m

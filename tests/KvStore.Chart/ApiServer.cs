@@ -41,9 +41,11 @@ internal sealed class ApiServer : IDisposable
     public Task DeleteAsync(string path, object options) => SendAsync(HttpMethod.Delete, path, options);
 
     /// <summary>Returns the decoded entries of a secret, or null if it does not exist.</summary>
-    public async Task<Dictionary<string, string>?> SecretAsync(string name) =>
-        (await FindAsync($"{Namespace}/secrets/{name}"))?["data"]!.AsObject().ToDictionary(entry => entry.Key,
-            entry => Encoding.UTF8.GetString(Convert.FromBase64String((string)entry.Value!)));
+    public async Task<Dictionary<string, string>?> SecretAsync(string name, string inNamespace = Namespace) =>
+        await FindAsync($"{inNamespace}/secrets/{name}") is { } secret ? EntriesOf(secret) : null;
+
+    public static Dictionary<string, string> EntriesOf(JsonNode secret) => secret["data"]!.AsObject().ToDictionary(
+        entry => entry.Key, entry => Encoding.UTF8.GetString(Convert.FromBase64String((string)entry.Value!)));
 
     /// <summary>Passes each object of a collection and each change to the handler, which learns of deletions.</summary>
     public async Task WatchAsync(string path, Func<JsonNode, bool, Task> handle)

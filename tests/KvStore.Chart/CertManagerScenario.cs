@@ -8,32 +8,46 @@ internal static class CertManagerScenario
     public static async Task RunAsync(InstalledRelease release, Kubelet kubelet)
     {
         await Definitions.InstallAsync(release.Api, "cert-manager.io", "Certificate");
-        kubelet.Run(release.Api.WatchAsync("/apis/cert-manager.io/v1/namespaces/kvstore/certificates", IssueAsync));
+        await Shell.RunAsync(RotationCheck.CreateAuthority);
+        kubelet.Run(IssueMissingAsync(release.Api));
         var commands = InstalledRelease.CommandsOf("Install");
         foreach (var command in commands.TakeWhile(line => !line.StartsWith("helm "))) await Shell.RunAsync(command);
-        await Shell.RunAsync("helm install kvstore config/helm/kvstore --wait --set backup.enabled=false "
+        await Shell.RunAsync(commands.First(line => line.StartsWith("helm ")) + " --wait --set backup.enabled=false "
             + "--set tls.certManager.enabled=true,tls.certManager.issuerRef.name=ca "
-            + "--set 'topology.zones={zone-2,zone-1}'");
+            + $"--set 'topology.zones={{zone-2,zone-1}}' {RotationCheck.Values} "
+            + "--set podSecurityContext.runAsUser=1000680000,podSecurityContext.fsGroup=1000680000");
         await release.AwaitNodesAsync(1, 2, 3);
         var zones = kubelet.ReadyNodes.OrderBy(pod => pod.Name).Select(pod => Kubelet.ZoneOf(pod.Machine));
         Check.Equal("zone-2 zone-1 zone-2", string.Join(' ', zones), "the zones of the nodes");
         Check.That(await release.Api.SecretAsync("kvstore-ca") is null, "The chart has created a CA of its own.");
+
+        // Only one certificate has been renewed since the CA was.
+        await Shell.RunAsync($"{RotationCheck.CreateAuthority}; kubectl delete secret kvstore-2-tls.issued");
+        await RotationCheck.RunAsync(release);
+    }
+
+    private static async Task IssueMissingAsync(ApiServer api)
+    {
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
+        while (await timer.WaitForNextTickAsync())
+        {
+            var certificates = await api.FindAsync("/apis/cert-manager.io/v1/namespaces/kvstore/certificates");
+            foreach (var spec in certificates.Items("items").Select(certificate => certificate["spec"]))
+                if (await api.SecretAsync(spec.Text("secretName")) is null) await IssueAsync(spec);
+        }
     }
 
     /// <summary>Plays cert-manager with a CA issuer: it signs exactly the names and usages that are asked.</summary>
-    private static async Task IssueAsync(JsonNode certificate, bool isDeleted)
+    private static async Task IssueAsync(JsonNode? spec)
     {
-        if (isDeleted) return;
-        var spec = certificate["spec"];
         var names = spec.Items("uris").Select(uri => $"URI:{uri}")
             .Concat(spec.Items("dnsNames").Select(host => $"DNS:{host}"));
         var usages = spec.Items("usages").Select(usage => $"{usage}").Where(usage => usage.EndsWith(" auth"))
             .Select(usage => usage.Replace(" auth", "Auth"));
         await Shell.RunAsync($"""
             cd "$(dirname "$KUBECONFIG")"
-            new="openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
-            [ -f ca.key ] || $new -days 90 -subj /CN=issuer -keyout ca.key -out ca.crt
-            $new -days 60 -CA ca.crt -CAkey ca.key -subj /CN={spec.Text("commonName")} \
+            openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
+              -days 60 -CA ca.crt -CAkey ca.key -subj /CN={spec.Text("commonName")} \
               -addext basicConstraints=CA:FALSE -addext subjectAltName={string.Join(',', names)} \
               -addext extendedKeyUsage={string.Join(',', usages)} -keyout tls.key -out tls.crt
             kubectl create secret generic {spec.Text("secretName")} --from-file=ca.crt,tls.crt,tls.key

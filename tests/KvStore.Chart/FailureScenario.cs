@@ -41,7 +41,8 @@ internal sealed class FailureScenario(ApiServer api, InstalledRelease release, K
     private async Task ReinstallAsync()
     {
         await UninstallAsync();
-        await Shell.RunAsync("helm install kvstore config/helm/kvstore --set replicas=4");
+        await Shell.RunAsync(InstalledRelease.CommandsOf("Install").First(line => line.StartsWith("helm "))
+            + " --set replicas=4");
         await using var app = await release.ConnectAsync("app");
         Check.Equal("hello", (await app.GetAsync("app/greeting"))?.Value.ToString(), "a key after the reinstallation");
     }

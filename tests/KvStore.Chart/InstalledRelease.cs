@@ -5,7 +5,7 @@ using KvStore.Client;
 namespace KvStore.Chart;
 
 /// <summary>The release of the manual, as its operator and its clients see it.</summary>
-internal sealed class InstalledRelease(ApiServer api, Kubelet kubelet, string home)
+internal sealed class InstalledRelease(ApiServer api, Kubelet kubelet)
 {
     public const string Upgrade = "helm upgrade kvstore config/helm/kvstore --reset-then-reuse-values";
 
@@ -22,14 +22,7 @@ internal sealed class InstalledRelease(ApiServer api, Kubelet kubelet, string ho
         foreach (var command in CommandsOf(heading)) await Shell.RunAsync(command);
     }
 
-    /// <summary>Writes a secret into a directory, and returns the directory.</summary>
-    public async Task<string> MountAsync(string secret)
-    {
-        var directory = Directory.CreateDirectory($"{home}/mounted/{secret}").FullName;
-        foreach (var (name, content) in (await api.SecretAsync(secret))!)
-            await File.WriteAllTextAsync($"{directory}/{name}", content);
-        return directory;
-    }
+    public Task<string> MountAsync(string secret) => kubelet.MountAsync(secret);
 
     public async Task<KvClient> ConnectAsync(string user)
     {

@@ -25,6 +25,8 @@ internal sealed class Kubelet(ApiServer api, string home, TaskCompletionSource f
     public async Task StartAsync()
     {
         for (var number = 0; number < Machines; number++) await RegisterAsync($"machine-{number}");
+        await _volumes.CreateClassAsync();
+        Run(api.WatchAsync($"{ApiServer.Namespace}/secrets", _volumes.SecretChangedAsync));
         Run(api.WatchAsync($"{ApiServer.Namespace}/pods", PodChanged));
         Run(api.WatchAsync($"{ApiServer.Namespace}/persistentvolumeclaims", _volumes.ClaimChangedAsync));
         Run(api.WatchAsync($"{ApiServer.Namespace}/services", async (service, isDeleted) =>
@@ -32,6 +34,9 @@ internal sealed class Kubelet(ApiServer api, string home, TaskCompletionSource f
             if (!isDeleted) await _network.AddServiceAsync(service, () => Pods, Run);
         }));
     }
+
+    /// <summary>Returns a directory whose files follow a secret, like the volume of an application.</summary>
+    public Task<string> MountAsync(string secret) => _volumes.MountAsync(secret);
 
     /// <summary>Returns the lowest number of ready nodes since the previous call.</summary>
     public int TakeFewestReady()

@@ -22,7 +22,7 @@ internal sealed class LocalPod(ApiServer api, JsonNode pod, PodNetwork network, 
     private readonly Lock _lock = new();
     private Process? _process;
     private bool _isDisposed;
-    private volatile bool _isReady;
+    private volatile bool _isReady, _isLost;
 
     public string Name { get; } = pod.Text("metadata/name");
     public string Machine { get; } = pod.Text("spec/nodeName");
@@ -42,6 +42,13 @@ internal sealed class LocalPod(ApiServer api, JsonNode pod, PodNetwork network, 
 
     public void BeginDeletion() => _deleted.TrySetResult();
 
+    /// <summary>Plays a machine that is lost: the process disappears, and no kubelet confirms the deletion.</summary>
+    public void LoseMachine()
+    {
+        _isLost = true;
+        Dispose();
+    }
+
     public async Task RunAsync()
     {
         var address = await network.AddressOfAsync(Name);
@@ -53,6 +60,8 @@ internal sealed class LocalPod(ApiServer api, JsonNode pod, PodNetwork network, 
         while (!_deleted.Task.IsCompleted)
         {
             code = await RunOnceAsync(main, directories, address);
+            HasStopped = _isLost;
+            if (HasStopped) return;
             if (pod.Text("spec/restartPolicy") == "Never" || _deleted.Task.IsCompleted) break;
             Restarts++;
             await ReportAsync("Running", new { waiting = new { reason = "CrashLoopBackOff" } });
@@ -77,6 +86,8 @@ internal sealed class LocalPod(ApiServer api, JsonNode pod, PodNetwork network, 
 
     private async Task<int> RunOnceAsync(JsonNode container, Dictionary<string, string> directories, string address)
     {
+        Check.That(File.ReadLines($"{home}/pushed").Contains(container.Text("image")),
+            $"The image {container["image"]} has not been pushed.");
         var command = new ContainerCommand(pod, container, $"{home}/image");
         await command.ReadEnvironmentAsync(api);
         Process process;
@@ -99,7 +110,8 @@ internal sealed class LocalPod(ApiServer api, JsonNode pod, PodNetwork network, 
         {
             await Shell.RunAsync($"kill {process.Id} || [ ! -e /proc/{process.Id} ]");
             await exited.WaitAsync(TimeSpan.FromSeconds((int)pod.At("spec/terminationGracePeriodSeconds")!));
-            if (served && IsNode) Check.Equal(0, process.ExitCode, $"the exit code of {Name} after SIGTERM");
+            if (served && IsNode && !_isLost)
+                Check.Equal(0, process.ExitCode, $"the exit code of {Name} after SIGTERM");
         }
         return process.ExitCode;
     }
@@ -156,6 +168,7 @@ internal sealed class LocalPod(ApiServer api, JsonNode pod, PodNetwork network, 
         var name = pod.Items("spec/containers")[0].Text("name");
         object[] conditions = [new { type = "Ready", status = $"{IsReady}", lastTransitionTime = DateTime.UtcNow }];
         object[] containerStatuses = [new { name, ready = IsReady, restartCount = Restarts, state }];
-        return api.PatchAsync($"{Path}/status", new { status = new { phase, conditions, containerStatuses } });
+        return _isLost ? Task.CompletedTask
+            : api.PatchAsync($"{Path}/status", new { status = new { phase, conditions, containerStatuses } });
     }
 }

@@ -19,7 +19,8 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
         await app.PutAsync("app/greeting", "hello");
         var load = new CountingLoad(app, "manual", kubelet);
         await TimeAsync("upgrade", UpgradeAsync);
-        await TimeAsync("lost volume", LoseVolumeAsync);
+        // A rotation mostly waits, so it shares its time with the next step.
+        await Task.WhenAll(TimeAsync("rotation", RotateAsync), TimeAsync("lost volume", LoseVolumeAsync));
         await TimeAsync("scale up", ScaleUpAsync);
         await TimeAsync("scale down", ScaleDownAsync);
         var summary = await load.StopAsync();
@@ -55,7 +56,10 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
     {
         var (token, replicas) = (await TokenAsync(), await ReplicasAsync());
         kubelet.TakeFewestReady();
-        await InstalledRelease.FollowAsync("Upgrade");
+        // The rotation needs these further values.
+        await Shell.RunAsync($"kubectl create namespace shop; {InstalledRelease.CommandsOf("Upgrade").Single()} "
+            + $"{RotationCheck.Values} --set 'tls.clients={{shop/app}}'");
+        await CheckDeliveryAsync();
         Check.Equal((6, 2), (NodeStarts, kubelet.TakeFewestReady()), "the started pods and the fewest ready ones");
         Check.Equal("2h", await Shell.RunAsync("kubectl exec kvstore-1-0 -- printenv KVSTORE_HistorySecondsKept"),
             "the new setting");
@@ -65,29 +69,60 @@ internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
         async Task<string> TokenAsync() => (await release.Api.SecretAsync("kvstore-cluster"))!["KVSTORE_Token"];
     }
 
+    private async Task RotateAsync()
+    {
+        await Shell.RunAsync($"""
+            {RotationCheck.CreateAuthority}
+            kubectl create secret generic kvstore-ca --from-file=ca.crt,ca.key --dry-run=client -o json |
+              kubectl patch secret kvstore-ca --patch-file /dev/stdin
+            """);
+        await RotationCheck.RunAsync(release);
+        await CheckDeliveryAsync();
+    }
+
+    private async Task CheckDeliveryAsync()
+    {
+        var original = (await release.Api.SecretAsync("kvstore-client-app"))!;
+        var copy = await release.Api.SecretAsync("kvstore-client-app", "/api/v1/namespaces/shop");
+        Check.Equal(3, copy!.Intersect(original).Count(), "the current files in the other namespace");
+    }
+
+    private async Task<string> SizesAsync() => string.Join(' ',
+        (await release.ListAsync("persistentvolumeclaims?labelSelector=kvstore-release"))
+        .Select(claim => claim.Text("spec/resources/requests/storage")));
+
     private async Task LoseVolumeAsync()
     {
         var lost = (await ReplicasAsync()).Where(replica => replica.Node == 2).ToList();
-        await InstalledRelease.FollowAsync("Replace a lost volume");
+        // The new volume must follow claims that were edited by hand.
+        foreach (var ordinal in (int[])[1, 2, 3])
+            await release.Api.PatchAsync($"{ApiServer.Namespace}/persistentvolumeclaims/data-kvstore-{ordinal}-0",
+                new { spec = new { resources = new { requests = new { storage = "30Gi" } } } });
+        kubelet.ReadyNodes.Single(pod => pod.Name == "kvstore-2-0").LoseMachine();
+        await EvictionCheck.RunAsync(release.Api, () => InstalledRelease.FollowAsync("Replace a lost volume"));
         await Check.UntilAsync(() => NodeStarts == 7 && kubelet.ReadyNodes.Count == 3, "the new pod is ready");
         await Check.UntilAsync(async () => await ReplicasAsync() is var now && !now.Intersect(lost).Any()
             && now.Count(replica => replica is { Node: 2, Kind: KvReplicaKind.Voter }) == lost.Count,
             "node 2 votes with new replicas");
+        Check.Equal("30Gi 30Gi 30Gi", await SizesAsync(), "the volumes after a replacement");
     }
 
     private async Task ScaleUpAsync()
     {
-        await Shell.RunAsync(InstalledRelease.CommandsOf("Scale")[0]);
+        // One upgrade serves two sections.
+        await Shell.RunAsync(InstalledRelease.CommandsOf("Scale")[0]
+            + InstalledRelease.CommandsOf("Grow the volumes").Single().Replace(InstalledRelease.Upgrade, ""));
         await release.AwaitNodesAsync(1, 2, 3, 4, 5);
         await Check.UntilAsync(async () => (await ReplicasAsync()).Count(replica => replica.Node > 3) > 3,
             "the new nodes hold data");
+        Check.Equal("40Gi 40Gi 40Gi 40Gi 40Gi", await SizesAsync(), "the volumes after a scale-up");
     }
 
     private async Task ScaleDownAsync()
     {
         await Shell.RunAsync(InstalledRelease.CommandsOf("Scale")[1]);
         await release.AwaitNodesAsync(1, 2, 3);
-        Check.Equal(9, NodeStarts, "the started pods, of which scaling restarts none");
+        Check.Equal(9, NodeStarts, "the started pods, of which scaling and growing restart none");
         await Check.UntilAsync(async () => await release.NamesAsync("persistentvolumeclaims")
             == "data-kvstore-1-0 data-kvstore-2-0 data-kvstore-3-0 kvstore-backup", "the surplus volumes are deleted");
     }

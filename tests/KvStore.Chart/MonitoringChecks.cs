@@ -18,9 +18,24 @@ internal static class MonitoringChecks
         Check.Equal(1 + 3, rules.Sum(rule => rule.Text("expr").Split("absent(up{").Length - 1),
             "the conditions for missing pods, which are one for the cluster and one for each node");
         if (await Shell.RunAsync("command -v promtool || true") == "")
-            Console.WriteLine("skipped chart: promtool is missing, so the syntax of the alerts was not checked");
-        else await Shell.RunAsync($"promtool check rules <(echo {Shell.Quote(spec.ToJsonString())})");
+            Console.WriteLine("skipped chart: promtool is missing, so the alerts were not evaluated");
+        else await CheckMissingBackupAsync(spec.ToJsonString());
     }
+
+    /// <summary>A backup that cannot start, as on the location of another cluster, creates no series.</summary>
+    private static Task<string> CheckMissingBackupAsync(string rules) => Shell.RunAsync($$"""
+        cd "$(dirname "$KUBECONFIG")"
+        echo {{Shell.Quote(rules)}} >rules.yml
+        cat >rules.test.yml <<END
+        rule_files: [rules.yml]
+        tests:
+          - promql_expr_test:
+              - expr: count(ALERTS{alertname=~"KvStoreBackup.*",alertstate="firing",severity="critical"})
+                eval_time: 35m
+                exp_samples: [{ value: 1 }]
+        END
+        promtool test rules rules.test.yml
+        """);
 
     private static async Task ScrapeAsync(InstalledRelease release)
     {

@@ -8,6 +8,36 @@ internal sealed class PodVolumes(ApiServer api, string home)
     private const string Claims = $"{ApiServer.Namespace}/persistentvolumeclaims";
 
     private readonly HashSet<string> _provisioned = [];
+    private readonly List<(string Secret, string Directory)> _mounts = [];
+    private readonly Dictionary<string, Dictionary<string, string>> _secrets = [];
+    private readonly Lock _lock = new();
+
+    public Task CreateClassAsync()
+    {
+        var annotations = new Dictionary<string, string> { ["storageclass.kubernetes.io/is-default-class"] = "true" };
+        return api.PostAsync("/apis/storage.k8s.io/v1/storageclasses",
+            new { metadata = new { name = "local", annotations }, provisioner = "test", allowVolumeExpansion = true });
+    }
+
+    public async Task<string> MountAsync(string secret)
+    {
+        var directory = Directory.CreateDirectory($"{home}/mounted/{Guid.NewGuid()}").FullName;
+        foreach (var (name, content) in (await api.SecretAsync(secret))!)
+            await File.WriteAllTextAsync($"{directory}/{name}", content);
+        Follow(secret, directory);
+        return directory;
+    }
+
+    public Task SecretChangedAsync(JsonNode secret, bool isDeleted)
+    {
+        var name = secret.Text("metadata/name");
+        lock (_lock)
+        {
+            _secrets[name] = isDeleted ? [] : ApiServer.EntriesOf(secret);
+            foreach (var mount in _mounts.Where(mount => mount.Secret == name)) Refresh(name, mount.Directory);
+        }
+        return Task.CompletedTask;
+    }
 
     public async Task ClaimChangedAsync(JsonNode claim, bool isDeleted)
     {
@@ -45,11 +75,28 @@ internal sealed class PodVolumes(ApiServer api, string home)
                 var mode = (int?)(volume["secret"] ?? volume["projected"])!["defaultMode"];
                 if (OperatingSystem.IsLinux()) File.SetUnixFileMode($"{directory}/{name}", (UnixFileMode)mode!);
             }
+            if (volume["secret"] is { } secret) Follow(secret.Text("secretName"), directory);
             directories[volume.Text("name")] = directory;
         }
         var all = string.Join(' ', directories.Values);
         await Shell.RunAsync($"chgrp -R {pod.Text("spec/securityContext/fsGroup")} {all}; chmod g+rwxs {all}");
         return directories;
+    }
+
+    /// <summary>The secret may have changed since the directory was filled.</summary>
+    private void Follow(string secret, string directory)
+    {
+        lock (_lock)
+        {
+            _mounts.Add((secret, directory));
+            Refresh(secret, directory);
+        }
+    }
+
+    private void Refresh(string secret, string directory)
+    {
+        foreach (var (name, content) in _secrets.GetValueOrDefault(secret) ?? [])
+            File.WriteAllText($"{directory}/{name}", content);
     }
 
     private async Task<Dictionary<string, string>> FilesOfAsync(JsonNode pod, JsonNode volume)

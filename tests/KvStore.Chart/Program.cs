@@ -28,7 +28,7 @@ catch (Exception e)
 async Task RunAsync()
 {
     await kubelet.StartAsync();
-    var release = new InstalledRelease(api, kubelet, home);
+    var release = new InstalledRelease(api, kubelet);
     if (options is ["--cert-manager"])
     {
         await CertManagerScenario.RunAsync(release, kubelet);

@@ -20,10 +20,11 @@ internal static class ValueChecks
     [
         "replicas=5,replicasPerGroup=5,topology.zones={a,b,c},storage.className=encrypted,priorityClassName=high,"
             + "image.pullSecrets={pull},nodeSelector.disk=ssd,tolerations[0].operator=Exists,podAnnotations.a=b,"
-            + "settings.LeaseReads=false,backup.storage.className=slow",
+            + "settings.LeaseReads=false,backup.storage.className=slow,backup.nodeSelector.a=b,jobs.podLabels.a=b,"
+            + "backup.podAnnotations.a=b,jobs.tolerations[0].operator=Exists",
         "topology.zoneLabel=,topology.regionLabel=,topology.onePerMachine=false,networkPolicy.enabled=false,"
             + "tls.certManager.enabled=true,tls.certManager.issuerRef.name=ca,backup.location=s3://bucket/kv,"
-            + "backup.environmentSecret=s3,backup.keySecret=key",
+            + "backup.environmentSecret=s3,backup.keySecret=key,backup.caSecret=ca",
     ];
 
     public static async Task RunAsync()
@@ -39,6 +40,28 @@ internal static class ValueChecks
         // A rule with one of these verbs and no names would end with its list of verbs.
         Check.Equal("", await Shell.RunAsync($"{Template} -s templates/hooks.yaml | sed -En '/(get|delete)] }}$/p'"),
             "the permissions of the jobs that reach beyond the release");
+        await CheckPodsAsync();
         await Shell.RunAsync($"kubectl kustomize config/kubernetes | sed '/^  namespace: kvstore$/d' | {Apply}");
+    }
+
+    /// <summary>Renders a copy of the chart as a dependency, for OpenShift with tainted machines.</summary>
+    private static async Task CheckPodsAsync()
+    {
+        var objects = await Shell.RunAsync("""
+            parent=$(dirname "$KUBECONFIG")/parent
+            mkdir -p "$parent/charts"
+            tar czf "$parent/charts/kvstore.tgz" -C config/helm kvstore
+            echo '{ apiVersion: v2, name: parent, version: 1.0.0,
+              dependencies: [{ name: kvstore, version: "*", condition: kvstore.enabled }] }' >"$parent/Chart.yaml"
+            helm template shop "$parent" --api-versions security.openshift.io/v1 --set kvstore.enabled=true \
+              --set 'kvstore.fullnameOverride=kv,kvstore.tolerations[0].key=taint,kvstore.monitoring.alerts=true' \
+              --set kvstore.resources.requests.cpu=2500m
+            """);
+        Check.Equal((7, 7, 0), (Count(" containers:"), Count("\"taint\""), Count("runAsUser")),
+            "the pods, those with the toleration, and those with a fixed user");
+        Check.Equal(3, Count("DOTNET_PROCESSOR_COUNT, value: \"3\""), "the nodes whose threads follow the request");
+        Check.Equal(0, Count("shop"), "the names that can collide with those of the parent");
+
+        int Count(string text) => objects.Split(text).Length - 1;
     }
 }

@@ -45,6 +45,13 @@ public sealed class DeploymentTests
         Assert.Contains($"appVersion: {version.Single().Value}", Lines("config/helm/kvstore/Chart.yaml"));
     }
 
+    [Fact]
+    public void The_Helm_chart_has_a_current_copy_of_the_alerts()
+    {
+        const string Original = "config/prometheus/alerts.yml", Copy = "config/helm/kvstore/alerts.yml";
+        Assert.True(Lines(Original).SequenceEqual(Lines(Copy)), $"Run: cp {Original} {Copy}");
+    }
+
     [Theory]
     [InlineData(".gitignore", "certs/")]
     [InlineData(".dockerignore", "**/certs")]

@@ -3,7 +3,7 @@
 # namespace with no route out, and tests/KvStore.Chart plays the kubelet while it follows docs/operating/kubernetes.md.
 # usage: tests/scripts/chart.sh [--full | --cert-manager | --install]
 #   --full          also a reused ordinal, a failed upgrade, renewal, a reinstallation and the loss of all volumes
-#   --cert-manager  instead an installation with a fake cert-manager
+#   --cert-manager  instead an installation and a CA rotation with a fake cert-manager
 #   --install       only install Kubernetes and Helm from conda-forge
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
@@ -78,7 +78,16 @@ cat >"$home/bin/kubectl" <<END
 [ "\$1" != exec ] || exec sh "$home/exec/\${2##*/}" "\${@:4}"
 exec "$kubernetes_home/bin/kubectl" "\$@"
 END
-chmod +x "$home/bin/kubectl"
+# The kubelet runs only the images that were built and pushed.
+cat >"$home/bin/docker" <<END
+#!/bin/bash
+case \$1 in
+  build) echo "\$3" >>"$home/built" ;;
+  push) grep -xF "\$2" "$home/built" >>"$home/pushed" ;;
+  *) exit 2 ;;
+esac
+END
+chmod +x "$home"/bin/*
 export PATH=$home/bin:$helm_home/bin:$PATH KUBECONFIG=$home/kubeconfig KUBECACHEDIR=$home/cache
 export HELM_CACHE_HOME=$home/helm HELM_CONFIG_HOME=$home/helm HELM_DATA_HOME=$home/helm
 openssl rand -hex 16 >"$home/token"

@@ -1,5 +1,8 @@
 # The manual is docs/operating/kubernetes.md. values.schema.json validates these values.
 
+# The prefix of all names, instead of the release name. Set it when this chart is a dependency of another one.
+fullnameOverride: ""
+
 # The number of nodes. Raising it joins nodes. Lowering it drains the last nodes and deletes their volumes.
 replicas: 3
 # The number of nodes that hold each key: 3 or 5. It is fixed at the installation.
@@ -17,14 +20,16 @@ image:
 settings: {}
 
 # A node sizes its budgets to the memory limit, which must be at least 256Mi. See docs/operating/sizing.md.
+# Without a CPU limit, it sizes its threads to the CPU request, but for at least two CPUs.
 resources:
   requests: { cpu: "1", memory: 2Gi }
   limits: { memory: 2Gi }
 
-# Kubernetes cannot change these values after the installation. To grow a volume, edit its claim.
 storage:
+  # Raising it grows the volumes, if their class allows expansion. Volumes never shrink.
   size: 20Gi
-  # Choose a class that encrypts its volumes. The default is the default class of the Kubernetes cluster.
+  # Choose a class that encrypts its volumes. The default is the default class of the Kubernetes cluster. It is fixed at
+  # the installation.
   className: ""
 
 topology:
@@ -38,11 +43,15 @@ topology:
   # Runs each node on a machine of its own. Turn it off only for experiments.
   onePerMachine: true
 
-# These apply to the pods of the nodes.
+# These apply to the pods of the nodes. `backup` and `jobs` take the same six values, and inherit only the tolerations.
 nodeSelector: {}
+affinity: {}
 tolerations: []
 priorityClassName: ""
+podLabels: {}
 podAnnotations: {}
+# Overrides fields of all pods. They run with the user, group and fsGroup 1654, except on OpenShift, which assigns them.
+podSecurityContext: {}
 # How long a stopping node keeps serving, so that the client service stops sending connections to it first.
 shutdownDelaySeconds: 5
 
@@ -50,11 +59,16 @@ clusterDomain: cluster.local
 
 tls:
   # Each name gets a client certificate in the secret RELEASE-client-NAME. The chart adds admin, backup and metrics.
+  # With NAMESPACE/NAME, the secret is also delivered to that namespace, which must exist, and is renewed there.
   # Removing a name does not revoke its certificate, so also remove its user.
   clients: []
   # Without cert-manager, a job issues the certificates from the CA in the secret RELEASE-ca, which it creates unless
-  # you provide it with the keys ca.crt and ca.key. This is the schedule on which the job renews them.
+  # you provide it with the keys ca.crt and ca.key. With cert-manager, the job copies them from the secrets *.issued,
+  # so run it several times between the renewal and the expiry of a certificate.
   renewalSchedule: "17 3 * * *"
+  # The time within which all pods and applications load a changed secret. When the CA has changed, the job waits this
+  # long twice, which must be shorter than the interval of its schedule.
+  propagation: 10m
   # The choice between the job and cert-manager is fixed at the installation. The issuer must provide ca.crt.
   # Use a CA that serves only KvStore, because any of its certificates with the common name `admin` is an administrator.
   # To destroy a cluster, also delete its Certificate objects, which have the label kvstore-release.
@@ -84,6 +98,8 @@ backup:
   keySecret: ""
   # A secret with the environment variables for S3 (docs/operating/s3.md).
   environmentSecret: ""
+  # A secret whose entry ca.crt is the private CA of the S3 endpoint.
+  caSecret: ""
   serviceAccountAnnotations: {}
   storage: { size: 50Gi, className: "" }
   resources:
@@ -98,8 +114,10 @@ monitoring:
   # The labels by which your Prometheus selects both objects.
   labels: {}
 
-# The resources of the jobs, and of the container that reads a node's zone.
+# A job never finishes beside an injected sidecar that keeps running. Turn the injection off with jobs.podLabels or
+# jobs.podAnnotations, or use native sidecars.
 jobs:
+  # These also apply to the init container of a node.
   resources:
     requests: { cpu: 50m, memory: 64Mi }
     limits: { memory: 256Mi }

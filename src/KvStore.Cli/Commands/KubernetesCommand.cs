@@ -16,7 +16,13 @@ internal static class KubernetesCommand
         A ready pod is evicted only while all other pods are ready and all voting replicas have caught up.
         """;
 
-    private const string ClientOption = "--client";
+    private const string DoesRenew = """
+        Reissues a release's certificates before they expire.
+        If the CA has changed, all secrets first trust both CAs. With --propagation, the certificates are then replaced,
+        and the old CA is removed.
+        """;
+
+    private const string ClientOption = "--client", IssuerOption = "--issuer";
 
     private delegate Task Work(ParseResult parsed, KubernetesApi api, HelmRelease release, CommandContext context,
         CancellationToken cancellationToken);
@@ -44,31 +50,43 @@ internal static class KubernetesCommand
             if (result.Tokens is [var given] && int.TryParse(given.Value, out var count) && count < 1)
                 result.AddError("--replicas must be a positive integer");
         });
-        var issuer = new Option<string?>("--issuer")
+        var size = new Option<string?>("--storage-size")
         {
-            Description = "The cert-manager issuer, such as cert-manager.io/Issuer/ca. Default: a CA in a secret",
-            HelpName = "GROUP/KIND/NAME",
+            Description = "The size to which the nodes' volumes grow, such as 20Gi", HelpName = "SIZE",
         };
-        issuer.Validators.Add(result =>
+        size.Validators.Add(result =>
         {
-            if (result.Tokens is [var given] && given.Value.Split('/') is not [not "", not "", not ""])
-                result.AddError($"'{given.Value}' is not a valid issuer; expected GROUP/KIND/NAME");
+            if (result.Tokens is [var given] && NodeVolumes.BytesOf(given.Value) is not > 0)
+                result.AddError($"'{given.Value}' is not a valid size; expected a value such as 20Gi");
         });
         var command = CommandBuilder.New("prepare", DoesPrepare, "kvctl kubernetes prepare kvstore --replicas 3");
         command.Add(replicas);
-        command.Add(issuer);
+        command.Add(size);
         return WithCertificates(builder, command, (parsed, api, release, context, token) =>
-            new ReleaseHooks(api, release, context).PrepareAsync(parsed.GetValue(replicas), ClientsOf(parsed),
-                parsed.GetValue(issuer)?.Split('/') is [var group, var kind, var name]
-                    ? new CertManagerIssuer(api, release, (group, kind, name), context.Console.Error)
-                    : new SecretAuthorityIssuer(api, release, TimeProvider.System, context.Console.Error), token));
+            new ReleaseHooks(api, release, context).PrepareAsync(parsed.GetValue(replicas), parsed.GetValue(size),
+                UsersOf(parsed), PublisherOf(parsed, api, release, context), token));
     }
 
-    private static Command Renew(CommandBuilder builder) => WithCertificates(builder,
-        CommandBuilder.New("renew", "Reissues a release's certificates before they expire.",
-            "kvctl kubernetes renew kvstore"),
-        (parsed, api, release, context, token) => new ReleaseHooks(api, release, context).RenewAsync(ClientsOf(parsed),
-            new SecretAuthorityIssuer(api, release, TimeProvider.System, context.Console.Error), token));
+    private static Command Renew(CommandBuilder builder)
+    {
+        var propagation = new Option<string?>("--propagation")
+        {
+            Description = "The time within which all pods load a changed secret, such as 10m", HelpName = "TIME",
+        };
+        var command = CommandBuilder.New("renew", DoesRenew, "kvctl kubernetes renew kvstore");
+        command.Add(propagation);
+        return WithCertificates(builder, command, (parsed, api, release, context, token) =>
+        {
+            TimeSpan? pause = parsed.GetValue(propagation) is { } text ? Durations.Parse(text, propagation.Name) : null;
+            var publisher = PublisherOf(parsed, api, release, context) with
+            {
+                AwaitPropagation = pause is { } time ? cancelled => Task.Delay(time, cancelled) : null,
+                Copies = [.. ClientsOf(parsed).Where(client => client.Length == 2)
+                    .Select(client => (client[0], release.ClientCertificate(client[1]).Secret))],
+            };
+            return new ReleaseHooks(api, release, context).RenewAsync(UsersOf(parsed), publisher, token);
+        });
+    }
 
     private static Command Locate(CommandBuilder builder)
     {
@@ -81,16 +99,25 @@ internal static class KubernetesCommand
         foreach (var argument in (Argument[])[pod, machine, file]) command.Add(argument);
         command.Add(zone);
         command.Add(region);
+        var release = new Option<string?>("--release")
+        {
+            Description = "The Helm release, to grow the pod's volume to the size of its other nodes' volumes",
+            HelpName = "RELEASE",
+        };
+        command.Add(release);
         return builder.Runs(command, async (parsed, context, token) =>
         {
             PodLocation.RequireFirstPod(parsed.GetValue(pod)!);
             List<(string Setting, string Label)> labels =
                 [("Zone", parsed.GetValue(zone) ?? ""), ("Region", parsed.GetValue(region) ?? "")];
             labels.RemoveAll(each => each.Label.Length == 0);
-            using var api = labels.Count > 0 ? KubernetesApi.InPod(context.Console) : null;
-            await File.WriteAllTextAsync(parsed.GetValue(file)!, api is null ? "{}"
-                : await PodLocation.SettingsAsync(api, parsed.GetValue(machine)!, labels, context.Console.Error, token),
-                token);
+            var (name, log) = (parsed.GetValue(release), context.Console.Error);
+            using var api = labels.Count > 0 || name is not null ? KubernetesApi.InPod(context.Console) : null;
+            await File.WriteAllTextAsync(parsed.GetValue(file)!, labels.Count == 0 ? "{}"
+                : await PodLocation.SettingsAsync(api!, parsed.GetValue(machine)!, labels, log, token), token);
+            if (name is not null)
+                await new NodeVolumes(api!, new HelmRelease(name, KubernetesApi.OwnNamespace()), log)
+                    .MatchOthersAsync(parsed.GetValue(pod)!, token);
             return ExitCode.Ok;
         });
 
@@ -100,13 +127,40 @@ internal static class KubernetesCommand
         };
     }
 
-    private static string[] ClientsOf(ParseResult parsed) => parsed.GetValue<string[]>(ClientOption) ?? [];
+    /// <summary>Returns each client as its name, or as its namespace and its name.</summary>
+    private static IEnumerable<string[]> ClientsOf(ParseResult parsed) =>
+        (parsed.GetValue<string[]>(ClientOption) ?? []).Select(client => client.Split('/', 2));
+
+    private static string[] UsersOf(ParseResult parsed) => [.. ClientsOf(parsed).Select(client => client[^1])];
+
+    private static CertificatePublisher PublisherOf(ParseResult parsed, KubernetesApi api, HelmRelease release,
+        CommandContext context)
+    {
+        var (time, log) = (TimeProvider.System, context.Console.Error);
+        return new CertificatePublisher(api, release,
+            parsed.GetValue<string?>(IssuerOption)?.Split('/') is [var group, var kind, var name]
+                ? new CertManagerIssuer(api, release, (group, kind, name), time, log)
+                : new SecretAuthorityIssuer(api, release, time), time, log);
+    }
 
     private static Command WithCertificates(CommandBuilder builder, Command command, Work work)
     {
+        var issuer = new Option<string?>(IssuerOption)
+        {
+            Description = "The cert-manager issuer, such as cert-manager.io/Issuer/ca. Default: a CA in a secret",
+            HelpName = "GROUP/KIND/NAME",
+        };
+        issuer.Validators.Add(result =>
+        {
+            if (result.Tokens is [var given] && given.Value.Split('/') is not [not "", not "", not ""])
+                result.AddError($"'{given.Value}' is not a valid issuer; expected GROUP/KIND/NAME");
+        });
+        command.Add(issuer);
         command.Add(new Option<string[]>(ClientOption)
         {
-            Description = "A user who needs a client certificate; may be repeated", HelpName = "NAME",
+            Description = "A user who needs a client certificate; may be repeated. For NAMESPACE/NAME, renew also "
+                + "copies the secret into that namespace",
+            HelpName = "NAME",
         });
         var domain = new Option<string>("--cluster-domain")
         {

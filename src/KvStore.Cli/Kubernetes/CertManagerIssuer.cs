@@ -4,45 +4,83 @@ namespace KvStore.Cli.Kubernetes;
 
 /// <summary>
 /// Requests certificates from cert-manager, which also renews them. The chart cannot template these objects, because a
-/// node's certificate contains the id that the cluster assigns.
+/// node's certificate contains the id that the cluster assigns. No pod mounts the secrets that cert-manager writes,
+/// because it renews them one by one, each with only the CA that has signed it.
 /// </summary>
 /// <param name="issuer">The <c>issuerRef</c> of the certificates.</param>
 internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
-    (string Group, string Kind, string Name) issuer, TextWriter log) : ICertificateIssuer
+    (string Group, string Kind, string Name) issuer, TimeProvider time, TextWriter log) : ICertificateIssuer
 {
+    /// <summary>By default, cert-manager renews its CA this long before the CA expires.</summary>
+    private static readonly TimeSpan AuthorityRenewal = TimeSpan.FromDays(30);
+
     public string Name => "cert-manager";
 
-    public async Task IssueAsync(IReadOnlyList<PodCertificate> certificates, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<IssuedCertificate>> IssueAsync(
+        IReadOnlyList<(PodCertificate Certificate, Secret Published)> requests, CancellationToken cancellationToken)
     {
+        List<PodCertificate> certificates = [.. requests.Select(request => request.Certificate)];
         foreach (var certificate in certificates)
         {
             var stored = await api.FindAsync($"{release.Certificates}/{certificate.Secret}", cancellationToken)
                 ?? release.NewObject("cert-manager.io/v1", "Certificate", certificate.Secret);
-            var spec = SpecOf(certificate);
-            if (JsonNode.DeepEquals(stored["spec"], spec)) continue;
+            var (previous, spec) = (stored["spec"], SpecOf(certificate));
+            if (JsonNode.DeepEquals(previous, spec)) continue;
             stored["spec"] = spec;
             await api.SaveAsync(release.Certificates, stored, cancellationToken);
+            if (previous is not null) await DiscardAsync(certificate, cancellationToken);
         }
 
-        var wait = new ReportedWait(log);
-        foreach (var certificate in certificates)
-        {
-            Secret secret;
-            while ((secret = await Secret.ReadAsync(api, release, certificate.Secret, cancellationToken))
-                [PodCertificate.CertificateKey] is not { Length: > 0 })
-                await wait.PauseAsync($"cert-manager has not issued the certificate {certificate.Secret} yet",
-                    cancellationToken);
-            if (secret[PodCertificate.AuthorityKey] is not { Length: > 0 })
-                throw new CommandException(ExitCode.Error, $"the issuer {issuer.Name} has stored no ca.crt in the "
-                    + $"secret {certificate.Secret}; use an issuer of a private CA, such as the type CA or Vault");
-        }
+        var issued = await AwaitAsync(certificates, cancellationToken);
+        if (HaveOneAuthority(issued) && !issued[0].EachAuthority.Any(ExpiresSoon)) return issued;
+        // When its CA is renewed, cert-manager does not reissue the certificates, even if they outlive the old CA.
+        foreach (var certificate in certificates) await DiscardAsync(certificate, cancellationToken);
+        issued = await AwaitAsync(certificates, cancellationToken);
+        return HaveOneAuthority(issued) ? issued : throw new CommandException(ExitCode.Error,
+            $"the issuer {issuer.Name} has stored different CAs in ca.crt; run the job again when its CA is stable");
     }
 
     public async Task DeleteAsync(PodCertificate certificate, CancellationToken cancellationToken)
     {
         // Delete the Certificate first, because cert-manager would otherwise recreate the secret.
         await api.DeleteAsync($"{release.Certificates}/{certificate.Secret}", cancellationToken);
+        await DiscardAsync(certificate, cancellationToken);
         await api.DeleteAsync($"{release.Secrets}/{certificate.Secret}", cancellationToken);
+    }
+
+    /// <summary>The dot keeps the name apart from the secret of any client.</summary>
+    private static string SecretOf(PodCertificate certificate) => $"{certificate.Secret}.issued";
+
+    private static bool HaveOneAuthority(List<IssuedCertificate> issued) =>
+        issued.TrueForAll(each => each.Authorities == issued[0].Authorities);
+
+    private bool ExpiresSoon(string authority)
+    {
+        using var certificate = IssuedCertificate.Parse(authority);
+        return certificate?.NotAfter < time.GetLocalNow().DateTime + AuthorityRenewal;
+    }
+
+    /// <summary>Makes cert-manager issue the certificate again.</summary>
+    private Task DiscardAsync(PodCertificate certificate, CancellationToken cancellationToken) =>
+        api.DeleteAsync($"{release.Secrets}/{SecretOf(certificate)}", cancellationToken);
+
+    private async Task<List<IssuedCertificate>> AwaitAsync(List<PodCertificate> certificates,
+        CancellationToken cancellationToken)
+    {
+        var wait = new ReportedWait(log);
+        List<IssuedCertificate> all = [];
+        foreach (var name in certificates.Select(SecretOf))
+        {
+            IssuedCertificate issued;
+            while ((issued = IssuedCertificate.In(await Secret.ReadAsync(api, release, name, cancellationToken)))
+                .Certificate.Length == 0)
+                await wait.PauseAsync($"cert-manager has not written the secret {name} yet", cancellationToken);
+            if (issued.Authorities.Length == 0)
+                throw new CommandException(ExitCode.Error, $"the issuer {issuer.Name} has stored no ca.crt in the "
+                    + $"secret {name}; use an issuer of a private CA, such as the type CA or Vault");
+            all.Add(issued);
+        }
+        return all;
     }
 
     private JsonObject SpecOf(PodCertificate certificate)
@@ -50,7 +88,7 @@ internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
         var isNode = certificate.Role == PodCertificate.NodeRole;
         var spec = new JsonObject
         {
-            ["secretName"] = certificate.Secret,
+            ["secretName"] = SecretOf(certificate),
             ["secretTemplate"] = new JsonObject { ["labels"] = new JsonObject { ["kvstore-release"] = release.Name } },
             ["commonName"] = isNode ? $"node-{certificate.Name}" : certificate.Name,
             ["uris"] = ArrayOf([certificate.UriIn(release)]),

@@ -68,13 +68,18 @@ internal sealed class KubernetesApi(HttpClient http, Func<string> token) : IDisp
     public Task DeleteAsync(string path, CancellationToken cancellationToken) =>
         SendAsync(HttpMethod.Delete, path, null, [HttpStatusCode.NotFound], cancellationToken);
 
+    /// <summary>Ignores the disruption budget. Returns false if the pod has been replaced.</summary>
+    public async Task<bool> TryDeleteAsync(string pods, string name, string uid, CancellationToken cancellationToken) =>
+        await SendAsync(HttpMethod.Delete, $"{pods}/{name}", OnlyWith(uid),
+            [HttpStatusCode.NotFound, HttpStatusCode.Conflict], cancellationToken) is not null;
+
     /// <summary>Returns false if the disruption budget forbids the eviction, or if the pod has been replaced.</summary>
     public async Task<bool> TryEvictAsync(string pods, string name, string uid, CancellationToken cancellationToken)
     {
         var eviction = new JsonObject
         {
             ["apiVersion"] = "policy/v1", ["kind"] = "Eviction", ["metadata"] = new JsonObject { ["name"] = name },
-            ["deleteOptions"] = new JsonObject { ["preconditions"] = new JsonObject { ["uid"] = uid } },
+            ["deleteOptions"] = OnlyWith(uid),
         };
         return await SendAsync(HttpMethod.Post, $"{pods}/{name}/eviction", eviction,
             [HttpStatusCode.TooManyRequests, HttpStatusCode.NotFound, HttpStatusCode.Conflict], cancellationToken)
@@ -82,6 +87,8 @@ internal sealed class KubernetesApi(HttpClient http, Func<string> token) : IDisp
     }
 
     public void Dispose() => http.Dispose();
+
+    private static JsonObject OnlyWith(string uid) => new() { ["preconditions"] = new JsonObject { ["uid"] = uid } };
 
     /// <summary>Returns null for one of the <paramref name="expected"/> failures.</summary>
     private async Task<JsonNode?> SendAsync(HttpMethod method, string path, JsonNode? body, HttpStatusCode[] expected,

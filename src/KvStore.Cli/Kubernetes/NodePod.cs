@@ -11,6 +11,8 @@ internal sealed record NodePod(string Name, string Uid, NodePodState State, bool
 {
     private const int RestartsMax = 3;
 
+    public bool IsRunning => State is NodePodState.Ready or NodePodState.NotReady;
+
     public static async Task<NodePod> ReadAsync(KubernetesApi api, HelmRelease release, int ordinal,
         CancellationToken cancellationToken)
     {
@@ -29,10 +31,12 @@ internal sealed record NodePod(string Name, string Uid, NodePodState State, bool
     {
         if (Items("conditions").Any(each => (string?)each!["type"] == "Ready" && (string?)each["status"] == "True"))
             return NodePodState.Ready;
+        if (Items("containerStatuses").Any(each => (string?)each!["name"] == "node"
+            && each["state"]?["running"] is not null)) return NodePodState.NotReady;
         return Items("initContainerStatuses").Concat(Items("containerStatuses")).Any(container =>
             (int?)container!["restartCount"] >= RestartsMax
             && (string?)container["state"]?["waiting"]?["reason"] == "CrashLoopBackOff")
-            ? NodePodState.Crashing : NodePodState.NotReady;
+            ? NodePodState.Crashing : NodePodState.Stopped;
 
         JsonArray Items(string list) => status?[list]?.AsArray() ?? [];
     }

@@ -12,5 +12,10 @@ internal sealed record PodCertificate(string Secret, string Role, string Name, I
     /// <summary>The keys of the secret, which are those that cert-manager uses.</summary>
     public const string AuthorityKey = "ca.crt", CertificateKey = "tls.crt", PrivateKey = "tls.key";
 
+    /// <summary>The key under which the secret lists the names in its certificate.</summary>
+    public const string NamesKey = "names";
+
+    public string NamesIn(HelmRelease release) => string.Join('\n', Hosts.Prepend(UriIn(release)));
+
     public string UriIn(HelmRelease release) => $"kvstore://{release.ClusterName}/{Role}/{Name}";
 }

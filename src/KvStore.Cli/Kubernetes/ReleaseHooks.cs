@@ -9,23 +9,28 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
     private const int VotersToSpareOne = 3;
 
     /// <summary>Runs before Helm applies the templates, and provides all that the pods need to start.</summary>
-    public async Task PrepareAsync(int replicas, IReadOnlyList<string> clients, ICertificateIssuer issuer,
-        CancellationToken cancellationToken)
+    /// <param name="storageSize">The size of a node's volume, or null to leave the volumes alone.</param>
+    public async Task PrepareAsync(int replicas, string? storageSize, IReadOnlyList<string> clients,
+        CertificatePublisher publisher, CancellationToken cancellationToken)
     {
+        var issuer = publisher.Issuer;
         var record = await ReleaseRecord.OpenAsync(api, release, replicas, issuer.Name, cancellationToken);
         if (record.Issuer != issuer.Name)
             throw new CommandException(ExitCode.Error, $"the certificates of this cluster come from '{record.Issuer}', "
-                + $"and its nodes would not trust those from '{issuer.Name}'; restore the value tls.certManager");
+                + $"which cannot be changed to '{issuer.Name}'; restore the value tls.certManager");
+        await publisher.PublishAsync(CertificatesOf(record, clients), cancellationToken);
         // An upgrade that keeps the number of nodes needs no running cluster, so it can repair one that is down.
         if (Scaling.IsNeeded(record, replicas))
         {
-            await issuer.IssueAsync([release.ClientCertificate(ChartUsers.Admin)], cancellationToken);
             await using var admin =
                 await AdminConnection.OpenAsync(api, release, record, context.Timeout, cancellationToken);
             await new Scaling(api, release, record, issuer, admin.Client, context.Console.Error)
                 .RunAsync(replicas, cancellationToken);
+            await publisher.PublishAsync(CertificatesOf(record, clients), cancellationToken);
         }
-        await issuer.IssueAsync(CertificatesOf(record, clients), cancellationToken);
+        if (storageSize is not null)
+            await new NodeVolumes(api, release, context.Console.Error)
+                .ResizeAsync(record.Ordinals, storageSize, cancellationToken);
     }
 
     /// <summary>Runs after Helm has applied the templates, and returns when the cluster runs with them.</summary>
@@ -41,10 +46,9 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
         context.Console.Error.WriteLine($"kvctl: all {record.Ordinals.Count} nodes are current and ready");
     }
 
-    public async Task RenewAsync(IReadOnlyList<string> clients, ICertificateIssuer issuer,
-        CancellationToken cancellationToken) =>
-        await issuer.IssueAsync(CertificatesOf(await ReleaseRecord.ReadAsync(api, release, cancellationToken), clients),
-            cancellationToken);
+    public async Task RenewAsync(IReadOnlyList<string> clients, CertificatePublisher publisher,
+        CancellationToken cancellationToken) => await publisher.PublishAsync(
+        CertificatesOf(await ReleaseRecord.ReadAsync(api, release, cancellationToken), clients), cancellationToken);
 
     private List<PodCertificate> CertificatesOf(ReleaseRecord record, IReadOnlyList<string> clients) =>
     [
@@ -53,8 +57,8 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
     ];
 
     /// <summary>
-    /// Returns the reason why a group cannot tolerate a node restart, or null if it can. A lost or corrupt replica is
-    /// removed before its replacement is added, so its node can be ready while the group has only two voters.
+    /// Returns the reason why a group cannot tolerate a node restart, or null if it can. All nodes can be ready while
+    /// a group with two voters waits for the map to assign its third.
     /// </summary>
     public static string? ProblemOf(KvGroup group, IReadOnlySet<(ulong Group, ulong Id)> healthy)
     {

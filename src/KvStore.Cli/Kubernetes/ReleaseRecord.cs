@@ -40,10 +40,8 @@ internal sealed class ReleaseRecord(HelmRelease release, Secret secret)
     {
         var secret = await Secret.ReadAsync(api, release, release.RecordSecret, cancellationToken);
         if (secret.Exists) return new ReleaseRecord(release, secret);
-        var claims = await api.GetAsync(
-            $"{release.VolumeClaims}?labelSelector={Uri.EscapeDataString(release.NodeSelector)}", cancellationToken);
-        if (claims["items"]!.AsArray().Select(claim => claim!["metadata"]!)
-            .FirstOrDefault(metadata => metadata["deletionTimestamp"] is null) is { } kept)
+        if (await NodeVolumes.ListAsync(api, release, cancellationToken) is [var claim, ..]
+            && claim["metadata"] is { } kept)
             throw new CommandException(ExitCode.Error, $"the volume claim {kept["name"]} belongs to an existing "
                 + $"cluster, but the secret {release.RecordSecret} is missing; restore the secret, or delete the "
                 + "nodes' volume claims to bootstrap an empty cluster");

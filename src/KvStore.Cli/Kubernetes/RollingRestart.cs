@@ -9,9 +9,6 @@ namespace KvStore.Cli.Kubernetes;
 internal sealed class RollingRestart(KubernetesApi api, HelmRelease release, IReadOnlyList<int> ordinals,
     Func<CancellationToken, Task<string?>> clusterProblem, TextWriter log)
 {
-    /// <summary>The pods that were ready at some time during this run.</summary>
-    private readonly HashSet<string> _served = [];
-
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var wait = new ReportedWait(log);
@@ -24,26 +21,31 @@ internal sealed class RollingRestart(KubernetesApi api, HelmRelease release, IRe
     {
         var pods = await Task.WhenAll(
             ordinals.Select(ordinal => NodePod.ReadAsync(api, release, ordinal, cancellationToken)));
-        _served.UnionWith(pods.Where(pod => pod.State == NodePodState.Ready).Select(pod => pod.Uid));
         List<NodePod> down = [.. pods.Where(pod => pod.State != NodePodState.Ready)];
-        // The new template may be the repair for pods that were down from the start. A pod that became unready later
-        // may only be waiting for an election, and must keep running while another pod is down.
-        foreach (var pod in down.Where(pod => pod.IsOutdated && (down.Count == 1 || !_served.Contains(pod.Uid))))
-            await EvictAsync(pod, cancellationToken);
+        // The new template may be the repair for the pods that are down. A running node that is not ready can still be
+        // part of a quorum, so it is restarted only while all other pods are ready.
+        foreach (var pod in down.Where(pod => pod.IsOutdated && (down.Count == 1 || !pod.IsRunning)))
+            await RestartAsync(pod, cancellationToken);
         if (down.Find(pod => pod is { State: NodePodState.Crashing, IsOutdated: false }) is { } crashing)
             throw new CommandException(ExitCode.Error, $"the pod {crashing.Name} keeps exiting, so no further pod is "
                 + $"restarted; read kubectl logs {crashing.Name}, then correct the values or run helm rollback");
-        if (down.Count > 0) return $"these pods are not ready: {string.Join(", ", down.Select(pod => pod.Name))}";
+        var names = string.Join(", ", down.Select(pod => pod.Name));
+        if (down.Count > 1 && down.Find(pod => pod is { IsOutdated: true, IsRunning: true }) is { } needed)
+            return $"these pods are not ready: {names}; a quorum may depend on {needed.Name}, so if it needs the new "
+                + $"values to become ready, restart it yourself with: kubectl delete pod {needed.Name}";
+        if (down.Count > 0) return $"these pods are not ready: {names}";
         if (await clusterProblem(cancellationToken) is { } problem) return problem;
         if (pods.LastOrDefault(pod => pod.IsOutdated) is not { } next) return null;
-        return await EvictAsync(next, cancellationToken)
+        return await RestartAsync(next, cancellationToken)
             ? $"{next.Name} is stopping" : $"the disruption budget does not allow the eviction of {next.Name} yet";
     }
 
-    private async Task<bool> EvictAsync(NodePod pod, CancellationToken cancellationToken)
+    private async Task<bool> RestartAsync(NodePod pod, CancellationToken cancellationToken)
     {
-        if (!await api.TryEvictAsync(release.Pods, pod.Name, pod.Uid, cancellationToken)) return false;
-        log.WriteLine($"kvctl: restarting {pod.Name}");
-        return true;
+        // The disruption budget would refuse the eviction of several stopped pods, although none of them votes.
+        var isRestarted = pod.IsRunning ? await api.TryEvictAsync(release.Pods, pod.Name, pod.Uid, cancellationToken)
+            : await api.TryDeleteAsync(release.Pods, pod.Name, pod.Uid, cancellationToken);
+        if (isRestarted) log.WriteLine($"kvctl: restarting {pod.Name}");
+        return isRestarted;
     }
 }

@@ -99,6 +99,8 @@ internal sealed class Scaling(KubernetesApi api, HelmRelease release, ReleaseRec
     private async Task DeleteAsync(int ordinal, CancellationToken cancellationToken)
     {
         await api.DeleteAsync($"{release.StatefulSets}/{release.Node(ordinal)}", cancellationToken);
+        // The pod must not count as healthy any longer when Helm lowers the disruption budget.
+        await api.DeleteAsync($"{release.Pods}/{release.Pod(ordinal)}", cancellationToken);
         await api.DeleteAsync($"{release.VolumeClaims}/{release.VolumeClaim(ordinal)}", cancellationToken);
         await issuer.DeleteAsync(release.NodeCertificate(ordinal, record.IdOf(ordinal)), cancellationToken);
         await record.RemoveAsync(ordinal, cancellationToken);

@@ -1,6 +1,4 @@
 using System.Globalization;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using KvStore.Cli.Certificates;
 
 namespace KvStore.Cli.Kubernetes;
@@ -9,26 +7,24 @@ namespace KvStore.Cli.Kubernetes;
 /// Issues certificates from a CA in a secret that no pod mounts. A certificate is reissued when its names or the CA
 /// change, and in the last third of its life.
 /// </summary>
-internal sealed class SecretAuthorityIssuer(KubernetesApi api, HelmRelease release, TimeProvider time, TextWriter log)
+internal sealed class SecretAuthorityIssuer(KubernetesApi api, HelmRelease release, TimeProvider time)
     : ICertificateIssuer
 {
     private const int AuthorityDays = 3650, Days = 365;
-    private const string AuthorityPrivateKey = "ca.key", NamesKey = "names";
+    private const string AuthorityPrivateKey = "ca.key";
 
     public string Name => "job";
 
-    public async Task IssueAsync(IReadOnlyList<PodCertificate> certificates, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<IssuedCertificate>> IssueAsync(
+        IReadOnlyList<(PodCertificate Certificate, Secret Published)> requests, CancellationToken cancellationToken)
     {
         var stored = await Secret.ReadAsync(api, release, release.AuthoritySecret, cancellationToken);
-        List<Secret> secrets = [];
-        foreach (var certificate in certificates)
-            secrets.Add(await Secret.ReadAsync(api, release, certificate.Secret, cancellationToken));
         if (!stored.Exists)
         {
-            if (secrets.Exists(secret => secret.Exists))
+            if (requests.Any(request => request.Published.Exists))
                 throw new CommandException(ExitCode.Error, $"the secret {release.AuthoritySecret} is missing, and "
-                    + "running nodes and clients would not trust a new CA; restore the secret, or delete the secrets "
-                    + "of all certificates and restart all pods");
+                    + "running nodes and clients would not trust a new CA; restore the secret, or create it with a "
+                    + "new ca.crt and ca.key to rotate the CA");
             await CreateAuthorityAsync(stored, cancellationToken);
         }
 
@@ -36,30 +32,24 @@ internal sealed class SecretAuthorityIssuer(KubernetesApi api, HelmRelease relea
         scratch.Copy(stored, PodCertificate.AuthorityKey);
         scratch.Copy(stored, AuthorityPrivateKey);
         using var authority = OfflineCertificateAuthority.Open(scratch.Path, release.ClusterName);
-        foreach (var (certificate, secret) in certificates.Zip(secrets))
+        return [.. requests.Select(request => Issue(request.Certificate, request.Published))];
+
+        IssuedCertificate Issue(PodCertificate certificate, Secret published)
         {
-            var (trusted, names) = (stored[PodCertificate.AuthorityKey], NamesOf(certificate));
-            if (secret[PodCertificate.AuthorityKey] == trusted && secret[NamesKey] == names
-                && IsCurrent(secret[PodCertificate.CertificateKey], authority))
-                continue;
+            var kept = IssuedCertificate.In(published) with { Authorities = stored[PodCertificate.AuthorityKey]! };
+            if (published[PodCertificate.NamesKey] == certificate.NamesIn(release) && IsCurrent(kept, authority))
+                return kept;
             var files = new CertificateFiles(scratch.Path, $"{certificate.Role}-{certificate.Name}");
             using var issued = certificate.Role == PodCertificate.NodeRole
                 ? authority.IssueNode(files, int.Parse(certificate.Name, CultureInfo.InvariantCulture),
                     certificate.Hosts, Days)
                 : authority.IssueClient(files, certificate.Name, Days);
-            (secret[PodCertificate.AuthorityKey], secret[NamesKey]) = (trusted, names);
-            secret[PodCertificate.CertificateKey] = await File.ReadAllTextAsync(files.Certificate, cancellationToken);
-            secret[PodCertificate.PrivateKey] = await File.ReadAllTextAsync(files.Key, cancellationToken);
-            await secret.SaveAsync(cancellationToken);
-            log.WriteLine($"kvctl: issued {certificate.UriIn(release)} into the secret {certificate.Secret}");
+            return kept with { Certificate = File.ReadAllText(files.Certificate), Key = File.ReadAllText(files.Key) };
         }
     }
 
     public Task DeleteAsync(PodCertificate certificate, CancellationToken cancellationToken) =>
         api.DeleteAsync($"{release.Secrets}/{certificate.Secret}", cancellationToken);
-
-    private string NamesOf(PodCertificate certificate) =>
-        string.Join('\n', certificate.Hosts.Prepend(certificate.UriIn(release)));
 
     private async Task CreateAuthorityAsync(Secret secret, CancellationToken cancellationToken)
     {
@@ -71,17 +61,10 @@ internal sealed class SecretAuthorityIssuer(KubernetesApi api, HelmRelease relea
         await secret.SaveAsync(cancellationToken);
     }
 
-    private bool IsCurrent(string? pem, OfflineCertificateAuthority authority)
+    private bool IsCurrent(IssuedCertificate published, OfflineCertificateAuthority authority)
     {
-        try
-        {
-            using var certificate = X509Certificate2.CreateFromPem(pem);
-            var renewal = certificate.NotAfter - (certificate.NotAfter - certificate.NotBefore) / 3;
-            return time.GetUtcNow() < renewal && authority.HasIssued(certificate);
-        }
-        catch (CryptographicException)
-        {
-            return false;
-        }
+        using var certificate = IssuedCertificate.Parse(published.Certificate);
+        return certificate is not null && authority.HasIssued(certificate)
+            && time.GetUtcNow() < certificate.NotAfter - (certificate.NotAfter - certificate.NotBefore) / 3;
     }
 }

@@ -30,6 +30,9 @@ internal sealed class FakeKubernetes : HttpMessageHandler
     /// <summary>Returns the status with which a request, given as "METHOD PATH", fails.</summary>
     public Func<string, HttpStatusCode?> Failure { get; set; } = _ => null;
 
+    /// <summary>Plays a controller that acts before a request, given as "METHOD PATH", is served.</summary>
+    public Func<string, Task> BeforeRequest { get; set; } = _ => Task.CompletedTask;
+
     /// <summary>The output of the jobs.</summary>
     public StringWriter Log { get; } = new();
 
@@ -38,30 +41,39 @@ internal sealed class FakeKubernetes : HttpMessageHandler
 
     public ReleaseHooks Hooks => new(Api, Release, Context);
 
-    public SecretAuthorityIssuer Issuer(TimeProvider? time = null) =>
-        new(Api, Release, time ?? TimeProvider.System, TextWriter.Null);
+    public CertificatePublisher Publisher(TimeProvider? time = null) => new(Api, Release,
+        new SecretAuthorityIssuer(Api, Release, time ?? TimeProvider.System), TimeProvider.System, Log);
 
-    public Task PrepareAsync(int replicas) => Hooks.PrepareAsync(replicas, ["app"], Issuer(), CancellationToken.None);
+    public Task PrepareAsync(int replicas, string? storageSize = null) =>
+        Hooks.PrepareAsync(replicas, storageSize, ["app"], Publisher(), CancellationToken.None);
 
     public Dictionary<string, string> Secret(string name) => Objects[$"{Release.Secrets}/{name}"]["data"]!.AsObject()
         .ToDictionary(entry => entry.Key,
             entry => Encoding.UTF8.GetString(Convert.FromBase64String((string)entry.Value!)));
 
     /// <summary>Stores a node's StatefulSet, whose revision is "new", and its pod.</summary>
-    public JsonNode SetPod(int ordinal, string revision, bool isReady)
+    public JsonNode SetPod(int ordinal, string revision, bool isReady, bool isRunning = true)
     {
         Objects[$"{Release.StatefulSets}/{Release.Node(ordinal)}"] = JsonNode.Parse("""
-            { "metadata": { "generation": 2 }, "status": { "observedGeneration": 2, "updateRevision": "new" } }
+            { "metadata": { "generation": 2 }, "status": { "observedGeneration": 2, "updateRevision": "new" },
+              "spec": { "volumeClaimTemplates": [{ "spec": { "resources": { "requests": { "storage": "1Ti" } } } }] } }
             """)!;
         return Objects[$"{Release.Pods}/{Release.Pod(ordinal)}"] = JsonNode.Parse($$"""
             { "metadata": { "uid": "{{ordinal}}-{{revision}}",
                 "labels": { "controller-revision-hash": "{{revision}}" } },
-              "status": { "conditions": [{ "type": "Ready", "status": "{{isReady}}" }] } }
+              "status": { "conditions": [{ "type": "Ready", "status": "{{isReady}}" }],
+                "containerStatuses": [{ "name": "node", "state": { "{{(isRunning ? "running" : "waiting")}}": {} } }] }
+            }
             """)!;
     }
 
-    public void AddVolumeClaim(int ordinal) => Objects[$"{Release.VolumeClaims}/{Release.VolumeClaim(ordinal)}"] =
-        Release.NewObject("v1", "PersistentVolumeClaim", Release.VolumeClaim(ordinal));
+    public void AddVolumeClaim(int ordinal, string size = "1Ti")
+    {
+        var claim = Release.NewObject("v1", "PersistentVolumeClaim", Release.VolumeClaim(ordinal));
+        claim["metadata"]!["resourceVersion"] = "0";
+        claim["spec"] = JsonNode.Parse($$"""{ "resources": { "requests": { "storage": "{{size}}" } } }""");
+        Objects[$"{Release.VolumeClaims}/{Release.VolumeClaim(ordinal)}"] = claim;
+    }
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request,
         CancellationToken cancellationToken)
@@ -69,6 +81,7 @@ internal sealed class FakeKubernetes : HttpMessageHandler
         var body = request.Content is null
             ? null : JsonNode.Parse(await request.Content.ReadAsStringAsync(cancellationToken));
         var (method, path) = (request.Method.Method, request.RequestUri!.AbsolutePath);
+        await BeforeRequest($"{method} {path}");
         lock (_lock)
         {
             var (status, result) = Failure($"{method} {path}") is { } failure

@@ -44,11 +44,11 @@ public sealed class PrepareTests : IDisposable
     {
         await _kubernetes.PrepareAsync(3);
         var (authority, before) = (_kubernetes.Secret("kv-ca"), _kubernetes.Secret("kv-client-app"));
-        await _kubernetes.Hooks.RenewAsync(["app"], _kubernetes.Issuer(new Later(200)), CancellationToken.None);
+        await _kubernetes.Hooks.RenewAsync(["app"], _kubernetes.Publisher(new Later(200)), CancellationToken.None);
         Assert.Equal(before, _kubernetes.Secret("kv-client-app"));
 
         _kubernetes.Changes.Clear();
-        await _kubernetes.Hooks.RenewAsync(["app"], _kubernetes.Issuer(new Later(250)), CancellationToken.None);
+        await _kubernetes.Hooks.RenewAsync(["app"], _kubernetes.Publisher(new Later(250)), CancellationToken.None);
         Assert.Equal(3 + 4, _kubernetes.Changes.Count);
         Assert.NotEqual(before["tls.key"], _kubernetes.Secret("kv-client-app")["tls.key"]);
         Assert.Equal(authority, _kubernetes.Secret("kv-ca"));
@@ -72,27 +72,57 @@ public sealed class PrepareTests : IDisposable
     {
         await _kubernetes.PrepareAsync(3);
         await RefusedAsync("come from 'job'",
-            _kubernetes.Hooks.PrepareAsync(3, [], CertManager(), CancellationToken.None));
+            _kubernetes.Hooks.PrepareAsync(3, null, [], _kubernetes.Publisher() with { Issuer = CertManager() },
+                CancellationToken.None));
     }
 
     [Fact]
     public async Task Cert_manager_is_asked_for_a_certificate_with_the_node_id_and_must_provide_its_CA()
     {
         var certificate = Release.NodeCertificate(ordinal: 4, id: 6);
-        var secret = await Secret.ReadAsync(_kubernetes.Api, Release, "kv-4-tls", CancellationToken.None);
+        var secret = await Secret.ReadAsync(_kubernetes.Api, Release, "kv-4-tls.issued", CancellationToken.None);
         secret["tls.crt"] = "issued";
         await secret.SaveAsync(CancellationToken.None);
-        await RefusedAsync("has stored no ca.crt", CertManager().IssueAsync([certificate], CancellationToken.None));
+        var publisher = _kubernetes.Publisher() with { Issuer = CertManager() };
+        await RefusedAsync("has stored no ca.crt", publisher.PublishAsync([certificate], CancellationToken.None));
         var spec = _kubernetes.Objects[$"{Release.Certificates}/kv-4-tls"]["spec"]!;
         Assert.Equal("kvstore://kv-shop/node/6", (string?)spec["uris"]![0]);
 
         secret["ca.crt"] = "trusted";
         await secret.SaveAsync(CancellationToken.None);
         _kubernetes.Changes.Clear();
-        await CertManager().IssueAsync([certificate], CancellationToken.None);
-        Assert.Empty(_kubernetes.Changes);
+        await publisher.PublishAsync([certificate], CancellationToken.None);
+        Assert.Equal([$"POST {Release.Secrets}"], _kubernetes.Changes);
         await CertManager().DeleteAsync(certificate, CancellationToken.None);
         Assert.Empty(_kubernetes.Objects);
+    }
+
+    [Theory]
+    [InlineData("1024Gi", "")]
+    [InlineData("1T", "DELETE kv-1")]
+    [InlineData("2Ti", "PUT data-kv-1-0, DELETE kv-1")]
+    public async Task Another_size_replaces_the_StatefulSet_and_only_grows_the_claim(string size, string changes)
+    {
+        await _kubernetes.PrepareAsync(3);
+        _kubernetes.SetPod(1, "new", isReady: true);
+        _kubernetes.AddVolumeClaim(1);
+        _kubernetes.Changes.Clear();
+        await _kubernetes.PrepareAsync(3, size);
+        Assert.Equal(changes,
+            string.Join(", ", _kubernetes.Changes.Select(each => $"{each.Split(' ')[0]} {each.Split('/')[^1]}")));
+    }
+
+    [Theory]
+    [InlineData("40Gi", true)]
+    [InlineData("20Gi", false)]
+    public async Task A_volume_grows_to_the_size_of_two_others_and_a_refusal_is_only_logged(string third, bool grows)
+    {
+        foreach (var (index, size) in new[] { "20Gi", "1Ti", third }.Index())
+            _kubernetes.AddVolumeClaim(index + 1, size);
+        _kubernetes.Failure = request =>
+            request.StartsWith("PUT", StringComparison.Ordinal) ? HttpStatusCode.Forbidden : null;
+        await new NodeVolumes(_kubernetes.Api, Release, _kubernetes.Log).MatchOthersAsync("kv-1-0", default);
+        Assert.Equal(grows, _kubernetes.Log.ToString().Contains("kv-1-0 keeps its size", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -127,6 +157,7 @@ public sealed class PrepareTests : IDisposable
     [InlineData("locate kv-1-1 m file", 1, "each StatefulSet is one node")]
     [InlineData("roll kv", 2, "runs only in the pods of the Helm chart")]
     [InlineData("prepare kv --replicas 0", 2, "must be a positive integer")]
+    [InlineData("prepare kv --replicas 3 --storage-size big", 2, "is not a valid size")]
     [InlineData("prepare kv --replicas 3 --issuer ca", 2, "expected GROUP/KIND/NAME")]
     public async Task Bad_input_names_its_cause(string command, int exitCode, string cause)
     {
@@ -136,7 +167,7 @@ public sealed class PrepareTests : IDisposable
     }
 
     private CertManagerIssuer CertManager() =>
-        new(_kubernetes.Api, Release, ("cert-manager.io", "Issuer", "ca"), TextWriter.Null);
+        new(_kubernetes.Api, Release, ("cert-manager.io", "Issuer", "ca"), TimeProvider.System, TextWriter.Null);
 
     private static async Task RefusedAsync(string message, Task work) => Assert.Contains(message,
         (await Assert.ThrowsAsync<CommandException>(() => work)).Message, StringComparison.Ordinal);

@@ -91,7 +91,7 @@ public sealed class ReleaseLifeTests : IAsyncLifetime
         _kubernetes.Failure = _ => null;
         _kubernetes.Changes.Clear();
         await _kubernetes.PrepareAsync(4);
-        Assert.Equal(["kv-4", "data-kv-4-0", "kv-4-tls"],
+        Assert.Equal(["kv-4", "kv-4-0", "data-kv-4-0", "kv-4-tls"],
             _kubernetes.Changes.Where(change => change.StartsWith("DELETE", StringComparison.Ordinal))
                 .Select(change => change.Split('/')[^1]));
         await UntilNodesAsync("1 Active, 2 Active, 3 Active, 5 Expected");

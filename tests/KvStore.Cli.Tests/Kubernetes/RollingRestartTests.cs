@@ -40,13 +40,16 @@ public sealed class RollingRestartTests : IDisposable
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(3)]
-    public async Task Pods_that_are_down_from_the_start_are_replaced_first_and_together(int down)
+    [InlineData(1, true, 1)]
+    [InlineData(2, true, 0)]
+    [InlineData(3, false, 3)]
+    public async Task Pods_that_are_not_ready_are_replaced_first_unless_a_quorum_may_need_them(int down, bool isRunning,
+        int replaced)
     {
-        var ordinals = Enumerable.Range(1, down).ToList();
-        foreach (var ordinal in ordinals) _kubernetes.SetPod(ordinal, "old", isReady: false);
-        Assert.Equal(ordinals.Select(_kubernetes.Release.Pod), await EvictedAsync());
+        for (var ordinal = 1; ordinal <= down; ordinal++) _kubernetes.SetPod(ordinal, "old", isReady: false, isRunning);
+        Assert.Equal(Enumerable.Range(1, replaced).Select(_kubernetes.Release.Pod), await EvictedAsync());
+        Assert.All(_kubernetes.Changes, change => Assert.StartsWith(isRunning ? "POST" : "DELETE", change,
+            StringComparison.Ordinal));
     }
 
     [Fact]
@@ -102,6 +105,6 @@ public sealed class RollingRestartTests : IDisposable
     {
         _kubernetes.Changes.Clear();
         Assert.NotNull(await _restart.StepAsync(CancellationToken.None));
-        return [.. _kubernetes.Changes.Select(change => change.Split('/')[^2])];
+        return [.. _kubernetes.Changes.Select(change => change.Split('/')[6])];
     }
 }

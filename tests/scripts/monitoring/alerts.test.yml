@@ -231,6 +231,15 @@ tests:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 12m, exp_samples: [{ labels: '{alertname="KvStoreBackupBehind"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 32m, exp_samples: [{ labels: '{alertname="KvStoreBackupBehind"}', value: 1 }, { labels: '{alertname="KvStoreBackupStopped"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 45m, exp_samples: [] }
+  - name: an expected backup starts late
+    interval: 1m
+    input_series:
+      - { series: 'kvstore:backup_expected', values: '1x50' }
+      - { series: 'kvstore_backup_age_seconds{backup="b",range="1",instance="1"}', values: '_x40 5x10' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 25m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 35m, exp_samples: [{ labels: '{alertname="KvStoreBackupMissing"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 45m, exp_samples: [] }
   - name: a prefix is too large until it is spread
     interval: 1m
     input_series:

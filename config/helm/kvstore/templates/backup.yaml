@@ -1,6 +1,7 @@
 {{- if .Values.backup.enabled }}
 {{- $backup := .Values.backup }}
-{{- $name := print .Release.Name "-backup" }}
+{{- $release := include "kvstore.name" . }}
+{{- $name := print $release "-backup" }}
 {{- $labels := include "kvstore.labels" (list . "backup") }}
 {{- $hasVolume := hasPrefix "/" $backup.location -}}
 apiVersion: v1
@@ -29,9 +30,7 @@ spec:
   strategy: { type: Recreate }
   selector: { matchLabels: {{ $labels }} }
   template:
-    metadata: { labels: {{ $labels }} }
-    spec:
-      {{- include "kvstore.pod" . | nindent 6 }}
+    {{- include "kvstore.pod" (list . $backup $labels "backup") | nindent 4 }}
       serviceAccountName: {{ $name }}
       containers:
         - name: backup
@@ -44,8 +43,12 @@ spec:
           envFrom: [{ secretRef: { name: {{ quote . }} } }]
           {{- end }}
           env:
-            - { name: KVCTL_ENDPOINTS, value: "https://{{ .Release.Name }}.{{ .Release.Namespace }}.svc:7101" }
+            - { name: KVCTL_ENDPOINTS, value: "https://{{ $release }}.{{ .Release.Namespace }}.svc:7101" }
             {{- include "kvstore.credentials" . | nindent 12 }}
+            {{- include "kvstore.processors" $backup.resources | nindent 12 }}
+            {{- if $backup.caSecret }}
+            - { name: SSL_CERT_FILE, value: /s3-ca/ca.crt }
+            {{- end }}
           resources: {{ toJson $backup.resources }}
           volumeMounts:
             - { name: tls, mountPath: /tls, readOnly: true }
@@ -56,13 +59,19 @@ spec:
             {{- if $backup.keySecret }}
             - { name: key, mountPath: /backup-key, readOnly: true }
             {{- end }}
+            {{- if $backup.caSecret }}
+            - { name: s3-ca, mountPath: /s3-ca, readOnly: true }
+            {{- end }}
       volumes:
-        - { name: tls, secret: { secretName: {{ .Release.Name }}-client-backup, defaultMode: 288 } } # 0440
+        - { name: tls, secret: { secretName: {{ $release }}-client-backup, defaultMode: 288 } } # 0440
         - { name: tmp, emptyDir: {} }
         {{- if $hasVolume }}
         - { name: backups, persistentVolumeClaim: { claimName: {{ $name }} } }
         {{- end }}
         {{- with $backup.keySecret }}
         - { name: key, secret: { secretName: {{ quote . }}, defaultMode: 288 } }
+        {{- end }}
+        {{- with $backup.caSecret }}
+        - { name: s3-ca, secret: { secretName: {{ quote . }}, items: [{ key: ca.crt, path: ca.crt }] } }
         {{- end }}
 {{- end }}

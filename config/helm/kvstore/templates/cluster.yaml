@@ -1,4 +1,4 @@
-{{- $name := .Release.Name }}
+{{- $name := include "kvstore.name" . }}
 {{- $labels := include "kvstore.labels" (list . "node") -}}
 # Clients first connect to this service, and then to the service of each node.
 apiVersion: v1
@@ -14,14 +14,30 @@ metadata: { name: {{ quote $name }}, labels: {{ $labels }} }
 spec:
   # With maxUnavailable, a StatefulSet whose only pod is absent would not count, and a second pod could be evicted.
   minAvailable: {{ sub .Values.replicas 1 }}
-  # An upgrade must be able to replace pods that cannot start.
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  # A node that is not ready can still be part of a quorum, so it may be evicted only while all others are ready.
+  unhealthyPodEvictionPolicy: IfHealthyBudget
   selector: { matchLabels: {{ $labels }} }
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: {{ $name }}-node, labels: {{ $labels }} }
 automountServiceAccountToken: false
+---
+# Only the init container has the token. It grows a new volume to the size of the other nodes' volumes.
+{{- $claims := list }}
+{{- range until (int .Values.replicas) }}{{ $claims = append $claims (printf "data-%s-%d-0" $name (add1 .)) }}{{ end }}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: { name: {{ $name }}-node, labels: {{ $labels }} }
+rules:
+  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list] }
+  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [update], resourceNames: {{ toJson $claims }} }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: { name: {{ $name }}-node, labels: {{ $labels }} }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-node }
+subjects: [{ kind: ServiceAccount, name: {{ $name }}-node, namespace: {{ quote .Release.Namespace }} }]
 {{- if or .Values.topology.zoneLabel .Values.topology.regionLabel }}
 {{- $role := printf "kvstore:%s:%s" .Release.Namespace $name }}
 ---

@@ -1,4 +1,4 @@
-{{- $name := .Release.Name }}
+{{- $name := include "kvstore.name" . }}
 {{- $nodes := include "kvstore.labels" (list . "node") }}
 {{- $labels := merge (fromJson (include "kvstore.labels" (list . "monitoring"))) .Values.monitoring.labels | toJson }}
 {{- $cluster := printf "%s/%s" .Release.Namespace $name }}
@@ -27,12 +27,12 @@ spec:
         - { action: replace, targetLabel: kvstore, replacement: {{ quote $cluster }} }
 {{- end }}
 {{- if include "kvstore.monitors" (list .Values.monitoring.alerts . "PrometheusRule") }}
-{{- /* alerts.yml links to config/prometheus/alerts.yml. Each rule is limited to the series of this release. */}}
+{{- /* alerts.yml is a copy of config/prometheus/alerts.yml. Each rule is limited to the series of this release. */}}
 {{- $alerts := .Files.Get "alerts.yml" | required "alerts.yml is missing from the chart" | fromYaml }}
 {{- $own := printf "kvstore=%q" $cluster }}
 {{- range $alerts.groups }}
 {{- range .rules }}
-{{- $scoped := regexReplaceAll `\b(kvstore_\w+|up|process_\w+)\b` .expr (printf "${1}{%s}" $own) | replace "}{" "," }}
+{{- $scoped := regexReplaceAll `\b(kvstore[_:]\w+|up|process_\w+)\b` .expr (printf "${1}{%s}" $own) | replace "}{" "," }}
 {{- /* A pod that is absent or not scheduled has no address, so its series `up` disappears instead of becoming 0. */}}
 {{- if and $isScraped (eq .alert "KvStoreMajorityDown") }}
 {{- $scoped = printf `%s or 0 * absent(up{%s,job="kvstore"})` $scoped $own }}
@@ -44,6 +44,11 @@ spec:
 {{- $_ := set . "expr" $scoped }}
 {{- $_ = merge .labels (dict "kvstore" $cluster "namespace" $.Release.Namespace) }}
 {{- end }}
+{{- end }}
+{{- if .Values.backup.enabled }}
+{{- $expected := dict "record" "kvstore:backup_expected" "expr" "vector(1)" "labels" (dict "kvstore" $cluster) }}
+{{- $group := first $alerts.groups }}
+{{- $_ := set $group "rules" (prepend $group.rules $expected) }}
 {{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1

@@ -1,17 +1,18 @@
 {{- if .Values.networkPolicy.enabled }}
+{{- $name := include "kvstore.name" . }}
 {{- $labels := include "kvstore.labels" (list . "node") }}
 {{- $release := omit (fromJson $labels) "app.kubernetes.io/component" | toJson -}}
 # No pod of the release accepts connections, unless the next policy allows them.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata: { name: {{ quote .Release.Name }}, labels: {{ $labels }} }
+metadata: { name: {{ quote $name }}, labels: {{ $labels }} }
 spec:
   podSelector: { matchLabels: {{ $release }} }
   policyTypes: [Ingress]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata: { name: {{ .Release.Name }}-nodes, labels: {{ $labels }} }
+metadata: { name: {{ $name }}-nodes, labels: {{ $labels }} }
 spec:
   podSelector: { matchLabels: {{ $labels }} }
   policyTypes: [Ingress]

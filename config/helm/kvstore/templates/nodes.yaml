@@ -2,15 +2,25 @@
 Each node is a StatefulSet of one pod, because the pods of one StatefulSet all mount the same secrets. The job `prepare`
 writes the secrets: the node's own certificate, and the token, node ids and addresses of the cluster.
 */ -}}
-{{- $name := .Release.Name }}
+{{- $name := include "kvstore.name" . }}
 {{- $labels := include "kvstore.labels" (list . "node") }}
 {{- $topology := .Values.topology }}
-{{- $readsLabels := or $topology.zoneLabel $topology.regionLabel }}
+{{- $pod := pick .Values "podLabels" "podAnnotations" "priorityClassName" "affinity" | deepCopy }}
+{{- if $topology.onePerMachine }}
+{{- $required := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (fromJson $labels)) }}
+{{- $terms := append (dig "affinity" "podAntiAffinity" $required list $pod) $apart }}
+{{- $pod = mergeOverwrite $pod (dict "affinity" (dict "podAntiAffinity" (dict $required $terms))) }}
+{{- end }}
 {{- range $index := until (int .Values.replicas) }}
 {{- $ordinal := add1 $index }}
 {{- $node := printf "%s-%d" $name $ordinal }}
 {{- $host := printf "%s.%s.svc" $node $.Release.Namespace }}
 {{- $selector := merge (dict "kvstore-node" (toString $ordinal)) (fromJson $labels) | toJson }}
+{{- $_ := set $pod "nodeSelector" (deepCopy $.Values.nodeSelector) }}
+{{- if $topology.zones }}
+{{- $_ = set $pod.nodeSelector $topology.zoneLabel (index $topology.zones (mod $index (len $topology.zones))) }}
+{{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -31,24 +41,11 @@ spec:
   updateStrategy: { type: OnDelete }
   selector: { matchLabels: {{ $selector }} }
   template:
-    metadata:
-      labels: {{ $selector }}
-      annotations: {{ merge (dict "kubectl.kubernetes.io/default-container" "node") $.Values.podAnnotations | toJson }}
-    spec:
-      {{- include "kvstore.pod" $ | nindent 6 }}
+    {{- include "kvstore.pod" (list $ $pod $selector "node") | nindent 4 }}
       serviceAccountName: {{ $name }}-node
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: {{ add $.Values.shutdownDelaySeconds 30 }}
-      {{- with $.Values.priorityClassName }}
-      priorityClassName: {{ quote . }}
-      {{- end }}
-      {{- with $.Values.tolerations }}
-      tolerations: {{ toJson . }}
-      {{- end }}
-      {{- $machines := deepCopy $.Values.nodeSelector }}
-      {{- if $topology.zones }}
-      {{- $_ := set $machines $topology.zoneLabel (index $topology.zones (mod $index (len $topology.zones))) }}
-      {{- else if $topology.zoneLabel }}
+      {{- if and $topology.zoneLabel (not $topology.zones) }}
       # A strict constraint could keep a pod from returning to its volume after a scale-down.
       topologySpreadConstraints:
         - maxSkew: 1
@@ -56,20 +53,11 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: { matchLabels: {{ $labels }} }
       {{- end }}
-      {{- with $machines }}
-      nodeSelector: {{ toJson . }}
-      {{- end }}
-      {{- if $topology.onePerMachine }}
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: {{ $labels }} } }
-      {{- end }}
       initContainers:
         - name: locate
           {{- include "kvstore.container" $ | nindent 10 }}
           command:
-            [kvctl, kubernetes, locate, $(POD), $(MACHINE), /config/location.json
+            [kvctl, kubernetes, locate, $(POD), $(MACHINE), /config/location.json, --release, {{ quote $name }}
             {{- with $topology.zoneLabel }}, --zone-label, {{ quote . }}{{ end }}
             {{- with $topology.regionLabel }}, --region-label, {{ quote . }}{{ end }}]
           env:
@@ -78,9 +66,7 @@ spec:
           resources: {{ toJson $.Values.jobs.resources }}
           volumeMounts:
             - { name: config, mountPath: /config }
-            {{- if $readsLabels }}
             - { name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true }
-            {{- end }}
       containers:
         - name: node
           {{- include "kvstore.container" $ | nindent 10 }}
@@ -105,6 +91,7 @@ spec:
             {{- end }}
             - { name: KVCTL_ENDPOINTS, value: "https://localhost:7101" }
             {{- include "kvstore.credentials" $ | nindent 12 }}
+            {{- include "kvstore.processors" $.Values.resources | nindent 12 }}
           ports:
             - { name: clients, containerPort: 7101 }
             - { name: nodes, containerPort: 7201 }
@@ -127,13 +114,13 @@ spec:
         - { name: config, emptyDir: {} }
         - { name: tmp, emptyDir: {} }
         - { name: tls, secret: { secretName: {{ $node }}-tls, defaultMode: 288 } } # 0440
-        {{- if $readsLabels }}
         - name: account
           projected:
             sources:
               - serviceAccountToken: { path: token, expirationSeconds: 600 }
               - configMap: { name: kube-root-ca.crt }
-        {{- end }}
+              - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
+  # This template is immutable, so the job `prepare` deletes the StatefulSet, but not its pod, when the size changes.
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -1,7 +1,14 @@
-{{- if not .Values.tls.certManager.enabled }}
-{{- $name := .Release.Name }}
+{{- $name := include "kvstore.name" . }}
 {{- $account := print $name "-renew" }}
-{{- $labels := include "kvstore.labels" (list . "job") -}}
+{{- $labels := include "kvstore.labels" (list . "job") }}
+{{- $renew := printf "renew, %s" (include "kvstore.certificateOptions" .) }}
+{{- /* The client secrets of each other namespace. */}}
+{{- $copies := dict }}
+{{- range .Values.tls.clients }}
+{{- if not (has (dir .) (list "." $.Release.Namespace)) }}
+{{- $_ := set $copies (dir .) (append (get $copies (dir .) | default list) (printf "%s-client-%s" $name (base .))) }}
+{{- end }}
+{{- end -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: {{ $account }}, labels: {{ $labels }} }
@@ -11,16 +18,7 @@ kind: Role
 metadata: { name: {{ $account }}, labels: {{ $labels }} }
 rules:
   - { apiGroups: [""], resources: [secrets], verbs: [get], resourceNames: [{{ $name }}-ca, {{ $name }}-cluster] }
-  - apiGroups: [""]
-    resources: [secrets]
-    verbs: [get, update]
-    resourceNames:
-      {{- range until (int .Values.replicas) }}
-      - {{ $name }}-{{ add1 . }}-tls
-      {{- end }}
-      {{- range concat (list "admin" "backup" "metrics") .Values.tls.clients }}
-      - {{ $name }}-client-{{ . }}
-      {{- end }}
+  {{- include "kvstore.certificateRules" (list . .Values.replicas) | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -28,6 +26,7 @@ metadata: { name: {{ $account }}, labels: {{ $labels }} }
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $account }} }
 subjects: [{ kind: ServiceAccount, name: {{ $account }}, namespace: {{ quote .Release.Namespace }} }]
 ---
+# Argo CD ignores changes of hooks. It notices changed certificate values because this job has them too.
 apiVersion: batch/v1
 kind: CronJob
 metadata: { name: {{ $account }}, labels: {{ $labels }} }
@@ -38,6 +37,39 @@ spec:
   successfulJobsHistoryLimit: 1
   jobTemplate:
     spec:
-      {{- $renew := printf "renew, %q, %s" $name (include "kvstore.certificateOptions" .) }}
-      {{- include "kvstore.job" (list . $account $renew) | nindent 6 }}
+      {{- $rotate := printf "%s, --propagation, %s" $renew (.Values.tls.propagation | default "10m") }}
+      {{- include "kvstore.job" (list . $account $rotate) | nindent 6 }}
+{{- range $namespace, $secrets := $copies }}
+{{- $role := printf "kvstore:%s:%s" $.Release.Namespace $name }}
+{{- range $secrets }}
+---
+# The jobs fill this secret, so they need no permission to create secrets in another namespace.
+apiVersion: v1
+kind: Secret
+metadata: { name: {{ . }}, namespace: {{ quote $namespace }}, labels: {{ $labels }} }
+{{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: { name: {{ quote $role }}, namespace: {{ quote $namespace }}, labels: {{ $labels }} }
+rules: [{ apiGroups: [""], resources: [secrets], verbs: [get, update], resourceNames: {{ toJson $secrets }} }]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: { name: {{ quote $role }}, namespace: {{ quote $namespace }}, labels: {{ $labels }} }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ quote $role }} }
+subjects: [{ kind: ServiceAccount, name: {{ $account }}, namespace: {{ quote $.Release.Namespace }} }]
+{{- end }}
+{{- if $copies }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-deliver
+  labels: {{ $labels }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade,post-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  {{- include "kvstore.job" (list . $account $renew) | nindent 2 }}
 {{- end }}
