@@ -8,6 +8,8 @@ namespace KvStore.Cli.Commands;
 /// <summary><c>etcd restore</c>, which loads a snapshot file of etcd into a keyspace.</summary>
 internal static class EtcdRestoreCommand
 {
+    private const ulong BumpMax = 1_000_000_000_000_000_000;
+
     private const string Does = """
         Loads an etcd snapshot into an empty keyspace with its revisions, history, leases, users and roles. Default keyspace: etcd.
 
@@ -24,15 +26,36 @@ internal static class EtcdRestoreCommand
         {
             Description = "Do not load the snapshot's users and roles, which would replace those of the keyspace",
         };
-        var command = CommandBuilder.New("restore", Does, "kvctl etcd restore snapshot.db");
+        var bump = new Option<ulong>("--bump-revision")
+        {
+            Description = "Raise the revision by this number, which must exceed the writes since the snapshot",
+            HelpName = "N",
+        };
+        var markCompacted = new Option<bool>("--mark-compacted")
+        {
+            Description = "Compact the history at the raised revision, so that clients with older watches list again",
+        };
+        var command = CommandBuilder.New("restore", Does,
+            "kvctl etcd restore snapshot.db --bump-revision 1000000000 --mark-compacted");
         command.Add(path);
         command.Add(skipUsers);
+        command.Add(bump);
+        command.Add(markCompacted);
         return builder.Runs(command, (parsed, context, token) => RunAsync(parsed.GetRequiredValue(path),
-            EtcdCommand.KeyspaceOf(parsed, context), parsed.GetValue(skipUsers), context, token));
+            EtcdCommand.KeyspaceOf(parsed, context), parsed.GetValue(skipUsers),
+            CheckBump(parsed.GetValue(bump), parsed.GetValue(markCompacted)), context, token));
     }
 
-    private static async Task<ExitCode> RunAsync(string path, string keyspace, bool skipsUsers, CommandContext context,
-        CancellationToken token)
+    /// <summary>As in etcdutl, the options come together, because either one alone would not stop a watch.</summary>
+    private static ulong CheckBump(ulong bump, bool marksCompacted) =>
+        (bump > 0) != marksCompacted
+            ? throw new CommandException(ExitCode.Usage,
+                "a --bump-revision above 0 and --mark-compacted must be given together")
+        : bump > BumpMax ? throw new CommandException(ExitCode.Usage, $"--bump-revision must be at most {BumpMax}")
+        : bump;
+
+    private static async Task<ExitCode> RunAsync(string path, string keyspace, bool skipsUsers, ulong bump,
+        CommandContext context, CancellationToken token)
     {
         context.Console.ReportsProgress = true;
         using var reporter = new MigrationReporter(context.Console);
@@ -45,7 +68,7 @@ internal static class EtcdRestoreCommand
             await using var client = await context.ConnectAsync(token);
             var saved = file.Content.Accounts;
             var loaded = skipsUsers ? SnapshotAccounts.None : saved;
-            var status = await new SnapshotRestore(file, loaded, client, reporter).RunAsync(keyspace, token);
+            var status = await new SnapshotRestore(file, loaded, client, reporter, bump).RunAsync(keyspace, token);
             if (skipsUsers && !saved.IsEmpty)
                 reporter.WriteLine($"warning: the snapshot's {saved.Users.Count} users and {saved.Roles.Count} roles "
                     + "were not loaded, so their permissions do not protect the keyspace");

@@ -5,30 +5,34 @@ using KvStore.Etcd.Snapshots;
 namespace KvStore.Cli.Etcd;
 
 /// <summary>
-/// Loads a snapshot file as a migration whose source is named after the file's hash, so that only the same content can
-/// resume it.
+/// Loads a snapshot file as a migration whose source is named after the file's hash and the bump, so that only the
+/// same command can resume it.
 /// </summary>
 /// <param name="accounts">The users and roles to load. If there are none, the keyspace keeps its own.</param>
+/// <param name="bump">Raises the revision by this number. Unless it is 0, all older revisions are compacted.</param>
 internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accounts, KvClient client,
-    MigrationReporter reporter)
+    MigrationReporter reporter, ulong bump)
 {
     private readonly SnapshotContent _content = file.Content;
     private readonly KvMigrations _migrations = client.Cluster.Migrations;
+    private readonly string _source = SourceOf(file, bump);
+    private readonly ulong _revision = (ulong)file.Content.Revision + bump;
 
-    internal static string SourceOf(SnapshotFile file) => $"snapshot-{file.Hash[..32]}";
+    internal static string SourceOf(SnapshotFile file, ulong bump = 0) =>
+        $"snapshot-{file.Hash[..32]}{(bump == 0 ? "" : $"-bumped-by-{bump}")}";
 
     public async Task<KvMigrationStatus> RunAsync(string keyspace, CancellationToken cancellationToken)
     {
         var status = await _migrations.DescribeAsync(keyspace, cancellationToken);
-        if (status.IsCompleted && status.Source == SourceOf(file) && status.Keys > 0)
+        if (status.IsCompleted && status.Source == _source && status.Keys > 0)
         {
             reporter.WriteLine($"this file has already been restored into keyspace '{keyspace}', so nothing was "
                 + "changed; later writes have not been undone");
             return status;
         }
-        status = await _migrations.BeginAsync(keyspace, SourceOf(file), (ulong)Math.Max(_content.Compaction, 1),
-            cancellationToken);
-        if (status.Source != SourceOf(file))
+        var oldest = bump > 0 ? _revision : (ulong)Math.Max(_content.Compaction, 1);
+        status = await _migrations.BeginAsync(keyspace, _source, oldest, cancellationToken);
+        if (status.Source != _source)
             throw new CommandException(ExitCode.Error, $"keyspace '{keyspace}' is being loaded from another source, "
                 + $"{status.Source}. Finish that first, or discard it with 'kvctl etcd migrate --abandon'.");
         try
@@ -79,7 +83,7 @@ internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accoun
             shown = loader.Status;
             reporter.Progress($"loaded revision {shown.Revision} of {_content.Revision}: {shown.Keys} keys");
         }
-        await loader.FlushAsync((ulong)_content.Revision, cancellationToken);
+        await loader.FlushAsync(_revision, cancellationToken);
         return loader.Status;
     }
 }

@@ -160,6 +160,22 @@ public sealed class SnapshotTests : IDisposable
         await AssertCompactedAtAsync(cluster, 1_000);
     }
 
+    [Fact]
+    public async Task After_a_restore_with_a_bump_older_watches_are_told_that_they_have_missed_writes()
+    {
+        await using var cluster = await KvTestCluster.StartAsync(1);
+        await File.WriteAllBytesAsync(In("a.db"), await SnapshotFileTests.BytesOfAsync(SnapshotFileTests.Content(1)));
+        string[] options = ["--bump-revision", "1000000000", "--mark-compacted"];
+        Assert.Contains("together", await RestoreAsync(cluster, In("a.db"), exitCode: 2, options[..2]));
+        Assert.Contains("together", await RestoreAsync(cluster, In("a.db"), exitCode: 2, options[2..]));
+
+        await RestoreAsync(cluster, In("a.db"), exitCode: 0, options);
+
+        Assert.Contains("already been restored", await RestoreAsync(cluster, In("a.db"), exitCode: 0, options));
+        Assert.Contains("is not empty", await RestoreAsync(cluster, In("a.db"), exitCode: 1));
+        await AssertCompactedAtAsync(cluster, 1_000_000_002);
+    }
+
     /// <summary>Checks a keyspace with one key from revision 2, whose revision was then raised.</summary>
     private static async Task AssertCompactedAtAsync(KvTestCluster cluster, long revision)
     {
