@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Refusals;
@@ -19,6 +20,8 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     /// change, because all replicas must agree.
     /// </summary>
     public const long AnswerBytesMax = 16L << 20;
+
+    private static readonly ClusterFeature BoundedRetries = new(5, "limiting the stored results that an entry returns");
 
     /// <summary>The size of the data that the current entry has returned so far.</summary>
     private long _answerBytes;
@@ -84,7 +87,9 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
 
     private CommandResult ExecuteOnce(HostedRange range, ClientSession? session, scoped in CommandView command)
     {
-        if (FindAnswer(range, session, command.Sequence) is { } earlier) return earlier;
+        if (FindAnswer(range, session, command.Sequence) is { } earlier)
+            return _answerBytes >= AnswerBytesMax && earlier.ContentBytes > 0
+                && BoundedRetries.IsEnabledAt(entry.ClusterVersion) ? ResultsTooLarge(range) : earlier;
         var result = Execute(range, command);
         if (result.IsFinal) sessions.Keep(session!, new StoredAnswer(command.Sequence, range.Descriptor.Id, result));
         return result;
@@ -93,8 +98,10 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     private CommandResult Execute(HostedRange range, scoped in CommandView command) =>
         _answerBytes >= AnswerBytesMax
             && command.Kind is (CommandKind.CompareAndSwap or CommandKind.Increment or CommandKind.Transaction)
-            ? entry.Refuse(CommandStatus.ResourceExhausted, range.Revision, new(RefusalCode.EntryResultsTooLarge))
-            : executor.Execute(range, command);
+            ? ResultsTooLarge(range) : executor.Execute(range, command);
+
+    private CommandResult ResultsTooLarge(HostedRange range) =>
+        entry.Refuse(CommandStatus.ResourceExhausted, range.Revision, new(RefusalCode.EntryResultsTooLarge));
 
     private void Answer(scoped in CommandView command, in CommandResult result, List<CommandResult>? results)
     {

@@ -204,6 +204,20 @@ public sealed class TransactionApplyTests
         Assert.Equal(CommandStatus.Ok, group.Apply(session, 17, commands[16]).Status);
     }
 
+    [Theory, InlineData(4, 20), InlineData(5, 16)]
+    public void Stored_results_count_towards_the_total_from_version_5_on(uint version, int answered)
+    {
+        using var group = WithRange(out var session);
+        group.Version = version;
+        group.Apply(Put("a/1", new string('v', 1 << 20)));
+        var command = new Command { Sequence = 1, Transaction = Txn.Of(Txn.Get("a/1")) };
+
+        var results = group.Apply(Batch(session, 1, [.. Enumerable.Repeat(command, 20)]));
+
+        Assert.Equal(answered, results.Count(result => result.Status == CommandStatus.Ok));
+        Assert.Equal(results[0].Response, group.Apply(session, 1, command).Response);
+    }
+
     [Fact]
     public void Counting_looks_at_no_more_keys_than_allowed()
     {
