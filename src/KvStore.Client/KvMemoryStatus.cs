@@ -20,7 +20,7 @@ public sealed class KvMemoryStatus
 
     /// <summary>
     /// Estimates in bytes for <c>records</c>, <c>index</c>, <c>watches</c>, <c>sessions</c>, <c>leases</c> (with
-    /// locks), <c>transactions</c>, <c>queues</c> and <c>other</c>. Later releases may add categories.
+    /// locks), <c>transactions</c>, <c>queues</c>, <c>calls</c> and <c>other</c>. Later releases may add categories.
     /// </summary>
     public IReadOnlyDictionary<string, long> BytesByUse { get; init; } = ReadOnlyDictionary<string, long>.Empty;
 

@@ -40,6 +40,7 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     public MemoryReport Report()
     {
         var uses = estimate();
+        uses.Add(new("calls", pressure.CallBytes));
         var known = uses.Sum(use => use.Bytes);
         var used = plan.IsPartOfProcess ? known : gauge.ResidentBytes;
         uses.Add(new("other", Math.Max(0, used - known)));

@@ -93,7 +93,8 @@ public sealed class MemoryMonitorTests : ITimeSource
     public void The_uses_add_up_to_the_resident_memory()
     {
         _gauge.Live = 0.25;
-        Assert.Equal([new("index", 100 << 20), new("other", 156 << 20)], _monitor.Report().Uses);
+        Assert.Equal([new("index", 100 << 20), new("calls", 0), new("other", 156 << 20)],
+            _monitor.Report().Uses);
     }
 
     private MemoryMonitor MonitorOf(MemoryPlan plan) => new(_gauge, plan, _pressure, () => [new("index", _indexBytes)],
