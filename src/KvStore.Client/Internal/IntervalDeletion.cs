@@ -11,7 +11,6 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
 {
     private static readonly KvScanOptions NextKeys = new() { Content = KvScanContent.KeysOnly, Limit = 256 };
 
-
     /// <summary>The number of keys per piece. The nodes allow a transaction to examine twenty times as many.</summary>
     public int PieceKeys { get; init; } = 50_000;
 
@@ -89,7 +88,7 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
                 deleted += await DeleteAtomicallyAsync(isLast ? range : range with { End = next }, cancellationToken)
                     .ConfigureAwait(false);
             }
-            catch (KvException e) when (LacksMemory(e) && count > 1)
+            catch (KvException e) when (LacksMemory(e) && Math.Min(count, pieceKeys) > 1)
             {
                 pieceKeys = Math.Max(1, count / 4);
                 continue;

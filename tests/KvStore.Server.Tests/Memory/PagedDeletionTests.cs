@@ -1,3 +1,4 @@
+using System.Reflection;
 using KvStore.Client;
 using KvStore.Client.Transactions;
 using KvStore.Node.Tests.Memory;
@@ -45,5 +46,32 @@ public sealed class PagedDeletionTests : IAsyncLifetime
         Assert.Equal(KvErrorReason.MemoryFull, refusal.Reason);
         Assert.Matches(@"delete at most \d+ keys at once .* or raise its memory limit", refusal.Message);
         Assert.Equal(Keys, await client.DeleteAsync(prefix));
+    }
+
+    [Fact]
+    public async Task A_deletion_fails_if_even_one_key_is_refused()
+    {
+        await using var client = await _home.ConnectAsync();
+        foreach (var key in (string[])["a/1", "a/2", "a/3"]) await client.PutAsync(key, "");
+        var keys = DispatchProxy.Create<IKvOperations, RefusedTransactions>();
+        ((RefusedTransactions)keys).Client = client;
+
+        await Assert.ThrowsAsync<KvResourceExhaustedException>(async () =>
+            await keys.DeleteAsync(KvRange.Prefix("a/")));
+    }
+
+    /// <summary>Refuses every transaction for lack of memory, and passes all other calls to the client.</summary>
+    public class RefusedTransactions : DispatchProxy
+    {
+        private int _refusals;
+
+        public KvClient? Client { get; set; }
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+        {
+            if (targetMethod!.Name != nameof(IKvOperations.Transaction)) return targetMethod.Invoke(Client, args);
+            Assert.True(++_refusals < 10, "the deletion repeats its smallest piece");
+            throw new KvResourceExhaustedException("no memory") { Reason = KvErrorReason.MemoryFull };
+        }
     }
 }
