@@ -41,6 +41,12 @@ internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITi
     /// <summary>Whether responses that could not wait, such as the results of writes, exceed the budget.</summary>
     public bool IsOverdrawn => _large.IsOverdrawn || _small.IsOverdrawn;
 
+    /// <summary>
+    /// Whether sessions must keep their queues short. Their results are admitted in small pieces, so a few long queues
+    /// could otherwise overdraw the budget, and delay all transactions for as long as their clients keep reading.
+    /// </summary>
+    public bool IsHalfFull => _large.UsedBytes > _large.BytesMax / 2;
+
     private BudgetQueue[] Queues => field ??= [_requests, _small, _large];
 
     /// <summary>Completes when the budget is no longer overdrawn.</summary>

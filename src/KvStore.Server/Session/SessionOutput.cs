@@ -72,8 +72,10 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     public CallOrigin Origin { get; init; }
 
     /// <summary>Whether the queue is below its limit, so that more responses may be produced.</summary>
-    public bool HasRoom => Volatile.Read(ref _queuedBytes)
-        < (Memory?.Level >= MemoryLevel.NearlyFull ? QueuedBytesMaxWhenShort : QueuedBytesMax);
+    public bool HasRoom => Volatile.Read(ref _queuedBytes) is var bytes
+        && (bytes < QueuedBytesMaxWhenShort || (bytes < QueuedBytesMax && !IsMemoryShort));
+
+    private bool IsMemoryShort => Memory?.Level >= MemoryLevel.NearlyFull || Call.Budget is { IsHalfFull: true };
 
     /// <summary>Completes when the queue has had room. Other producers may have filled it again since.</summary>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>

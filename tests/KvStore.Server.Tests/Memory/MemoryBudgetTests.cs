@@ -3,6 +3,7 @@ using KvStore.Node.Memory;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.Server.Memory;
+using KvStore.Server.Session;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -68,6 +69,19 @@ public sealed class MemoryBudgetTests : ITimeSource
         reader.Complete();
 
         await write;
+    }
+
+    [Fact]
+    public void A_session_queues_little_while_others_fill_the_budget()
+    {
+        var reader = Call("reader");
+        reader.Response.Transfer(3 * Mebibyte);
+        var session = new SessionOutput(writer: null!) { Call = Call("session") };
+
+        Assert.Equal(4, Enumerable.Range(0, 64).Count(_ => session.TryReserve()));
+
+        reader.Complete();
+        Assert.True(session.TryReserve());
     }
 
     [Fact]
