@@ -5,7 +5,8 @@ namespace KvStore.StateMachine.Entries;
 /// <summary>
 /// Reads the protobuf wire format from a span without allocating. It never throws: invalid input sets
 /// <see cref="Malformed"/> and skips to the end. It accepts and rejects the same bytes as the generated parser, which a
-/// test verifies, except that callers must check that strings are valid UTF-8.
+/// test verifies, except that callers must check that strings are valid UTF-8. The SDK compiles this file too, so it
+/// must not depend on other types of the state machine.
 /// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 {

@@ -4,6 +4,7 @@ using KvStore.Client.Internal.Wire;
 using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
+using KvStore.StateMachine.Entries;
 
 namespace KvStore.Client.Internal.Transport;
 
@@ -196,8 +197,8 @@ internal sealed class SessionStream
         lock (_gate)
         {
             var response = new WireReader(message);
-            while (response.Next())
-                if (response.Number == 1) ReceiveResult(response.Bytes);
+            while (response.TryReadField(out var field, out _, out var result))
+                if (field == 1) ReceiveResult(result);
         }
     }
 
@@ -208,13 +209,13 @@ internal sealed class SessionStream
         var kind = 0;
         ReadOnlySpan<byte> answer = default;
         var result = new WireReader(message);
-        while (result.Next())
+        while (result.TryReadField(out var field, out var value, out var bytes))
         {
-            if (result.Number == 1) id = result.Value;
+            if (field == 1) id = value;
             else
             {
-                kind = result.Number;
-                answer = result.Bytes;
+                kind = field;
+                answer = bytes;
             }
         }
         if (_slots.Answered(id) is not { } operation) return;

@@ -1,4 +1,5 @@
 using KvStore.Protocol.Wire;
+using KvStore.StateMachine.Entries;
 
 namespace KvStore.Client.Internal.Wire;
 
@@ -80,31 +81,31 @@ internal static class OperationWire
     {
         if (o.Kind == OperationKind.Transaction) o.Response = answer.ToArray();
         var from = new WireReader(answer);
-        while (from.Next())
+        while (from.TryReadField(out var field, out var number, out var bytes))
         {
-            switch (o.Kind, from.Number)
+            switch (o.Kind, field)
             {
                 case (OperationKind.Get, 2):
                 case (OperationKind.CompareAndSwap, 4):
-                    o.Entry = ReadEntry(from.Bytes, o.Key);
+                    o.Entry = ReadEntry(bytes, o.Key);
                     break;
                 case (OperationKind.Put, 2):
                 case (OperationKind.Delete, 3):
                 case (OperationKind.CompareAndSwap, 3):
                 case (OperationKind.Increment, 3):
                 case (OperationKind.Transaction, 3):
-                    o.ResultRevision = from.Value;
+                    o.ResultRevision = number;
                     break;
                 case (OperationKind.Get, 3):
                 case (OperationKind.Delete, 2):
                 case (OperationKind.CompareAndSwap, 2):
-                    o.Flag = from.Value != 0;
+                    o.Flag = number != 0;
                     break;
                 case (OperationKind.Increment, 2):
-                    o.ResultNumber = WireSize.UnZigZag(from.Value);
+                    o.ResultNumber = WireSize.UnZigZag(number);
                     break;
                 case (OperationKind.Load, 2):
-                    o.ResultNumber = (long)from.Value;
+                    o.ResultNumber = (long)number;
                     break;
             }
         }
@@ -115,16 +116,16 @@ internal static class OperationWire
         byte[] value = [];
         ulong created = 0, modified = 0, version = 0, lease = 0, ttl = 0;
         var from = new WireReader(message);
-        while (from.Next())
+        while (from.TryReadField(out var field, out var number, out var bytes))
         {
-            switch (from.Number)
+            switch (field)
             {
-                case 2: value = from.Bytes.ToArray(); break;
-                case 3: created = from.Value; break;
-                case 4: modified = from.Value; break;
-                case 5: version = from.Value; break;
-                case 6: lease = from.Value; break;
-                case 7: ttl = from.Value; break;
+                case 2: value = bytes.ToArray(); break;
+                case 3: created = number; break;
+                case 4: modified = number; break;
+                case 5: version = number; break;
+                case 6: lease = number; break;
+                case 7: ttl = number; break;
             }
         }
         return new KvEntry(new KvBytes(key), value, created, modified, version, new KvLeaseId(lease))
