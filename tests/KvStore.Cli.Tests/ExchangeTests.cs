@@ -45,6 +45,16 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Fact]
+    public async Task A_failed_put_is_named_and_no_later_batch_is_written()
+    {
+        var keys = Enumerable.Range(1, 9000).Select(line => line == 7 ? new string('k', 100_000) : $"batch/{line}");
+        var run = await ImportAsync(string.Join('\n', keys.Select(key => $$"""{"key":"{{key}}","value":""}""")));
+        Assert.Contains("4095 keys were written", run.Error, StringComparison.Ordinal);
+        Assert.Contains("line 7: ", run.Error, StringComparison.Ordinal);
+        Assert.Equal(4095, (await ExportAsync("batch/")).Count('\n'));
+    }
+
+    [Fact]
     public async Task The_answer_of_an_etcd_is_taken()
     {
         var import = await ImportAsync(EtcdAnswer + "\n" + EtcdAnswer);

@@ -71,7 +71,8 @@ internal sealed class Restorer
         }
         catch
         {
-            await _batcher.AbandonAsync().ConfigureAwait(false);
+            // Only the first failure is reported.
+            await _batcher.DrainAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _notices.Inform($"the restore stopped after at least {_batcher.Written} keys. Run it again to resume it.");
             throw;
         }

@@ -1,6 +1,7 @@
 using KvStore.Client.Internal.Keys;
 using KvStore.Protocol.Wire;
 using KvStore.Shared.Versions;
+using KvStore.Shared.Writes;
 
 namespace KvStore.Client.Internal;
 
@@ -24,18 +25,16 @@ internal static class SortedLoad
         CancellationToken cancellationToken)
     {
         var stored = Checked(keyspace, prefix, entries);
-        var (inFlight, bytesInFlight) = (new List<Task>(), 0L);
+        var window = new SlidingWindow(HasRoom);
         for (var start = 0; start < stored.Length;)
         {
+            await window.WaitForRoomAsync().ConfigureAwait(false);
             var (end, bytes) = Cut(keyspace, stored, start);
-            inFlight.Add(end == start + 1 ? stored[start].PutAsync(keyspace, cancellationToken)
-                : LoadAsync(keyspace, stored.AsMemory(start..end), bytes, cancellationToken));
-            (start, bytesInFlight) = (end, bytesInFlight + bytes);
-            if (bytesInFlight < BytesInFlightMax && inFlight.Count < CallsInFlightMax && start < stored.Length)
-                continue;
-            await Task.WhenAll(inFlight).ConfigureAwait(false);
-            (inFlight, bytesInFlight) = ([], 0);
+            window.Add(end == start + 1 ? stored[start].PutAsync(keyspace, cancellationToken)
+                : LoadAsync(keyspace, stored.AsMemory(start..end), bytes, cancellationToken), bytes);
+            start = end;
         }
+        await window.DrainAsync().ConfigureAwait(false);
     }
 
     /// <summary>
@@ -45,9 +44,16 @@ internal static class SortedLoad
         CancellationToken cancellationToken)
     {
         RequireAscending(entries);
-        foreach (var some in entries.Chunk(CallsInFlightMax))
-            await Task.WhenAll(some.Select(entry => entry.PutAsync(keys, cancellationToken))).ConfigureAwait(false);
+        var window = new SlidingWindow(HasRoom);
+        foreach (var entry in entries)
+        {
+            await window.WaitForRoomAsync().ConfigureAwait(false);
+            window.Add(entry.PutAsync(keys, cancellationToken), (long)entry.Key.Length + entry.Value.Length);
+        }
+        await window.DrainAsync().ConfigureAwait(false);
     }
+
+    private static bool HasRoom(int calls, long bytes) => calls < CallsInFlightMax && bytes < BytesInFlightMax;
 
     private static void RequireAscending(IReadOnlyList<KvLoadEntry> entries)
     {
