@@ -343,11 +343,20 @@ public sealed class KvCluster : IKvCluster
     /// changed.</exception>
     /// <exception cref="KvUnavailableException">The node does not respond, or cannot read the current cluster map
     /// yet.</exception>
-    public async Task TakeOverAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,
+    public Task TakeOverAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,
         CancellationToken cancellationToken = default) =>
-        await new RecoveryCalls(_dispatcher, Endpoint.Parse(endpoint).First().Address)
-            .TakeOverAsync(new() { GroupId = group, LostNodes = { lostNodes } }, _direct.Options(cancellationToken))
-            .ConfigureAwait(false);
+        TakeOverAbandoningAsync(endpoint, group, lostNodes, [], cancellationToken);
+
+    /// <summary>
+    /// Works like <see cref="TakeOverAsync"/>, but also restarts a group that has lost all its voters if all its
+    /// keyspaces are among <paramref name="keyspaces"/>. The keys of that group are then lost.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public async Task TakeOverAbandoningAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,
+        IEnumerable<string> keyspaces, CancellationToken cancellationToken = default) =>
+        await new RecoveryCalls(_dispatcher, Endpoint.Parse(endpoint).First().Address).TakeOverAsync(
+            new() { GroupId = group, LostNodes = { lostNodes }, AbandonedKeyspaces = { keyspaces } },
+            _direct.Options(cancellationToken)).ConfigureAwait(false);
 
     /// <summary>
     /// Returns one node's cluster map and the ranges that its replicas have applied, even if both are stale. A recovery

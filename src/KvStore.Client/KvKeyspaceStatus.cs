@@ -16,9 +16,16 @@ public sealed record KvKeyspaceStatus(KvKeyspaceInfo Keyspace, int Ranges, long?
     /// </summary>
     public string? PlacementViolation { get; init; }
 
+    /// <summary>Why some keys are unavailable and what to do, or null if the node reaches all of them.</summary>
+    public string? Outage { get; init; }
+
+    /// <summary>Whether a group of the keyspace has permanently lost all its voters.</summary>
+    public bool IsLost { get; init; }
+
     internal static KvKeyspaceStatus From(KeyspaceStatus status) => new(KvKeyspaceInfo.From(status.Keyspace),
         (int)status.Ranges, status.HasKeys ? (long)status.Keys : null, status.HasBytes ? (long)status.Bytes : null)
     {
         PlacementViolation = status.PlacementViolation.Length > 0 ? status.PlacementViolation : null,
+        Outage = status.Outage.Length > 0 ? status.Outage : null, IsLost = status.Lost,
     };
 }

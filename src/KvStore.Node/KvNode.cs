@@ -321,8 +321,12 @@ public sealed class KvNode : IDisposable
     /// <summary>
     /// Makes this node take over a group that has permanently lost its quorum. Returns why it was refused, or null.
     /// </summary>
-    public Task<string?> TakeOverAsync(GroupId group, QuorumRecovery recovery) =>
-        new TakeOverPath(Id, _replicas, Reads, Writes).RequestAsync(group, recovery, _services.Time.Now);
+    /// <param name="group">The group.</param>
+    /// <param name="recovery">The lost nodes and the time.</param>
+    /// <param name="abandoned">The keyspaces whose ranges may start again empty if the group has no voter left.</param>
+    public Task<string?> TakeOverAsync(GroupId group, QuorumRecovery recovery,
+        params IReadOnlyCollection<string> abandoned) =>
+        new TakeOverPath(Id, _replicas, Reads, Writes).RequestAsync(group, recovery, abandoned, _services.Time.Now);
 
     /// <summary>
     /// Returns the revision below which the range's history is compacted, or null if this node does not have the range.

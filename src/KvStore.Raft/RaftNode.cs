@@ -163,9 +163,9 @@ public sealed class RaftNode
     /// different entries.
     /// </summary>
     /// <param name="survivors">The remaining members. A former learner may be listed as a voter.</param>
-    /// <param name="first">The payload of an entry to apply before all later proposals, or empty for no entry.</param>
+    /// <param name="first">The payloads of the entries to apply before all later proposals.</param>
     /// <param name="now">The current time.</param>
-    public bool TakeOver(Configuration survivors, ReadOnlyMemory<byte> first, MonotonicTime now)
+    public bool TakeOver(Configuration survivors, IEnumerable<byte[]> first, MonotonicTime now)
     {
         _replica.Advance(now);
         return _replica.TakeOver(survivors, first);

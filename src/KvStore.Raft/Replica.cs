@@ -182,7 +182,7 @@ internal sealed class Replica
     }
 
     /// <summary>See <see cref="RaftNode.TakeOver"/>.</summary>
-    public bool TakeOver(Configuration survivors, ReadOnlyMemory<byte> first)
+    public bool TakeOver(Configuration survivors, IEnumerable<byte[]> first)
     {
         // A learner never starts an election, so it still remembers its last leader after the election timeout.
         var hearsLeader = Leader != ReplicaId.None && (MayCampaign || Now < Voter.NotBefore);
@@ -192,7 +192,7 @@ internal sealed class Replica
         if (hearsLeader || IsRemoved || !survivors.IsVoter(Self) || !areMembers) return false;
         // Skip past every term that the lost voters may have reached, so that their delayed messages are stale.
         BecomeFollower(new Term(Term.Value + TakeOverTerms), ReplicaId.None);
-        if (!first.IsEmpty) Append(new Entry(Term, Log.Last.Next, EntryKind.Normal, first));
+        foreach (var payload in first) Append(new Entry(Term, Log.Last.Next, EntryKind.Normal, payload));
         Append(new Entry(Term, Log.Last.Next, EntryKind.ConfigurationChange, survivors.Encode()));
         Role.Campaign();
         return true;

@@ -35,9 +35,24 @@ public sealed class RecoveryPlanTests
         var error = Assert.Throws<CommandException>(() => RecoveryPlan.Of(map, [2, 3, 5],
             [Node(1, Replica(7, 11), Replica(8, 1)), Node(4, Replica(8, 15, role: "stopped"))]));
         Assert.Equal(
-            "no replica is left of group 8 (range 4): that data can only be restored from a backup. Nothing has "
-            + "changed",
+            "no replica is left of group 8 (range 4): that data can only be restored from a backup. To give it up, "
+            + "repeat the command with --abandon default. Nothing has changed",
             error.Message);
+    }
+
+    [Fact]
+    public void A_group_is_abandoned_only_if_all_its_keyspaces_are_named()
+    {
+        var map = Map(new KvGroup(7, 0, 0, Replicas(1)), new KvGroup(8, 0, 0, Replicas(2))) with
+        {
+            ClusterVersion = 4, Ranges = [new(4, 1, 8, "cache", default), new(5, 1, 8, "orders", default)],
+        };
+        KvNodeStatus[] survivors = [Node(1, Replica(7, 11)) with { NewestClusterVersion = 5 }];
+
+        var error = Assert.Throws<CommandException>(() => RecoveryPlan.Of(map, [2], survivors, "cache"));
+
+        Assert.Contains("--abandon cache,orders.", error.Message, StringComparison.Ordinal);
+        Assert.Equal(8UL, Assert.Single(RecoveryPlan.Of(map, [2], survivors, "cache", "orders").TakeOvers).Group);
     }
 
     [Theory, InlineData(4, true), InlineData(3, false)]

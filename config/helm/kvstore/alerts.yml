@@ -19,6 +19,14 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} has no leader, so its keys cannot be written."
           runbook: docs/operating/monitoring.md#kvstorenoleader
+      - alert: KvStoreKeyspaceUnavailable
+        # A group that has lost all its replicas has no series for KvStoreNoLeader.
+        expr: max by (keyspace) (kvstore_keyspace_unavailable) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A node cannot reach some keys of the keyspace {{ $labels.keyspace }}."
+          runbook: docs/operating/monitoring.md#kvstorekeyspaceunavailable
       - alert: KvStoreOperationsFail
         expr: |
           sum by (job) (rate(kvstore_operation_errors_total{code=~"UNAVAILABLE|RESOURCE_EXHAUSTED|INTERNAL|DEADLINE_EXCEEDED"}[5m]))

@@ -54,6 +54,10 @@ internal static class BackupCommand
     {
         var location = new Argument<string>("DIR") { Description = LocationHelp };
         var (full, keyFile) = (new BackupOptions(), KeyFile());
+        var allowPartial = new Option<bool>("--allow-partial")
+        {
+            Description = "Leave out the keyspaces that are unavailable, and record them as missing in the backup",
+        };
         var command =
             CommandBuilder.New("create",
                 "Takes a full backup of keys, leases and users while the cluster serves requests, and prints its "
@@ -61,12 +65,13 @@ internal static class BackupCommand
                 + "resumed.", "kvctl backup create backups");
         command.Add(location);
         full.AddTo(command);
+        command.Add(allowPartial);
         command.Add(keyFile);
         return builder.Runs(command, async (parsed, context, token) =>
         {
             context.Console.ReportsProgress = true;
             using var reporter = new BackupReporter(context.Console);
-            var options = full.Read(parsed, reporter);
+            var options = full.Read(parsed, reporter) with { AllowPartial = parsed.GetValue(allowPartial) };
             using var store = Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context, reporter);
             await using var client = await context.ConnectAsync(token);
             var backup = await store.CreateBackupAsync(client, options, token);
@@ -88,7 +93,8 @@ internal static class BackupCommand
             using var reporter = new BackupReporter(context.Console);
             using var store = Open(parsed.GetValue(location)!, null, context, reporter);
             context.Print(
-                CommandOutput.List(["backup", "state", "started", "finished", "keys", "bytes", "keyspaces", "cluster"],
+                CommandOutput.List(
+                    ["backup", "state", "started", "finished", "keys", "bytes", "keyspaces", "cluster", "missing"],
                     (await store.ListBackupsAsync(token)).Select(Row)));
             return ExitCode.Ok;
         });
@@ -180,15 +186,18 @@ internal static class BackupCommand
     private static object?[] Row(KvBackupInfo backup) =>
     [
         backup.Name, StateOf(backup), Format(backup.Started), Format(backup.Finished), backup.Keys, backup.Bytes,
-        backup.Keyspaces.Count == 0 ? "-" : string.Join(',', backup.Keyspaces), backup.ClusterId ?? "-",
+        Join(backup.Keyspaces), backup.ClusterId ?? "-", Join(backup.MissingKeyspaces),
     ];
+
+    private static string Join(IReadOnlyList<string> names) => names.Count == 0 ? "-" : string.Join(',', names);
 
     /// <summary>
     /// Returns the name of the backup's state. Scripts depend on these names, so they must not change.
     /// </summary>
     private static string StateOf(KvBackupInfo backup) => backup.State switch
     {
-        KvBackupState.Finished => backup.IsEncrypted ? "whole, encrypted" : "whole",
+        KvBackupState.Finished =>
+            (backup.MissingKeyspaces.Count > 0 ? "partial" : "whole") + (backup.IsEncrypted ? ", encrypted" : ""),
         KvBackupState.Unfinished => "unfinished",
         KvBackupState.Corrupt => "corrupt",
         _ => "unsupported",

@@ -41,9 +41,30 @@ internal static class ClusterCommand
                 states.Select(s => s.Row)));
         foreach (var (index, recovery) in map.Recoveries.Index())
             context.Console.Error.WriteLine($"kvctl: epoch {index + 1} began at {recovery.Time:u}, with the recovery "
-                + $"from the loss of nodes {string.Join(", ", recovery.LostNodes)}");
-        await PlaceCommand.WarnOfViolationsAsync(client, map, context.Console.Error, cancellationToken);
+                + (recovery.LostNodes.Count == 0 ? "of a lost group"
+                    : $"from the loss of nodes {string.Join(", ", recovery.LostNodes)}"));
+        if (map.Keyspaces.Any(keyspace => keyspace.Placement is not null)
+            || map.Groups.Any(group => group.IsUnreachable))
+            await WarnOfKeyspacesAsync(client, context.Console.Error, cancellationToken);
         return states.All(s => s.Serves) ? ExitCode.Ok : ExitCode.Unavailable;
+    }
+
+    /// <summary>Reports the keyspaces that are unavailable or do not meet their placement policies.</summary>
+    private static async Task WarnOfKeyspacesAsync(KvClient client, TextWriter error,
+        CancellationToken cancellationToken)
+    {
+        try
+        {
+            var keyspaces = await client.Keyspaces.ListAsync(cancellationToken);
+            KeyspaceCommand.WarnOfOutages(keyspaces, error);
+            foreach (var status in keyspaces)
+                if (status.PlacementViolation is { } violation && violation != status.Outage)
+                    error.WriteLine($"kvctl: the placement policy of '{status.Keyspace.Name}' is not met: {violation}");
+        }
+        catch (KvException e)
+        {
+            error.WriteLine($"kvctl: the keyspaces could not be checked: {e.Message}");
+        }
     }
 
     internal static async Task<ExitCode> MapAsync(CommandContext context, CancellationToken cancellationToken)

@@ -86,12 +86,21 @@ internal static class KeyspaceCommand
                 [
                     status.Keyspace.Name, NameOf(status.Keyspace.Sharding), status.Ranges, status.Keys, status.Bytes,
                     status.Keyspace.QuotaBytes,
-                    status.Keyspace.IsDropping ? "dropping"
+                    status.Keyspace.IsDropping ? "dropping" : status.IsLost ? "lost"
+                        : status.Outage is not null ? "unavailable"
                         : status.Bytes >= status.Keyspace.QuotaBytes ? "full" : "ok",
                     status.Keyspace.IsEtcd ? "native,etcd" : "native", PlaceCommand.StateOf(status),
                 ])));
+            WarnOfOutages(keyspaces, context.Console.Error);
             return ExitCode.Ok;
         });
+
+    public static void WarnOfOutages(IEnumerable<KvKeyspaceStatus> keyspaces, TextWriter error)
+    {
+        foreach (var status in keyspaces.Where(status => status.Outage is not null))
+            error.WriteLine($"kvctl: the keyspace '{status.Keyspace.Name}' is "
+                + $"{(status.IsLost ? "lost" : "unavailable")}: {status.Outage}");
+    }
 
     private static Command Quota(CommandBuilder builder)
     {

@@ -76,6 +76,9 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
             var hasLeader = RunningReplicas(group).Any(replica => replica.Role == "leader"
                 || (replica.Leader != 0 && voters.Exists(voter => voter.Id == replica.Id)));
             if (hasLeader || voters.Count - faults.Count > voters.Count / 2) continue;
+            if (group.Id != MetaGroup && voters.TrueForAll(voter => voter.IsLost))
+                return new Obstacle($"group {group.Id} has lost all its voters. Run `kvctl cluster recover`, which "
+                    + "names the keyspaces to give up (docs/operating/recovery.md)", ElectionTimeout);
             return new Obstacle($"group {group.Id} has lost its quorum: {string.Join("; ", faults)}. Start the nodes "
                 + "that are down. If their replicas are lost for good, run `kvctl cluster recover`, or restore a "
                 + "backup if no intact replica is left (docs/operating/corruption.md)", ElectionTimeout);

@@ -76,23 +76,6 @@ internal static class PlaceCommand
     public static string StateOf(KvKeyspaceStatus status) =>
         status.Keyspace.Placement is null ? "none" : status.PlacementViolation is null ? "met" : "violated";
 
-    /// <summary>Reports each policy that is not met on standard error.</summary>
-    public static async Task WarnOfViolationsAsync(KvClient client, KvClusterMap map, TextWriter error,
-        CancellationToken cancellationToken)
-    {
-        if (map.Keyspaces.All(keyspace => keyspace.Placement is null)) return;
-        try
-        {
-            foreach (var status in await client.Keyspaces.ListAsync(cancellationToken))
-                if (status.PlacementViolation is { } violation)
-                    error.WriteLine($"kvctl: the placement policy of '{status.Keyspace.Name}' is not met: {violation}");
-        }
-        catch (KvException e)
-        {
-            error.WriteLine($"kvctl: the placement policies could not be checked: {e.Message}");
-        }
-    }
-
     private static async Task<KvKeyspaceStatus> WaitAsync(KvClient client, string name, CliConsole console,
         CancellationToken cancellationToken)
     {
@@ -102,6 +85,7 @@ internal static class PlaceCommand
         {
             var status = await StatusAsync(client, name, cancellationToken);
             if (status.PlacementViolation is not { } violation) return status;
+            if (status.IsLost) throw new CommandException(ExitCode.Unavailable, violation);
             if (reportedAt is { } at && time.GetElapsedTime(at) < ReportInterval) continue;
             console.Error.WriteLine($"kvctl: waiting, because {violation}");
             reportedAt = time.GetTimestamp();

@@ -23,7 +23,8 @@ internal sealed class RangeLosses(KvClusterMap map, RecoveryPlan plan,
             foreach (var range in missing)
                 yield return $"range {range.Id} (keyspace '{range.Keyspace}', from '{showKey(range.Keys.Start)}' to "
                     + (range.Keys.End.Span.IsEmpty ? "the end" : $"'{showKey(range.Keys.End)}'")
-                    + ") can lose ALL its keys: " + (held.ContainsKey(step.Source)
+                    + ") can lose ALL its keys: " + (step.Replica is null ? $"group {step.Group} has no voter left"
+                        : held.ContainsKey(step.Source)
                         ? $"the replica of group {step.Group} on node {step.Source} does not hold that range"
                         : $"it has been split or moved, and node {step.Source} cannot report whether it holds it");
             var ids = ranges.Except(missing).Select(range => range.Id).ToList();
@@ -35,6 +36,7 @@ internal sealed class RangeLosses(KvClusterMap map, RecoveryPlan plan,
 
     private bool MayBeMissing(KvRangePlace range, RecoveryPlan.Step step)
     {
+        if (step.Replica is null) return true;
         if (!held.TryGetValue(step.Source, out var own)) return step.Node != 0 && range.Epoch != FirstEpoch;
         // A replica that restarts without a checkpoint and without a quorum has applied nothing of its log yet.
         if (range.Epoch == FirstEpoch && step.Replica?.AppliedIndex == 0) return false;

@@ -27,11 +27,11 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
     /// </summary>
     private static readonly TimeSpan BusyStepTimeout = TimeSpan.FromHours(1);
 
-    private readonly ObstacleTimeout _obstacles = new($"cluster recover --lost {string.Join(',', lost)}", time);
+    private readonly ObstacleTimeout _obstacles = new(CommandLine(lost), time);
     /// <summary>
     /// Detects a stalled step. It is reset whenever the leader of an unfinished group applies an entry.
     /// </summary>
-    private readonly ObstacleTimeout _idleSteps = new($"cluster recover --lost {string.Join(',', lost)}", time);
+    private readonly ObstacleTimeout _idleSteps = new(CommandLine(lost), time);
     private readonly Dictionary<ulong, ulong> _applied = [];
 
     /// <summary>
@@ -102,6 +102,9 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
         }
         return hasAdvanced;
     }
+
+    private static string CommandLine(IReadOnlyCollection<ulong> lost) =>
+        lost.Count == 0 ? "cluster recover" : $"cluster recover --lost {string.Join(',', lost)}";
 
     private static Obstacle Stalled(string work, TimeSpan timeLimit) => new(
         $"{work}. Check with `kvctl cluster status` that the remaining nodes run, reach each other and have free "

@@ -18,15 +18,19 @@ internal static class RecoverCommand
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    internal sealed record Options(IReadOnlyCollection<ulong> Lost, bool Yes);
+    internal sealed record Options(IReadOnlyCollection<ulong> Lost, IReadOnlyCollection<string> Abandoned, bool Yes);
 
     public static Command Build(CommandBuilder builder)
     {
         var lost = new Option<ulong[]>("--lost")
         {
-            Description = "The ids of the nodes that are permanently lost, such as 2,3",
-            Required = true, HelpName = "NODE,...",
-            AllowMultipleArgumentsPerToken = false, CustomParser = Nodes,
+            Description = "The ids of the nodes that are permanently lost, such as 2,3, unless they were replaced",
+            HelpName = "NODE,...", AllowMultipleArgumentsPerToken = false, CustomParser = Nodes,
+        };
+        var abandon = new Option<string?>("--abandon")
+        {
+            Description = "Give up the keys of these keyspaces, separated by commas, in groups that have no voter left",
+            HelpName = "NAMES",
         };
         var yes = new Option<bool>("--yes") { Description = "Do not ask for confirmation" };
         var command = CommandBuilder.New("recover",
@@ -34,9 +38,12 @@ internal static class RecoverCommand
             + "Acknowledged writes can be lost.",
             "kvctl cluster recover --lost 2,3");
         command.Add(lost);
+        command.Add(abandon);
         command.Add(yes);
-        return builder.Runs(command, (parsed, context, token) =>
-            RunAsync(new Options([.. parsed.GetValue(lost)!.Distinct()], parsed.GetValue(yes)), context, token));
+        return builder.Runs(command, (parsed, context, token) => RunAsync(
+            new Options([.. (parsed.GetValue(lost) ?? []).Distinct()],
+                parsed.GetValue(abandon)?.Split(',', StringSplitOptions.TrimEntries) ?? [], parsed.GetValue(yes)),
+            context, token));
     }
 
     private static ulong[]? Nodes(System.CommandLine.Parsing.ArgumentResult result)
@@ -58,10 +65,14 @@ internal static class RecoverCommand
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken);
+        if (options is { Lost.Count: 0, Abandoned.Count: 0 } && !(await client.Cluster.MapAsync(cancellationToken))
+            .Groups.Any(group => group.Replicas.All(replica => replica.IsLost || replica.Kind != KvReplicaKind.Voter)))
+            throw new CommandException(ExitCode.Usage,
+                "--lost is required, because no group has lost all its voters to replaced nodes");
         var askedAt = TimeProvider.System.GetUtcNow();
         var (map, survivors, held) =
             await Survivors.AskAsync(client, options.Lost, cancellationToken);
-        var plan = RecoveryPlan.Of(map, options.Lost, survivors);
+        var plan = RecoveryPlan.Of(map, options.Lost, survivors, options.Abandoned);
         // No group can be taken over until the meta group has recorded the recovery.
         if (plan.Obstacle is not null
             && (!plan.TakeOvers.Any() || plan.Steps.Any(step => step is { Group: MetaGroup, IsStuck: true })))
@@ -77,13 +88,18 @@ internal static class RecoverCommand
         if (!plan.TakeOvers.Any())
         {
             await reconciliation.RunAsync(client, error, cancellationToken);
-            error.WriteLine("kvctl: the cluster has already been recovered without these nodes");
+            error.WriteLine(options.Lost.Count == 0 ? "kvctl: the cluster has already been recovered"
+                : "kvctl: the cluster has already been recovered without these nodes");
             return ExitCode.Ok;
         }
         error.WriteLine("kvctl: acknowledged writes that reached only the lost nodes will be lost. The survivors "
             + "cannot count them: the actual loss can be larger than the estimates");
         var losses = new RangeLosses(map, plan, held).Describe(key => Show(key, context.Keys));
         foreach (var loss in losses) error.WriteLine($"kvctl: {loss}");
+        var emptied = map.Ranges
+            .Where(range => plan.TakeOvers.Any(step => step.Group == range.Group && step.Replica is null));
+        foreach (var name in options.Abandoned.Except(emptied.Select(range => range.Keyspace)))
+            error.WriteLine($"kvctl: no lost group has keys of '{name}', so --abandon does not affect it");
         if (!ClusterFeature.Reconciling.IsEnabledAt(map.ClusterVersion))
             error.WriteLine("kvctl: below cluster version 3, old fencing tokens can be accepted again and keys of "
                 + "expired leases can remain. Stop all lock holders first, and run kvctl cluster upgrade afterwards");
@@ -99,7 +115,7 @@ internal static class RecoverCommand
             if (step.Replica is not null)
                 await UntilAsync(client, address, step.Group, replica => replica.Leader == 0, TimeLimit,
                     cancellationToken);
-            await TakeOverAsync(client, address, step.Group, options.Lost, error, cancellationToken);
+            await TakeOverAsync(client, address, step.Group, options, error, cancellationToken);
             error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} has a leader"));
         }
         if (plan.Obstacle is { } obstacle)
@@ -117,11 +133,13 @@ internal static class RecoverCommand
 
     /// <summary>Whether an earlier run of this command has recorded all of these nodes as lost.</summary>
     private static bool AreGivenUp(KvClusterMap map, IReadOnlyCollection<ulong> lost) =>
-        map.Nodes.Where(node => lost.Contains(node.Id)).All(node => node.State == KvNodeState.Lost);
+        map.Recoveries.Count > 0
+        && map.Nodes.Where(node => lost.Contains(node.Id)).All(node => node.State == KvNodeState.Lost);
 
-    private static async Task TakeOverAsync(KvClient client, string address, ulong group,
-        IReadOnlyCollection<ulong> lost, TextWriter progress, CancellationToken cancellationToken)
+    private static async Task TakeOverAsync(KvClient client, string address, ulong group, Options options,
+        TextWriter progress, CancellationToken cancellationToken)
     {
+        var (lost, abandoned, _) = options;
         try
         {
             await RequestAsync();
@@ -149,7 +167,7 @@ internal static class RecoverCommand
             {
                 try
                 {
-                    await client.Cluster.TakeOverAsync(address, group, lost, cancellationToken);
+                    await client.Cluster.TakeOverAbandoningAsync(address, group, lost, abandoned, cancellationToken);
                     return;
                 }
                 catch (KvUnavailableException e) when (TimeProvider.System.GetElapsedTime(began) < ElectionTimeout)

@@ -83,12 +83,14 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     /// <param name="map">The cluster map of a surviving node.</param>
     /// <param name="lost">The nodes that are permanently lost.</param>
     /// <param name="survivors">The status of each surviving node.</param>
-    /// <exception cref="CommandException">A group with data has no replica left.</exception>
+    /// <param name="abandoned">The keyspaces whose keys may be given up in groups that have no voter left.</param>
+    /// <exception cref="CommandException">A group with data that is not abandoned has no voter left.</exception>
     public static RecoveryPlan Of(KvClusterMap map, IReadOnlyCollection<ulong> lost,
-        IReadOnlyCollection<KvNodeStatus> survivors)
+        IReadOnlyCollection<KvNodeStatus> survivors, params IReadOnlyCollection<string> abandoned)
     {
-        var steps = map.Groups.Select(group => StepOf(group, lost, survivors) ?? RestartOf(group, map, lost, survivors))
-            .ToList();
+        var steps = map.Groups.Select(group => StepOf(group, lost, survivors)
+            ?? (group.Id == MetaGroup || KeyspacesOf(map, group.Id).Except(abandoned).Any() ? null
+                : RestartOf(group, map, lost, survivors))).ToList();
         var gone = map.Groups.Where((_, i) => steps[i] is null).Select(group => group.Id).ToList();
         if (gone.Count == 0) return new RecoveryPlan([.. steps.OfType<Step>()]);
         var ranges = map.Ranges.Where(range => gone.Contains(range.Group)).Select(range => range.Id).Order().ToList();
@@ -97,36 +99,47 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
         throw new CommandException(ExitCode.Error,
             $"no {(hasReaders ? "voting " : "")}replica is left of {Named("group", gone)}"
             + $"{(ranges.Count == 0 ? "" : $" ({Named("range", ranges)})")}: "
-            + "that data can only be restored from a backup. Nothing has changed");
+            + "that data can only be restored from a backup. " + (gone.Contains(MetaGroup) ? ""
+                : "To give it up, repeat the command with --abandon "
+                    + $"{string.Join(',', abandoned.Union(gone.SelectMany(group => KeyspacesOf(map, group))))}. ")
+            + "Nothing has changed");
 
         static string Named(string kind, List<ulong> ids) =>
             $"{kind}{(ids.Count == 1 ? "" : "s")} {string.Join(", ", ids)}";
     }
 
-    /// <summary>
-    /// Plans to recreate, without data, a group that has no running voter. Returns null if the group had data.
-    /// </summary>
-    private static Step? RestartOf(KvGroup group, KvClusterMap map, IReadOnlyCollection<ulong> lost,
+    /// <summary>The keyspaces that have ranges in the group and are not being dropped.</summary>
+    private static IEnumerable<string> KeyspacesOf(KvClusterMap map, ulong group) =>
+        map.Ranges.Where(range => range.Group == group).Select(range => range.Keyspace)
+            .Except(map.Keyspaces.Where(keyspace => keyspace.IsDropping).Select(keyspace => keyspace.Name));
+
+    /// <summary>Plans to start a group again that has no running voter.</summary>
+    private static Step RestartOf(KvGroup group, KvClusterMap map, IReadOnlyCollection<ulong> lost,
         IReadOnlyCollection<KvNodeStatus> survivors)
     {
-        if (group.Id == MetaGroup || map.Ranges.Any(range => range.Group == group.Id)) return null;
-        var members = group.Replicas.Concat(group.Wanted).Where(replica => !lost.Contains(replica.Node)).ToList();
+        var hasRanges = map.Ranges.Any(range => range.Group == group.Id);
+        var members = group.Replicas.Concat(group.Wanted)
+            .Where(replica => !replica.IsLost && !lost.Contains(replica.Node)).ToList();
         if (group.Replicas.Intersect(members).FirstOrDefault(each => each.Kind == KvReplicaKind.Voter) is { } voter)
             return Stuck($"has no quorum without node {voter.Node}, whose replica is damaged or gone", GiveUpNode);
         if (!ClusterFeature.Reconciling.IsEnabledAt(map.ClusterVersion))
-            return Stuck("has no replica left", "it had no ranges, but cannot start again below cluster version 3");
+            return Stuck("has no replica left", "it cannot start again below cluster version 3");
         // An interrupted recovery or replica move may have left a replica, and only the newest one can take over.
-        var candidates = members.MaxBy(replica => replica.Id) is { } newest ? [newest.Node]
+        var newest = members.MaxBy(replica => replica.Id);
+        var candidates = newest is not null ? [newest.Node]
             : map.Nodes.Where(node => node.State == KvNodeState.Active && !lost.Contains(node.Id))
                 .Select(node => node.Id).ToList();
+        var needed = hasRanges ? ClusterFeature.AbandoningKeyspaces : ClusterFeature.RestartingGroups;
         var host = survivors.Where(status => candidates.Contains(status.NodeId) && status.Replicas.Count > 0
-            && ClusterFeature.RestartingGroups.IsEnabledAt(status.NewestClusterVersion))
-            .MinBy(status => status.Replicas.Count);
+            && needed.IsEnabledAt(status.NewestClusterVersion)).MinBy(status => status.Replicas.Count);
         return host is null
-            ? Stuck("has no replica left", "it had no ranges, and starts again if you repeat this command when the "
-                + "survivors run release 0.4.0 or later and are not draining")
-            : new Step(group.Id, host.NodeId,
-                $"has no ranges and starts again on node {host.NodeId}; its leases and their keys are lost", null);
+            ? Stuck("has no replica left", "it starts again if you repeat this command when the survivors run release "
+                + $"{(hasRanges ? "0.5.0" : "0.4.0")} or later and are not draining")
+            : new Step(group.Id, host.NodeId, !hasRanges
+                ? $"has no ranges and starts again on node {host.NodeId}; its leases and their keys are lost"
+                : newest is { IsReadReplica: true } && group.Replicas.Contains(newest)
+                    ? $"is abandoned and continues from the read replica on node {host.NodeId}"
+                    : $"is abandoned and starts again empty on node {host.NodeId}; its keys and leases are lost", null);
 
         Step Stuck(string does, string remedy) => new(group.Id, 0, does, null) { Remedy = remedy };
     }

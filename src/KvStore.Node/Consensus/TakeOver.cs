@@ -16,6 +16,7 @@ internal sealed class TakeOver(GroupId group, QuorumRecovery recovery, ClusterMa
     /// for five days.
     /// </summary>
     private const ulong LeaseGap = 1UL << 32;
+    private const ulong FirstEpoch = 1;
 
     private readonly TaskCompletionSource<string?> _refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -24,6 +25,8 @@ internal sealed class TakeOver(GroupId group, QuorumRecovery recovery, ClusterMa
 
     /// <summary>The replica with which a group without survivors starts again; null for any other group.</summary>
     public ReplicaId? OnlyMember { get; init; }
+
+    private ulong Microseconds => (ulong)recovery.UnixTimeMilliseconds * 1000;
 
     /// <summary>The command that the meta group must apply, whether it is recovered or has kept its quorum.</summary>
     public static GroupCommand MarkOf(QuorumRecovery recovery) =>
@@ -36,9 +39,19 @@ internal sealed class TakeOver(GroupId group, QuorumRecovery recovery, ClusterMa
         map = currentMap ?? map;
         if (OnlyMember is { } only)
         {
-            var first = FirstEntry(map, groupTime, hasLog: raft.LastIndex > LogIndex.None);
+            // The log of an empty replica may have the entries of an interrupted attempt, but has no configuration.
+            var hasState = raft.Configuration.Members().Any();
+            var first = RecreateRanges(map!, hasState).Select(EntryOf).Prepend(FirstEntry(map, groupTime, hasState));
             _refusal.SetResult(raft.TakeOver(new Configuration([only]), first, now) ? null : "the group has a leader");
             return;
+
+            byte[] EntryOf(GroupCommand command)
+            {
+                var entry = new EntryPayloadWriter();
+                entry.Begin(groupTime);
+                entry.Add(command);
+                return entry.Finish();
+            }
         }
         var current = raft.Configuration;
         // A replica that has missed a membership change still lists members that have been deleted since.
@@ -54,7 +67,7 @@ internal sealed class TakeOver(GroupId group, QuorumRecovery recovery, ClusterMa
         var voters = survivors.FindAll(member => current.IsVoter(member) || WasPromoted(member));
         var isTaken = voters.Count > 0 && raft.TakeOver(
             new Configuration(voters, learners: [.. survivors.Except(voters)]),
-            FirstEntry(map, groupTime, hasLog: true), now);
+            [FirstEntry(map, groupTime, hasState: true)], now);
         _refusal.SetResult(isTaken ? null : "the group has a leader, or this replica is not a voter");
 
         bool Survives(ReplicaId member) => newer is null ? !recovery.LostNodes.Contains(nodeOf(member))
@@ -70,23 +83,23 @@ internal sealed class TakeOver(GroupId group, QuorumRecovery recovery, ClusterMa
     /// Ensures that no revision, fencing token, lease id or session id from a lost entry is issued again. Otherwise a
     /// watch would silently miss events, and two holders of a lock could have the same token.
     /// </summary>
-    private byte[] FirstEntry(ClusterMap? map, ulong groupTime, bool hasLog)
+    private byte[] FirstEntry(ClusterMap? map, ulong groupTime, bool hasState)
     {
         var entry = new EntryPayloadWriter();
         entry.Begin(groupTime);
-        var microseconds = (ulong)recovery.UnixTimeMilliseconds * 1000;
-        var above = new StartAbove { Number = microseconds, LeaseGap = LeaseGap };
+        var above = new StartAbove { Number = Microseconds, LeaseGap = LeaseGap };
         if (OnlyMember is not null) above.LeaseNumber = LeaseNumberBound(map!);
         entry.Add(new GroupCommand { StartAbove = above });
         // An empty replica must not replay the hand-offs of the lost replicas, because that would briefly open their
-        // ranges.
-        if (!hasLog && map!.EndedHandOffs.Where(each => each.SourceGroup == group || each.TargetGroup == group)
+        // ranges. It also has nothing left to give away in a running hand-off.
+        if (!hasState && map!.EndedHandOffs.Where(each => each.SourceGroup == group || each.TargetGroup == group)
+            .Concat(map.HandOffs.Where(each => each.SourceGroup == group))
             .MaxBy(each => each.Id) is { } last)
             entry.Add(HandOffSteps.Finish(last with { Phase = HandOffPhase.Aborted }));
         if (map.Supports(ClusterFeature.Reconciling))
         {
             var others = map.Groups.Where(other => other.Id != group).Select(other => other.Id.Value);
-            var begin = new BeginReconciliation { RecoveryId = microseconds, OtherGroups = { others } };
+            var begin = new BeginReconciliation { RecoveryId = Microseconds, OtherGroups = { others } };
             entry.Add(new GroupCommand { Reconcile = new() { Begin = begin } });
         }
         if (group != GroupId.Meta) return entry.Finish();
@@ -94,6 +107,30 @@ internal sealed class TakeOver(GroupId group, QuorumRecovery recovery, ClusterMa
         entry.Add(new GroupCommand { ChangeClusterMap = raise });
         entry.Add(MarkOf(recovery));
         return entry.Finish();
+    }
+
+    /// <summary>
+    /// Returns the commands that give a restarted group the ranges that the map assigns to it, empty and above their
+    /// lost revisions. Each needs its own log entry, and changes nothing if the replica has the range.
+    /// </summary>
+    /// <param name="map">The current cluster map.</param>
+    /// <param name="hasState">Whether the replica was a learner of the lost group. It then gets the ranges that have
+    /// moved by replaying their hand-offs.</param>
+    private IEnumerable<GroupCommand> RecreateRanges(ClusterMap map, bool hasState)
+    {
+        // The source of a running hand-off may still have the arriving range, and then copies it again.
+        var arriving = map.HandOffOf(group) is { } running && running.SourceGroup != group ? running.Moved.Id : default;
+        foreach (var range in map.Ranges.Where(range => range.Group == group && range.Id != arriving))
+        {
+            // The meta group does not repeat a drop that the lost replicas have confirmed.
+            if (map.Find(range.Keyspace)!.Drop?.DoneGroups.Contains(group.Value) == true)
+                yield return new() { DropRanges = new() { KeyspaceId = range.Keyspace.Value } };
+            else if (!hasState || range.Epoch == FirstEpoch)
+                yield return new()
+                {
+                    CreateRange = new() { Range = range.ToRecord(), Origin = new() { RevisionFloor = Microseconds } },
+                };
+        }
     }
 
     /// <summary>

@@ -4,22 +4,25 @@ using KvStore.Node.Writes;
 using KvStore.Raft;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Creates a replica that can take over a group that has lost all its voters and owns no range. The group must exist
-/// again, because lease ids and commit records refer to it, and the other groups wait for it when they reconcile. Only
-/// commands of cluster version 3 are used, because a cluster with lost nodes cannot be upgraded.
+/// Creates a replica that can take over a group that has lost all its voters. The group must exist again, because lease
+/// ids, commit records and hand-offs refer to it, and the other groups wait for it when they reconcile. While a node is
+/// lost, only commands of cluster version 3 are used, because such a cluster cannot be upgraded.
 /// </summary>
 internal static class LostGroup
 {
-    public static bool CanRestart(ClusterMap map, GroupId id, QuorumRecovery recovery) =>
+    /// <summary>Whether the group has no voter left, and only keyspaces that are abandoned or being dropped.</summary>
+    public static bool CanRestart(ClusterMap map, GroupId id, QuorumRecovery recovery,
+        IReadOnlyCollection<string> abandoned) =>
         map.Supports(ClusterFeature.Reconciling) && id != GroupId.Meta && map.Find(id) is { } group
         && group.Replicas.All(replica => replica.Kind == ReplicaKind.Learner || IsLost(replica, map, recovery))
-        && map.Ranges.All(range => range.Group != id);
+        && KeyspacesOf(map, id).All(keyspace => keyspace.Drop is not null || abandoned.Contains(keyspace.Name));
 
     /// <summary>
     /// Makes the map list a learner of the group on this node, and returns its id. Every step can be repeated.
@@ -35,7 +38,13 @@ internal static class LostGroup
         if (newest is not null && newest.Node != self)
             throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
                 $"node {newest.Node} has the newest replica of the group and must take it over"));
-        await ChangeMapAsync(TakeOver.MarkOf(recovery).ChangeClusterMap);
+        if (recovery.LostNodes.Count == 0) map.Require(ClusterFeature.RecoveryAfterReplacement);
+        var wasReplaced = group.Voters.Any(voter => !recovery.LostNodes.Contains(voter.Node));
+        var mark = wasReplaced ? recovery with { LostVoter = group.Voters.Max(voter => voter.Id) } : recovery;
+        await ChangeMapAsync(TakeOver.MarkOf(mark).ChangeClusterMap);
+        // The new replica cannot continue a copy that the lost replicas have begun.
+        if (map.HandOffOf(id) is { Phase: HandOffPhase.Copying } handOff)
+            await ChangeMapAsync(HandOffSteps.Abort(handOff, $"group {id} was lost").ChangeClusterMap);
         var own = newest?.Id ?? new ReplicaId(
             await ChangeMapAsync(new() { MoveReplica = new() { GroupId = id.Value, ToNode = self.Value } }));
         if (group.Replicas.Any(replica => replica.Id == own)) return own;
@@ -64,6 +73,9 @@ internal static class LostGroup
             return done.Task;
         }
     }
+
+    private static IEnumerable<KeyspaceDescriptor> KeyspacesOf(ClusterMap map, GroupId id) =>
+        map.Ranges.Where(range => range.Group == id).Select(range => map.Find(range.Keyspace)!).Distinct();
 
     private static bool IsLost(ReplicaDescriptor replica, ClusterMap map, QuorumRecovery recovery) =>
         map.IsLost(replica) || recovery.LostNodes.Contains(replica.Node);

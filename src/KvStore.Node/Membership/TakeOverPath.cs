@@ -14,10 +14,11 @@ internal sealed class TakeOverPath(NodeId self, ReplicaRegistry replicas, ReadPa
 
     /// <summary>Asks this node's replica to take its group over. Returns why nothing has changed, or null.</summary>
     /// <exception cref="NodeException">The current map or a new replica is not available yet.</exception>
-    public async Task<string?> RequestAsync(GroupId group, QuorumRecovery recovery, MonotonicTime now)
+    public async Task<string?> RequestAsync(GroupId group, QuorumRecovery recovery,
+        IReadOnlyCollection<string> abandoned, MonotonicTime now)
     {
         var map = group == GroupId.Meta ? null : await ReadCurrentMapAsync(recovery);
-        var startsAgain = map is not null && LostGroup.CanRestart(map, group, recovery);
+        var startsAgain = map is not null && LostGroup.CanRestart(map, group, recovery, abandoned);
         if (startsAgain
             && await LostGroup.AddLearnerAsync(self, writes, map!, group, recovery, now + MapChangeTimeout)
                 is var learner

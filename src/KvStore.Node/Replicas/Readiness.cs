@@ -38,6 +38,7 @@ internal static class Readiness
             var counts = isAwaited || group.Replicas.Any(replica =>
                 replica.Node == self && (replica.Kind == ReplicaKind.Voter || group.Id == GroupId.Meta));
             if (!counts || IsBeingAdded(group, self, view)) continue;
+            if (group.Voters.All(map.IsLost)) return $"group {group.Id} has no voter left: run kvctl cluster recover";
             if (view.Find(group.Id) is not { } local) return $"the replica of group {group.Id} is being created";
             if (local.StoppedReason is { } stopped) return $"the replica of group {group.Id} has stopped: {stopped}";
             if (local.View.Leader == NodeId.None) return $"group {group.Id} has no leader";

@@ -28,7 +28,8 @@ internal static class AuditSubjects
         ReplaceNodeRequest r => $"node {r.NodeId}",
         ReseedReplicaRequest r => $"group {r.GroupId} on node {r.NodeId}",
         TransferLeadershipRequest r => $"group {r.GroupId} to node {r.TargetNode}",
-        TakeOverRequest r => $"group {r.GroupId} without nodes {string.Join(' ', r.LostNodes)}",
+        TakeOverRequest r => $"group {r.GroupId} without nodes {string.Join(' ', r.LostNodes)}"
+            + string.Concat(r.AbandonedKeyspaces.Select(name => $", abandoning {name}")),
         SplitRangeRequest { RangeId: 0 } r => $"keyspace {RangeResolver.OrDefault(r.Keyspace)}",
         SplitRangeRequest r => $"range {r.RangeId}",
         SpreadPrefixRequest r => $"keyspace {RangeResolver.OrDefault(r.Keyspace)}",

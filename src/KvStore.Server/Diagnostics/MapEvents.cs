@@ -9,7 +9,8 @@ internal static class MapEvents
     public static IEnumerable<JournalRecord> Between(ClusterMap before, ClusterMap after) =>
     [
         .. after.Recoveries.Skip(before.Recoveries.Count).Select(recovery => new JournalRecord(JournalKind.Repair,
-            $"The cluster was recovered from a loss of quorum. Lost nodes: {string.Join(", ", recovery.LostNodes)}")),
+            "The cluster was recovered from a loss of quorum."
+            + (recovery.LostNodes.Count == 0 ? "" : $" Lost nodes: {string.Join(", ", recovery.LostNodes)}"))),
         .. from node in before.Nodes.Concat(after.Nodes).Select(each => each.Id).Distinct()
            from change in OfNode(before.Find(node), after.Find(node))
            select new JournalRecord(JournalKind.Membership, $"Node {node} {change}") { Node = node.Value },

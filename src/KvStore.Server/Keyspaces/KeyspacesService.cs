@@ -7,6 +7,7 @@ using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -72,6 +73,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
                 };
                 var isDone = await _keyspaces.DropAsync(drop, WaitUntil(context), CallTime.Deadline(context, time))
                     .ConfigureAwait(false);
+                if (!isDone) await RequireProgressAsync(new KeyspaceId(drop.KeyspaceId), context).ConfigureAwait(false);
                 return new DropKeyspaceResponse { KeyspaceId = drop.KeyspaceId, Done = isDone };
             });
 
@@ -96,8 +98,10 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
                 UnixTimeMs = Now,
             },
         };
-        if (request.Etcd)
-            wanted.GroupNodes.Add(await _keyspaces.ChooseEtcdNodesAsync(ranges.Map).ConfigureAwait(false));
+        var map = ranges.Map;
+        wanted.UnreachableGroups.Add(
+            map.Groups.Where(group => !node.ReachesQuorumOf(map, group)).Select(group => group.Id.Value));
+        if (request.Etcd) wanted.GroupNodes.Add(await _keyspaces.ChooseEtcdNodesAsync(map).ConfigureAwait(false));
         try
         {
             return await _keyspaces.CreateAsync(wanted, deadline).ConfigureAwait(false);
@@ -129,7 +133,21 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
             : throw Error(NodeErrorCode.NotFound, $"there is no keyspace '{request.Name}' with the id {id}");
     }
 
-    private static KeyspaceStatus StatusOf(KeyspaceDescriptor keyspace, ClusterMap map,
+    /// <summary>Fails if a drop waits for a group without a quorum, so that the caller does not wait forever.</summary>
+    private async Task RequireProgressAsync(KeyspaceId id, ServerCallContext context)
+    {
+        var reports = await node.RangeReports.ReadAsync(WaitUntil(context)).ConfigureAwait(false);
+        if (ranges.Map is var map && map.Find(id) is { } keyspace && OutageOf(keyspace, map, reports) is { } outage)
+            throw Error(NodeErrorCode.Unavailable, $"the drop of '{keyspace.Name}' has begun, but {outage.Text}");
+    }
+
+    private KeyspaceOutage? OutageOf(KeyspaceDescriptor keyspace, ClusterMap map,
+        IReadOnlyDictionary<RangeId, RangeReport> reports) => KeyspaceOutage.Find(node, map, keyspace, group =>
+        map.Supports(ClusterFeature.MovingRanges) && node.LeaderOf(group) == NodeId.None
+        && map.Ranges.Where(range => range.Group == group).ToList() is { Count: > 0 } own
+        && !own.Exists(range => reports.GetValueOrDefault(range.Id) is { IsFromLeader: true }));
+
+    private KeyspaceStatus StatusOf(KeyspaceDescriptor keyspace, ClusterMap map,
         IReadOnlyDictionary<RangeId, RangeReport> reports)
     {
         var parts = map.Ranges.Where(range => range.Keyspace == keyspace.Id)
@@ -137,7 +155,10 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
         var status = new KeyspaceStatus { Keyspace = KeyspaceMessages.ToProto(keyspace), Ranges = (uint)parts.Count };
         if (!parts.Contains(null))
             (status.Keys, status.Bytes) = ((ulong)parts.Sum(part => part!.Keys), (ulong)parts.Sum(part => part!.Bytes));
-        status.PlacementViolation = PolicyViolations.Of(map, keyspace, LeaderOf) ?? "";
+        var outage = OutageOf(keyspace, map, reports);
+        (status.Outage, status.Lost) = (outage?.Text ?? "", outage?.IsLost ?? false);
+        status.PlacementViolation =
+            keyspace.Placement.IsNone ? "" : outage?.Text ?? PolicyViolations.Of(map, keyspace, LeaderOf) ?? "";
         return status;
 
         NodeId? LeaderOf(GroupId group) =>

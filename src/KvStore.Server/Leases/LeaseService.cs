@@ -221,19 +221,20 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     }
 
     /// <summary>
-    /// Chooses among the groups that own ranges, in round-robin order. A group without ranges may have just been added,
-    /// and may have no leader yet or not have raised its lease numbers above those of a restored backup.
+    /// Chooses among the reachable groups that own ranges, in round-robin order. A group without ranges may have just
+    /// been added, and may have no leader yet or not have raised its lease numbers above those of a restored backup.
     /// </summary>
     private GroupId AnyGroup()
     {
-        var (map, choice) = (ranges.Map, _choice);
-        if (choice?.Map != map)
+        var (map, choice, unresponsive) = (ranges.Map, _choice, node.RoundTrips.Unresponsive);
+        if (choice?.Map != map || choice.Unresponsive != unresponsive)
         {
             // A lease that is not granted near a key follows the placement policy of the keyspace "system".
             var system = map.Resolve(KeyspaceId.System, default)!.Group;
             var groups = map.Ranges.Where(range => !range.HasOwnGroup).Select(range => range.Group).Distinct();
             groups = groups.Where(id => id == system || map.Policies.Serves(map.Find(id)!, map.Policies.OfLocks));
-            _choice = choice = new GroupChoice(map, [.. groups.Order()]);
+            _choice = choice = new GroupChoice(map, unresponsive,
+                [.. groups.Where(id => node.ReachesQuorumOf(map, map.Find(id)!)).DefaultIfEmpty(system).Order()]);
         }
         return choice.Groups[(uint)Interlocked.Increment(ref _nextGroup) % (uint)choice.Groups.Length];
     }
@@ -258,5 +259,6 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     private static RpcException Invalid(string message) =>
         Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument, message));
 
-    private sealed record GroupChoice(StateMachine.Placement.ClusterMap Map, GroupId[] Groups);
+    private sealed record GroupChoice(StateMachine.Placement.ClusterMap Map, IReadOnlyList<NodeId> Unresponsive,
+        GroupId[] Groups);
 }

@@ -23,7 +23,7 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
             throw Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument,
                 $"lost_nodes: node {node.Id} is the node that received this request, so it is not lost"));
         var recovery = new QuorumRecovery(lost, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        if (await TakeOverAsync(group, recovery).ConfigureAwait(false) is { } reason)
+        if (await TakeOverAsync(group, recovery, request.AbandonedKeyspaces).ConfigureAwait(false) is { } reason)
             throw Errors.ToRpc(
                 new NodeError(NodeErrorCode.FailedPrecondition, $"recovery of group {group} was refused: {reason}"));
         if (group != GroupId.Meta && node.Map.Supports(ClusterFeature.ChangingMap)
@@ -44,11 +44,12 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
             new ListHeldRangesResponse { Ranges = { held.Select(range => Errors.ToProto(range.Descriptor, map)) } });
     }
 
-    private async Task<string?> TakeOverAsync(GroupId group, QuorumRecovery recovery)
+    private async Task<string?> TakeOverAsync(GroupId group, QuorumRecovery recovery,
+        IReadOnlyCollection<string> abandoned)
     {
         try
         {
-            return await node.TakeOverAsync(group, recovery).ConfigureAwait(false);
+            return await node.TakeOverAsync(group, recovery, abandoned).ConfigureAwait(false);
         }
         catch (NodeException e)
         {

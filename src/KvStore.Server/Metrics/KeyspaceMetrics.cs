@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using KvStore.Node;
+using KvStore.Server.Keyspaces;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Metrics;
@@ -21,13 +22,21 @@ internal static class KeyspaceMetrics
         meter.CreateObservableGauge("kvstore_keyspace_quota_bytes",
             () => Measure(keyspace => (long)(keyspace.Quota?.Bytes ?? 0)),
             description: "Storage quota, by keyspace, or 0 if it has none.");
+        meter.CreateObservableGauge("kvstore_keyspace_unavailable",
+            () => Measure(keyspace => IsUnavailable(keyspace) ? 1 : 0),
+            description: "1 if this node cannot reach a quorum of some group of the keyspace, by keyspace. Investigate "
+                + "if it stays 1.");
         meter.CreateObservableGauge("kvstore_keyspace_placement_violated",
             () => Measure(keyspace => IsViolated(node.Map!, keyspace) ? 1 : 0),
             description: "1 if the replicas, or a leader on this node, are not where the placement policy requires, by "
                 + "keyspace. Investigate if it stays 1.");
 
-        bool IsViolated(ClusterMap map, KeyspaceDescriptor keyspace) => map.Find(keyspace.Id) is { } current
-            && PolicyViolations.Of(map, current, group => node.Leads(group) ? node.Id : null) is not null;
+        bool IsViolated(ClusterMap map, KeyspaceDescriptor keyspace) =>
+            map.Find(keyspace.Id) is { Placement.IsNone: false } current && (IsUnavailable(current)
+                || PolicyViolations.Of(map, current, group => node.Leads(group) ? node.Id : null) is not null);
+
+        bool IsUnavailable(KeyspaceDescriptor keyspace) =>
+            KeyspaceOutage.Find(node, node.Map!, keyspace, isLeaderless: static _ => false) is not null;
 
         IEnumerable<Measurement<long>> Measure(Func<KeyspaceDescriptor, long> value) =>
             (node.Map?.Keyspaces ?? []).Select(keyspace =>

@@ -31,16 +31,16 @@ internal static class ClusterProblems
             yield return new(true, $"{Subject(leaderless)} no leader.",
                 "An election takes a few seconds. If this lasts, check the network between the nodes.",
                 "KvStoreNoLeader");
+        if (Flagged(reports, "kvstore_keyspace_unavailable").ToList() is [_, ..] unavailable)
+            yield return new(true, $"Keys of these keyspaces are unavailable: {string.Join(", ", unavailable)}.",
+                "Run `kvctl keyspace list` to see the cause and the remedy.", "KvStoreKeyspaceUnavailable");
         var ofNodes = reports.SelectMany(Find, (report, problem) => problem with { Node = report.Id });
         foreach (var problem in ofNodes.OrderBy(problem => problem.Runbook != "KvStoreNodeDown"))
             yield return problem;
         if (NodeReport.BackupAgeSeconds(reports) > BackupWarning.TotalSeconds)
             yield return new(false, "The continuous backup is behind.", "Make sure that `kvctl backup run` is running.",
                 "KvStoreBackupBehind");
-        var misplaced = reports.SelectMany(report => report.Gauges)
-            .Where(gauge => gauge is { Name: "kvstore_keyspace_placement_violated", Value: > 0 })
-            .Select(gauge => gauge.Labels["keyspace"]);
-        foreach (var keyspace in misplaced.Distinct())
+        foreach (var keyspace in Flagged(reports, "kvstore_keyspace_placement_violated"))
             yield return new(false, $"The placement policy of the keyspace {keyspace} is not met.",
                 $"Run `kvctl keyspace place {keyspace}` to see the reason.", "KvStorePlacementViolated");
         if (reports.Select(report => report.Status?.Version).OfType<string>().Distinct().Count() > 1)
@@ -94,6 +94,11 @@ internal static class ClusterProblems
             yield return new(false, $"The continuous backup has a gap on node {id}.",
                 "Make sure that `kvctl backup run` is running.", "KvStoreBackupHistoryLost");
     }
+
+    /// <summary>Returns the keyspaces for which some node has set the gauge.</summary>
+    private static IEnumerable<string> Flagged(NodeReport[] reports, string name) =>
+        reports.SelectMany(report => report.Gauges).Where(gauge => gauge.Name == name && gauge.Value > 0)
+            .Select(gauge => gauge.Labels["keyspace"]).Distinct();
 
     private static string Subject(List<GroupView> groups) => groups is [var one]
         ? $"Group {one.Id} has" : $"Groups {string.Join(", ", groups.Select(group => group.Id))} have";

@@ -55,10 +55,16 @@ internal static class ClusterMapRecords
     }
 
     public static QuorumRecovery FromRecord(RecoveryRecord record) =>
-        new([.. record.LostNodes.Select(id => new NodeId(id))], record.UnixTimeMs);
+        new([.. record.LostNodes.Select(id => new NodeId(id))], record.UnixTimeMs)
+        {
+            LostVoter = new ReplicaId(record.LostVoter),
+        };
 
-    public static RecoveryRecord ToRecord(QuorumRecovery mark) =>
-        new() { LostNodes = { mark.LostNodes.Select(id => id.Value) }, UnixTimeMs = mark.UnixTimeMilliseconds };
+    public static RecoveryRecord ToRecord(QuorumRecovery mark) => new()
+    {
+        LostNodes = { mark.LostNodes.Select(id => id.Value) }, UnixTimeMs = mark.UnixTimeMilliseconds,
+        LostVoter = mark.LostVoter.Value,
+    };
 
     public static ClusterMapRecord ToRecord(ClusterMap map) => new()
     {

@@ -10,8 +10,8 @@ internal static class EtcdGroups
     /// Reuses a group without ranges, such as that of a dropped etcd keyspace, because groups are never removed.
     /// Otherwise it adds a group on the given nodes. <see cref="MapChange.Number"/> is the id of the group.
     /// </summary>
-    public static MapChange Provide(ClusterMap map, IEnumerable<ulong> nodes) =>
-        map.Groups.FirstOrDefault(group => IsFree(map, group.Id)) is { } free
+    public static MapChange Provide(ClusterMap map, IEnumerable<ulong> nodes, IReadOnlyList<ulong> avoided) =>
+        map.Groups.FirstOrDefault(group => IsFree(map, group.Id) && !avoided.Contains(group.Id.Value)) is { } free
             ? MapChange.None(free.Id.Value)
             : GroupChanges.Add(map, new AddGroup { GroupId = GroupChanges.NextId(map).Value, Nodes = { nodes } });
 

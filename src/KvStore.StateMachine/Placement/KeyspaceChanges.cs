@@ -63,11 +63,13 @@ internal static class KeyspaceChanges
             return MapChange.None(earlier.Id.Value);
         if (KeyspaceRules.CreationRefusal(map, wanted) is { } reason) return MapChange.Refused(reason);
         var rangeId = new RangeId(map.LastRange.Value + 1);
-        var own = wanted.Etcd ? EtcdGroups.Provide(map, wanted.GroupNodes) : default;
+        IReadOnlyList<ulong> avoided =
+            map.Supports(ClusterFeature.AvoidingUnreachableGroups) ? wanted.UnreachableGroups : [];
+        var own = wanted.Etcd ? EtcdGroups.Provide(map, wanted.GroupNodes, avoided) : default;
         if (own.Refusal is { } noGroup)
             return MapChange.Refused(new(RefusalCode.NoGroupForEtcdKeyspace, noGroup));
         map = own.Map ?? map;
-        if ((wanted.Etcd ? new GroupId(own.Number) : ChooseGroup(map, rangeId)) is not { } group)
+        if ((wanted.Etcd ? new GroupId(own.Number) : ChooseGroup(map, rangeId, avoided)) is not { } group)
             return MapChange.Refused(new(RefusalCode.NoGroupForKeyspace));
         var id = KeyspaceRules.IdAt(map.Revision + 1);
         origin.RevisionFloor = RevisionFloor(map, wanted.Name);
@@ -88,14 +90,15 @@ internal static class KeyspaceChanges
 
     /// <summary>
     /// Chooses the group with the fewest ranges, and breaks ties by the hash ring. Groups with a placement policy are
-    /// chosen last.
+    /// chosen only if there is no other, and so are the avoided groups.
     /// </summary>
-    private static GroupId? ChooseGroup(ClusterMap map, RangeId range)
+    private static GroupId? ChooseGroup(ClusterMap map, RangeId range, IReadOnlyList<ulong> avoided)
     {
         var groups = map.Groups.Select(group => group.Id).Where(id => id != GroupId.Meta && !map.IsDedicated(id))
             .Select(id => id.Value).ToList();
         return groups.Count == 0 ? null : new HashRing(groups).Preference(range.Value).Select(id => new GroupId(id))
-            .MinBy(group => (!map.Find(group)!.Placement.IsNone, map.Ranges.Count(other => other.Group == group)));
+            .MinBy(group => (avoided.Contains(group.Value), !map.Find(group)!.Placement.IsNone,
+                map.Ranges.Count(other => other.Group == group)));
     }
 
     /// <summary>

@@ -108,7 +108,10 @@ internal static class NodeChanges
     /// </summary>
     public static MapChange GiveUp(ClusterMap map, QuorumRecovery recovery)
     {
-        if (!map.Nodes.Any(IsToGo)) return MapChange.None();
+        if (!map.Supports(ClusterFeature.RecoveryAfterReplacement)) recovery = recovery with { LostVoter = default };
+        var isRecorded = recovery.LostVoter == ReplicaId.None
+            || map.Recoveries.Any(earlier => earlier.LostVoter == recovery.LostVoter);
+        if (isRecorded && !map.Nodes.Any(IsToGo)) return MapChange.None();
         var lost = new ReplicaId(map.LastReplica.Value + LostChangesMax);
         var nodes =
             map.Nodes.Select(node => IsToGo(node) ? node with { Incarnation = default, LostReplica = lost } : node);

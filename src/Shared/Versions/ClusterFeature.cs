@@ -52,6 +52,10 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature Turns = new(4, "a turn on a contended key");
 
     public static readonly ClusterFeature LockSurvival = new(5, "giving locks the strongest survival goal");
+    /// <summary>Only the node that restarts the group needs this version, because it uses earlier commands.</summary>
+    public static readonly ClusterFeature AbandoningKeyspaces = new(5, "abandoning a keyspace");
+    public static readonly ClusterFeature AvoidingUnreachableGroups = new(5, "avoiding groups that are down");
+    public static readonly ClusterFeature RecoveryAfterReplacement = new(5, "a recovery after kvctl node replace");
     public static readonly ClusterFeature RefusalCodes = new(5, "storing refusals as numeric codes");
 
     public uint Version => version;

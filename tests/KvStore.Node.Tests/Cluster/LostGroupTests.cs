@@ -1,4 +1,5 @@
 using KvStore.Node.Tests.HandOffs;
+using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -93,6 +94,92 @@ public sealed class LostGroupTests : IDisposable
 
         Assert.Equal("this node has no replica of the group", World.Run(survivor.Node.TakeOverAsync(_group, mark)));
         Assert.Empty(World.Map.Find(_group)!.Wanted);
+    }
+
+    [Theory, InlineData(0), InlineData(1), InlineData(5)]
+    public void Abandoned_ranges_start_again_empty_above_their_lost_revisions(int millisecondsUntilCrash)
+    {
+        World.Put("x", "kept");
+        string[] keys = ["f", "e"];
+        foreach (var key in keys) Assert.Equal(HandOffPhase.Committed, _cluster.End(_cluster.Begin(key, key, _group)));
+        var lost = keys.Max(key => World.Put(key, "lost").Revision);
+        var (survivor, mark) = LoseGroup();
+
+        Assert.NotNull(World.Run(survivor.Node.TakeOverAsync(_group, mark, "etcd")));
+        for (var call = 0; call < 2; call++)
+        {
+            _ = survivor.Node.TakeOverAsync(_group, mark, "default");
+            World.RunFor(call == 0 ? TimeSpan.FromSeconds(2) : TimeSpan.FromMilliseconds(millisecondsUntilCrash));
+        }
+        survivor.Crash();
+        survivor.Start();
+        World.RunFor(TimeSpan.FromSeconds(3));
+        Abandon(survivor, mark);
+
+        Assert.Equal(("old", "kept"), (World.Get("d"), World.Get("x")));
+        Assert.All(keys, key => Assert.Null(World.Get(key)));
+        Assert.All(keys, key => Assert.True(World.Put(key, "new").Revision > lost));
+    }
+
+    [Fact]
+    public void A_transaction_of_an_abandoned_coordinator_releases_its_keys_and_is_reported()
+    {
+        Assert.Equal(HandOffPhase.Committed, _cluster.End(_cluster.Begin("d", target: _group)));
+        var other = World.RangeOf("x").Group;
+        _cluster.Lead(_group, 6);
+        _cluster.Lead(other, (int)World.Map.Find(other)!.Voters.Min(voter => voter.Node.Value) - 1);
+        _cluster.Drop(command => command.FinishPart is not null || command.ResolvePart is not null);
+        var transaction = Txn.Of(Txn.Put("d", "torn"), Txn.Put("x", "torn"));
+        transaction.AcrossRanges = true;
+        World.Run(_cluster.SendAsync("d", new Command { Transaction = transaction }));
+        var (survivor, mark) = LoseGroup();
+        _cluster.DropNothing();
+
+        Abandon(survivor, mark);
+
+        World.RunUntil(() => World.StatusOf(World.WaitForLeaderOf(other), other).TornTransactions.Count == 1,
+            MovingCluster.Enough);
+        Assert.Null(World.Get("x"));
+        World.Put("x", "new");
+    }
+
+    /// <summary>The keys survive wherever the other group of the hand-off still owns them or can copy them.</summary>
+    [Theory]
+    [InlineData(true, HandOffPhase.Copying, null)]
+    [InlineData(true, HandOffPhase.Committed, "old")]
+    [InlineData(false, HandOffPhase.Copying, "old")]
+    [InlineData(false, HandOffPhase.Committed, "old")]
+    public void A_hand_off_of_an_abandoned_group_ends(bool isSource, HandOffPhase phase, string? expected)
+    {
+        var home = World.RangeOf("d").Group;
+        if (isSource) Assert.Equal(HandOffPhase.Committed, _cluster.End(_cluster.Begin("d", target: _group)));
+        _cluster.Lead(_group, 6);
+        _cluster.Lead(home, (int)World.Map.Find(home)!.Voters.Min(voter => voter.Node.Value) - 1);
+        _cluster.Drop(step =>
+            phase == HandOffPhase.Copying ? step.HandOffStep?.Seal is not null : step.HandOffStep?.Finish is not null);
+        var handOff = _cluster.Begin("d", target: isSource ? home : _group);
+        World.RunFor(TimeSpan.FromSeconds(1));
+        Assert.Equal(phase, World.Map.HandOffOf(_group)!.Phase);
+        var (survivor, mark) = LoseGroup();
+        _cluster.DropNothing();
+
+        Abandon(survivor, mark);
+
+        Assert.Equal(phase == HandOffPhase.Copying ? HandOffPhase.Aborted : phase, _cluster.End(handOff));
+        Assert.Equal(expected, World.Get("d"));
+        World.Put("d", "new");
+        Assert.Equal("new", World.Get("d"));
+    }
+
+    private void Abandon(VirtualNode survivor, QuorumRecovery mark)
+    {
+        // The first call may only create the replica, and the second one takes over.
+        for (var call = 0; call < 2 && World.LeaderOf(_group) is null; call++)
+        {
+            _ = survivor.Node.TakeOverAsync(_group, mark, "default");
+            World.RunFor(TimeSpan.FromSeconds(2));
+        }
+        Assert.NotNull(World.LeaderOf(_group));
     }
 
     private void MoveThereAndBack(GroupId home)

@@ -29,6 +29,21 @@ public sealed class KeyspaceMapTests
         Assert.All(_map.Ranges.CountBy(range => range.Group), group => Assert.InRange(group.Value, 64, 65));
     }
 
+    [Theory, InlineData(4u, false), InlineData(5u, true)]
+    public void From_cluster_version_5_a_new_keyspace_avoids_unreachable_groups(uint version, bool avoids)
+    {
+        _map = _map.Next(clusterVersion: version);
+        Apply(new() { AddGroup = new() { GroupId = 5, Nodes = { 1 } } });
+
+        foreach (var isEtcd in (bool[])[true, false])
+        {
+            var wanted =
+                new KeyspaceRecord { Name = "new", Etcd = isEtcd, GroupNodes = { 1 }, UnreachableGroups = { 5 } };
+            var created = ClusterMapChanges.Apply(_map, new() { CreateKeyspace = wanted });
+            Assert.Equal(avoids, created.Map!.Resolve(new KeyspaceId(created.Number), default)!.Group.Value != 5);
+        }
+    }
+
     [Fact]
     public void A_name_keeps_its_revision_floor_after_the_map_has_forgotten_its_drop()
     {

@@ -110,6 +110,23 @@ public sealed class PlacedClusterTests
     }
 
     [Fact]
+    public void An_abandoned_group_continues_from_its_read_replica()
+    {
+        using var world = Start("eu us ap");
+        Place(world, Policy("eu", replicas: 1, readers: "us"));
+        world.Put("a", "1");
+        world.RunFor(TimeSpan.FromSeconds(1));
+        world.Nodes[0].Kill();
+        world.RunFor(TimeSpan.FromSeconds(5));
+
+        var mark = new QuorumRecovery([world.Nodes[0].Id], world.WallClock.ToUnixTimeMilliseconds());
+        Assert.Null(world.Run(world.Nodes[1].Node.TakeOverAsync(world.RangeOf("a").Group, mark, "default")));
+
+        world.PutUntilAcknowledged("b", "2");
+        Assert.Equal("1", world.Get("a"));
+    }
+
+    [Fact]
     public void Leadership_does_not_return_to_a_corrupt_replica()
     {
         using var world = Start("eu us ap");

@@ -69,7 +69,7 @@ internal sealed class Scenario
             case "change": ShowProposal(node.ProposeConfigurationChange(Change(a[1..]), _now)); return true;
             case "transfer": Show(node.TransferLeadership(Id(a[1]), _now) ? "started" : "refused"); return true;
             case "take-over":
-                Show(node.TakeOver(new Configuration([.. Ids(a)]), default, _now) ? "taken" : "refused");
+                Show(node.TakeOver(new Configuration([.. Ids(a)]), [], _now) ? "taken" : "refused");
                 return true;
             case "read": node.ReadIndex(ulong.Parse(a[1], CultureInfo.InvariantCulture), _now); return true;
             case "unreachable": node.ReportUnreachable(Id(a[1])); return true;

@@ -248,6 +248,13 @@ tests:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 18m, exp_samples: [{ labels: '{alertname="KvStorePrefixTooLarge"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: [] }
+  - name: a keyspace is unavailable until its group returns
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_keyspace_unavailable{keyspace="orders",instance="1"}', values: '1x5 0x10' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [{ labels: '{alertname="KvStoreKeyspaceUnavailable"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [] }
   - name: a placement policy is violated until the layout follows it
     interval: 1m
     input_series:
