@@ -21,8 +21,6 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     /// </summary>
     public const long AnswerBytesMax = 16L << 20;
 
-    private static readonly ClusterFeature BoundedRetries = new(5, "limiting the stored results that an entry returns");
-
     /// <summary>The size of the data that the current entry has returned so far.</summary>
     private long _answerBytes;
     /// <summary>The ranges written since the last Publish, in order. A range may be listed more than once.</summary>
@@ -89,7 +87,7 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     {
         if (FindAnswer(range, session, command.Sequence) is { } earlier)
             return _answerBytes >= AnswerBytesMax && earlier.ContentBytes > 0
-                && BoundedRetries.IsEnabledAt(entry.ClusterVersion) ? ResultsTooLarge(range) : earlier;
+                && ClusterFeature.BoundedRetries.IsEnabledAt(entry.ClusterVersion) ? ResultsTooLarge(range) : earlier;
         var result = Execute(range, command);
         if (result.IsFinal) sessions.Keep(session!, new StoredAnswer(command.Sequence, range.Descriptor.Id, result));
         return result;

@@ -51,6 +51,7 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature SpaceAlarms = new(4, "raising an alarm");
     public static readonly ClusterFeature Turns = new(4, "a turn on a contended key");
 
+    public static readonly ClusterFeature BoundedRetries = new(5, "limiting the stored results that an entry returns");
     public static readonly ClusterFeature LockSurvival = new(5, "giving locks the strongest survival goal");
     /// <summary>Only the node that restarts the group needs this version, because it uses earlier commands.</summary>
     public static readonly ClusterFeature AbandoningKeyspaces = new(5, "abandoning a keyspace");
