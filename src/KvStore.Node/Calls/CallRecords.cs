@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Node.Peer;
+using KvStore.Node.Transport;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.Storage.Engine;
@@ -11,6 +12,11 @@ internal static class CallRecords
 {
     public static GroupCallReply Reply(ulong call, LogIndex index, in CommandResult result, NodeError? error)
     {
+        if (result.Response?.Length is > ITransport.ContentBytesMax and var bytes)
+            error ??= new(NodeErrorCode.Internal, $"a reply of {bytes} bytes is too large to be sent to another node")
+            {
+                OutcomeUnknown = index != LogIndex.None,
+            };
         if (error is not null)
         {
             return new GroupCallReply
