@@ -12,6 +12,7 @@ internal static class DeleteCommand
         Deletes a key, or all keys in a prefix or interval.
         For one key, prints the revision of the write, or exits with code 3 if the key does not exist.
         For many keys, prints their number. Keys that share their prefix up to the first '/' are deleted atomically.
+        If a node has too little memory for that, they are deleted in several steps.
         """;
 
     internal sealed record Options(KvBytes Key, KvWriteOptions Write);
