@@ -181,6 +181,9 @@ public sealed class KvNode : IDisposable
         : _runtime.IsStopping ? new(NodeErrorReason.Stopping, NodeError.Stopping.Message)
         : Membership.NotReady is { } notAMember ? notAMember
         : Readiness.Reason(_options.Id, _replicas.View) is not { } reason ? null
+        : _replicas.View.Replicas.FirstOrDefault(replica => replica.LacksMemory) is { } stuck
+            ? new(NodeErrorReason.MemoryFull, $"{reason}; this node is short of memory, so its replica of group "
+                + $"{stuck.Group} cannot catch up; raise its memory limit")
         : _runtime.WalWriter.Disk != Disk.DiskLevel.Full ? new(NodeErrorReason.Other, reason)
         : new(NodeErrorReason.DiskFull,
             $"{reason}; this node's disk is nearly full, so it cannot store the entries that it has missed");

@@ -64,6 +64,7 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
         if (!isLevelIgnored
             && (!isFull || (missing <= LagEntriesMax && missingBytes <= services.Options.InFlightBytesMax)))
             return !TryAddToBacklog(message, bytes);
+        replica.ReportLackOfMemory();
         return true;
     }
 

@@ -30,6 +30,7 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     private ulong _durable;
     private long _freshSince = long.MinValue;
     private long _queuedBytes;
+    private ulong _lackedMemoryAt = ulong.MaxValue;
     private long _groupTimeOffset;
     private long _timesLed;
     private IReadOnlyList<FollowerStatus> _followers = [];
@@ -100,6 +101,12 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
 
     /// <summary>A description of the progress of an incoming Raft snapshot, or null if there is none.</summary>
     public string? Receiving { get => Volatile.Read(ref _receiving); set => Volatile.Write(ref _receiving, value); }
+
+    /// <summary>Whether the replica has applied nothing since <see cref="ReportLackOfMemory"/>.</summary>
+    public bool LacksMemory => Volatile.Read(ref _lackedMemoryAt) == Applied.Value;
+
+    /// <summary>Records that the replica has refused entries or a snapshot that it needs to catch up.</summary>
+    public void ReportLackOfMemory() => Volatile.Write(ref _lackedMemoryAt, Applied.Value);
 
     /// <summary>Set on a leader while a hand-off slows the writers of one of its ranges.</summary>
     public WriteThrottle? Throttle { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }

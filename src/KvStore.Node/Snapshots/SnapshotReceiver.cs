@@ -196,6 +196,7 @@ internal sealed class SnapshotReceiver
         var pause = TimeSpan.FromTicks(
             Math.Clamp(2 * _pauses.GetValueOrDefault(group).Length.Ticks, PauseMin.Ticks, PauseMax.Ticks));
         _pauses[group] = (_time.Now + pause, pause);
+        replica.ReportLackOfMemory();
         return false;
     }
 

@@ -12,7 +12,7 @@ public sealed class CatchUpMemoryTests
     private static readonly string Mebibyte = new('x', 1 << 20);
 
     [Fact]
-    public void A_full_follower_refuses_a_few_large_entries()
+    public void A_full_follower_refuses_a_few_large_entries_and_names_the_cause()
     {
         using var world = VirtualCluster.Started(5, configure: KeepsLog);
         var (follower, group) = Leave(world, () => PutMebibytes(world, 5));
@@ -107,6 +107,8 @@ public sealed class CatchUpMemoryTests
     {
         world.RunFor(TimeSpan.FromSeconds(5));
         Assert.Equal(0, world.StatusOf(follower, group).Keys);
+        Assert.Equal(NodeErrorReason.MemoryFull, follower.Node.Status().NotReady?.Cause);
+        Assert.Contains("memory limit", follower.Node.NotReadyReason, StringComparison.Ordinal);
         world.PutUntilAcknowledged("a0", "the group continues");
     }
 }
