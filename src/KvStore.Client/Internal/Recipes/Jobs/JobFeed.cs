@@ -206,7 +206,7 @@ internal sealed class JobFeed<TJob> where TJob : class
             jobs = await _source.StartAsync(claims).ConfigureAwait(false);
         }
         catch (KvException e) when (claims.Count > 1 && e is KvInvalidArgumentException or KvResourceExhaustedException
-            && !e.OutcomeUnknown)
+            && e is { OutcomeUnknown: false, Reason: not KvErrorReason.DiskFull })
         {
             // Large payloads can exceed the size limit of one transaction.
             foreach (var half in claims.Chunk((claims.Count + 1) / 2))

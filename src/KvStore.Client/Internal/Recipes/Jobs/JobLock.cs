@@ -7,7 +7,7 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// <remarks>
 /// A fenced write costs four additional log entries if the lock belongs to another group. The transaction that finishes
 /// an attempt therefore checks instead that the job's key is unchanged. Every later attempt modifies that key before
-/// its worker runs.
+/// its worker runs. An uncounted attempt does not, so it is made only on a key that no attempt has modified.
 /// </remarks>
 internal sealed class JobLock
 {

@@ -22,7 +22,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 {
     private const int ReasonLengthMax = 4000;
 
-    private static readonly KvWriteOptions StartOptions = new() { FailsWithoutSpace = true };
+    /// <summary>A single attempt means at most one run, so its start must wait for space.</summary>
+    private readonly KvWriteOptions _start = new() { FailsWithoutSpace = options.MaxAttempts > 1 };
 
     private readonly string _ready = $"queue/{name}/jobs/", _waiting = $"queue/{name}/jobs.waiting/";
 
@@ -89,10 +90,11 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         KvTransactionResult result;
         try
         {
-            result = await CommitAsync(client.Transaction().Then(starts), StartOptions, CancellationToken.None)
+            result = await CommitAsync(client.Transaction().Then(starts), _start, CancellationToken.None)
                 .ConfigureAwait(false);
         }
-        catch (KvResourceExhaustedException e) when (e.Reason is KvErrorReason.DiskFull or KvErrorReason.MemoryFull)
+        catch (KvResourceExhaustedException e) when (_start.FailsWithoutSpace
+            && e.Reason is KvErrorReason.DiskFull or KvErrorReason.MemoryFull)
         {
             // A start stores a new version of the payload. The jobs run without it, because their end frees space.
             Log.AttemptsNotCounted(Environment.Log, name, e.Reason);
@@ -141,6 +143,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     private async Task<KvWorkItem?> DeliverUncountedAsync(KvEntry seen, JobLock held)
     {
+        // The worker that has started this key can end the job without a fence until another start changes the key.
+        if (seen.Version > 1) return null;
         if (await client.GetAsync(seen.Key).ConfigureAwait(false) is not { } job || job.ModRevision != seen.ModRevision)
             return null;
         held.MarkUncounted();
