@@ -41,6 +41,7 @@ internal sealed class NodeRuntime
     private readonly NodeServices _services;
     private readonly BackgroundWorker _background;
     private readonly AddressPublisher _addressPublisher;
+    private readonly SnapshotReceiver _receiver;
     private readonly FrameRouter _frames;
     private readonly HandOffScheduler _handOffLeaders;
     private readonly QueryServer _queries;
@@ -79,11 +80,11 @@ internal sealed class NodeRuntime
         };
         var room = new DiskSpaceGuard(services.FileSystem, options, WalWriter);
         _background.AddTimer(room.Look);
-        var receiver = new SnapshotReceiver(_background, transport, time, maintenance, BeginInstall, room, logger)
+        _receiver = new SnapshotReceiver(_background, transport, time, maintenance, BeginInstall, room, logger)
         {
             Replaced = group => services.RecordStoresOf(group).Replaced(), Memory = Memory, Loader = new(StartLoader),
         };
-        var removal = new ReplicaRemoval(directory, _background, maintenance, receiver, WalWriter,
+        var removal = new ReplicaRemoval(directory, _background, maintenance, _receiver, WalWriter,
             group => View.FindApplier(group), ReplicaRemoved, logger);
 
         LeaseTrust = new LeaseReadSwitch(options.LeaseReads);
@@ -134,7 +135,7 @@ internal sealed class NodeRuntime
         var meter = new RoundTripMeter(options, RoundTrips, () => View.Map, transport, time, logger);
         _background.AddTimer(meter.Tick);
         _frames = new FrameRouter(
-            Peers, Membership, Registry, Workers, corrupt, Calls, sender, receiver, _background, meter, time);
+            Peers, Membership, Registry, Workers, corrupt, Calls, sender, _receiver, _background, meter, time);
 
         BackgroundWorker StartLoader()
         {
@@ -237,6 +238,7 @@ internal sealed class NodeRuntime
     public void DisposeStores()
     {
         foreach (var replica in View.Replicas) View.FindApplier(replica.Group)?.Store.Dispose();
+        _receiver.DisposeStores();
     }
 
     private void MapApplied(ClusterMap map)

@@ -39,6 +39,11 @@ internal sealed class MaintenanceQueue
     /// checkpoint, a sweep would fall behind a fast writer.
     /// </summary>
     private MonotonicTime _sweepsFirstUntil;
+    /// <summary>
+    /// On a scarce disk, the only replica that may sweep, until a checkpoint has deleted the file that it is emptying.
+    /// The copies of several replicas could fill the disk before any of them frees space.
+    /// </summary>
+    private ReplicaApplier? _emptying;
     private MonotonicTime _nextLook;
 
     /// <param name="background">The background worker, which must not have started yet.</param>
@@ -67,13 +72,13 @@ internal sealed class MaintenanceQueue
     public void Install(ReplicaApplier applier, Action start) => _waiting.Add(new Job(applier, JobKind.Install, start));
 
     /// <summary>Completes the replica's running job. Thread-safe.</summary>
-    public void Finished(ReplicaApplier applier) => _background.Post(() => _running.Remove(applier));
+    public void Finished(ReplicaApplier applier) => _background.Post(() => End(applier));
 
     /// <summary>Completes the replica's checkpoint, and queues the step of a sweep if the store needs one.</summary>
     public void Checkpointed(ReplicaApplier applier)
     {
-        _running.Remove(applier);
-        EnqueueSweepStep(applier);
+        End(applier);
+        if (NeedsSweep(applier)) EnqueueSweepStep(applier);
     }
 
     /// <summary>
@@ -83,6 +88,12 @@ internal sealed class MaintenanceQueue
     {
         _refused.Add(applier);
         Checkpointed(applier);
+    }
+
+    private void End(ReplicaApplier applier)
+    {
+        _running.Remove(applier);
+        if (_emptying == applier && !IsWaiting(applier, JobKind.SweepStep)) _emptying = null;
     }
 
     /// <summary>Runs at the end of every iteration of the worker, after the work that changes the queue.</summary>
@@ -114,28 +125,30 @@ internal sealed class MaintenanceQueue
     /// </summary>
     private bool NeedsSweep(ReplicaApplier applier) =>
         applier.Replica is { Corruption: null, StoppedReason: null } && applier.Store.LogSweep is var sweep
-        && (sweep.IsActive || sweep.IsDue || (sweep.IsWorthwhile && _isDiskScarce()));
+        && (sweep.IsActive || sweep.IsDue || (sweep.IsWorthwhile && _isDiskScarce()))
+        && (sweep.HasCompleteFile || !_isDiskScarce());
 
     private void EnqueueCheckpoint(ReplicaApplier applier) =>
         EnqueueOnce(new(applier, JobKind.Checkpoint, () => applier.Replica.ApplyWorker.Post(ApplyJob.Cut(applier))));
 
     /// <summary>The step is posted, so that the worker handles its other work between two steps.</summary>
-    private void EnqueueSweepStep(ReplicaApplier applier)
-    {
-        if (NeedsSweep(applier))
-            EnqueueOnce(new(applier, JobKind.SweepStep, () => _background.Post(() => TakeSweepStep(applier))));
-    }
+    private void EnqueueSweepStep(ReplicaApplier applier) =>
+        EnqueueOnce(new(applier, JobKind.SweepStep, () => _background.Post(() => TakeSweepStep(applier))));
 
     private void TakeSweepStep(ReplicaApplier applier)
     {
-        _running.Remove(applier);
+        End(applier);
+        // The replica may have stopped or received another store while the step was queued.
+        if (!NeedsSweep(applier)) return;
         try
         {
-            // The replica may have stopped or received another store while the step was queued.
-            var outcome = NeedsSweep(applier) ? applier.Store.LogSweep.Step() : SweepOutcome.Blocked;
+            var (sweep, isScarce) = (applier.Store.LogSweep, _isDiskScarce());
+            var outcome = isScarce ? sweep.StepOnScarceDisk() : sweep.Step();
+            if (outcome == SweepOutcome.Blocked) return;
+            if (isScarce) _emptying = applier;
             if (outcome == SweepOutcome.Completed) Measures?.CountReclamation();
             if (outcome == SweepOutcome.Advanced) EnqueueSweepStep(applier);
-            else if (outcome != SweepOutcome.Blocked) EnqueueCheckpoint(applier);
+            else EnqueueCheckpoint(applier);
         }
         catch (RecordCorruptException corruption)
         {
@@ -145,13 +158,17 @@ internal sealed class MaintenanceQueue
 
     private void EnqueueOnce(Job job)
     {
-        if (!_waiting.Exists(other => other.Applier == job.Applier && other.Kind == job.Kind)) _waiting.Add(job);
+        if (!IsWaiting(job.Applier, job.Kind)) _waiting.Add(job);
     }
+
+    private bool IsWaiting(ReplicaApplier applier, JobKind kind) =>
+        _waiting.Exists(job => job.Applier == applier && job.Kind == kind);
 
     private void StartNext(MonotonicTime now)
     {
         if (_waiting.Count == 0) return;
-        var ready = _waiting.FindAll(job => !_running.Contains(job.Applier));
+        var ready = _waiting.FindAll(job => !_running.Contains(job.Applier)
+            && (job.Kind != JobKind.SweepStep || _emptying is null || _emptying == job.Applier));
         var step = now < _sweepsFirstUntil ? ready.Find(job => job.Kind == JobKind.SweepStep) : null;
         if ((step ?? ready.FirstOrDefault()) is not { } next) return;
         _waiting.Remove(next);

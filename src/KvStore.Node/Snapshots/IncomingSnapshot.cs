@@ -46,6 +46,7 @@ internal sealed class IncomingSnapshot : IDisposable
     /// <summary>Whether the snapshot is complete and is being installed as the replica's state.</summary>
     public bool IsInstalling { get; set; }
 
+    public GroupStore Store => _install.Store;
     public ulong StreamId => LastChunk.StreamId;
     public ReplicaId From => new(LastChunk.From);
     public Term Term => new(LastChunk.Term);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using KvStore.Node.Apply;
 using KvStore.Node.Checkpoints;
 using KvStore.Node.Consensus;
@@ -63,6 +64,8 @@ internal sealed class SnapshotReceiver
     /// records and can make the node refuse writes.
     /// </summary>
     private readonly Dictionary<GroupId, (MonotonicTime Until, TimeSpan Length)> _pauses = [];
+    /// <summary>The committed stores that an apply worker has not taken over yet.</summary>
+    private readonly ConcurrentDictionary<GroupId, GroupStore> _unattached = [];
 
     private enum ChunkOutcome { Taken, Refused, Held }
 
@@ -233,7 +236,7 @@ internal sealed class SnapshotReceiver
         applier.Store.Dispose();
         stream.State.ReplicaId = applier.Replica.Id.Value;
         stream.State.Installed = true;
-        var store = stream.Commit();
+        var store = _unattached[applier.Replica.Group] = stream.Commit();
         Loader.Value.Post(() =>
         {
             // With leases or TTLs, this takes a pass over all keys.
@@ -252,6 +255,7 @@ internal sealed class SnapshotReceiver
         applier.Replica.ApplyWorker.Post(ApplyJob.Attach(applier, detached =>
         {
             detached.Attach(store, machine);
+            _unattached.TryRemove(detached.Replica.Group, out _);
             Replaced?.Invoke(detached.Replica.Group);
             detached.Replica.Loop.Post(LoopInput.SnapshotInstalled(detached.Replica, installed));
         }));
@@ -264,7 +268,15 @@ internal sealed class SnapshotReceiver
     /// </summary>
     public void Forget(GroupId group)
     {
+        if (_unattached.TryRemove(group, out var store)) store.Dispose();
         if (_streams.TryGetValue(group, out var arriving)) Drop(arriving.Stream, arriving.Replica);
+    }
+
+    /// <summary>Closes the stores that no replica owns yet. Call it only after the workers have stopped.</summary>
+    public void DisposeStores()
+    {
+        foreach (var store in _streams.Values.Select(each => each.Stream.Store).Union(_unattached.Values))
+            store.Dispose();
     }
 
     private void End(IncomingSnapshot stream, ReplicaApplier applier, ChunkOutcome verdict)

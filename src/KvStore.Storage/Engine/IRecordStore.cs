@@ -102,7 +102,7 @@ public interface IRecordStore : IDisposable
     /// <summary>
     /// Moves <see cref="LogStart"/> one short step towards <paramref name="until"/>, and copies the live records that
     /// it passes to the end of the log. A step never crosses the end of a file. To abort it, throw from
-    /// <paramref name="isLive"/>.
+    /// <paramref name="isLive"/>, which may be asked twice about a record.
     /// </summary>
     /// <param name="until">An earlier <see cref="LogEnd"/> that a checkpoint has made durable.</param>
     /// <returns>Null if nothing was reclaimed, because a checkpoint is needed first, the disk is too full for the
@@ -113,6 +113,9 @@ public interface IRecordStore : IDisposable
 
     /// <summary>The least amount of garbage that is worth reclaiming, in bytes.</summary>
     long ReclaimBytesMin => 4 << 20;
+
+    /// <summary>The size of the log's files, which free their space only as a whole. 1 if there are none.</summary>
+    long FileBytes => 1;
 
     /// <summary>The address at which the log begins. It never decreases.</summary>
     long LogStart { get; }

@@ -44,26 +44,44 @@ public sealed class LogSweep
     /// <summary>Whether a sweep would free enough space to justify its I/O on a nearly full disk.</summary>
     public bool IsWorthwhile => WouldFree(_records.LogBytes / 16);
 
+    /// <summary>Whether the log has grown beyond its oldest file, which a sweep can therefore empty.</summary>
+    public bool HasCompleteFile => _records.LogStart < RoundDown(_records.LogEnd, _records.FileBytes);
+
     /// <summary>The part of the log that readable records do not occupy.</summary>
     private long SlackBytes => _records.LogBytes
         - _ranges().Values.Sum(range => range.RecordBytes + range.Index.Tables.Records * RecordOverheadBytes);
 
     /// <summary>Takes the next step of the active sweep, or the first step of a new one.</summary>
     /// <exception cref="RecordCorruptException">The log or the index could not be read.</exception>
-    public SweepOutcome Step()
-    {
-        if (!IsActive) (_end, _slackLeft) = (_records.LogEnd, Math.Max(0, SlackBytes));
-        var (until, before) = (Math.Min(_end, Volatile.Read(ref _checkpointedEnd)), _records.LogBytes);
-        if (until <= _records.LogStart || Reclaim(until) is not { } step) return SweepOutcome.Blocked;
-        StoreLog.Reclaimed(_logger, before, _records.LogBytes);
-        // Once all garbage has been found, the rest of the log is live, and copying it would free nothing.
-        if ((_slackLeft -= step.DroppedBytes) <= 0) (_end, _slackLeft) = (0, 0);
-        return !IsActive ? SweepOutcome.Completed
-            : step.HasEmptiedFile || _records.LogStart == until ? SweepOutcome.NeedsCheckpoint : SweepOutcome.Advanced;
-    }
+    public SweepOutcome Step() => Step(unitBytes: 1);
+
+    /// <summary>
+    /// Like <see cref="Step()"/>, but the sweep ends only at the end of a file. Copying a part of a file would take
+    /// space without freeing any.
+    /// </summary>
+    public SweepOutcome StepOnScarceDisk() => HasCompleteFile ? Step(_records.FileBytes) : SweepOutcome.Blocked;
 
     /// <summary>Reports that the log is durable up to this address. Thread-safe.</summary>
     internal void Checkpointed(long logEnd) => Volatile.Write(ref _checkpointedEnd, logEnd);
+
+    private static long RoundDown(long address, long unitBytes) => address - address % unitBytes;
+
+    /// <param name="unitBytes">The sweep ends or waits for a checkpoint only at a multiple of this size.</param>
+    private SweepOutcome Step(long unitBytes)
+    {
+        if (RoundDown(_end, unitBytes) <= _records.LogStart)
+            (_end, _slackLeft) = (_records.LogEnd, Math.Max(0, SlackBytes));
+        _end = RoundDown(_end, unitBytes);
+        var until = Math.Min(_end, RoundDown(Volatile.Read(ref _checkpointedEnd), unitBytes));
+        var before = _records.LogBytes;
+        if (until <= _records.LogStart || Reclaim(until) is not { } step) return SweepOutcome.Blocked;
+        StoreLog.Reclaimed(_logger, before, _records.LogBytes);
+        _slackLeft = Math.Max(0, _slackLeft - step.DroppedBytes);
+        // Once all garbage has been found, the rest of the log is live, and copying it would free nothing.
+        if (_slackLeft == 0 && _records.LogStart % unitBytes == 0) _end = 0;
+        return !IsActive ? SweepOutcome.Completed
+            : step.HasEmptiedFile || _records.LogStart == until ? SweepOutcome.NeedsCheckpoint : SweepOutcome.Advanced;
+    }
 
     private bool WouldFree(long bytes) => SlackBytes - _slackLeft >= Math.Max(_records.ReclaimBytesMin, bytes);
 
@@ -74,7 +92,7 @@ public sealed class LogSweep
         var ranges = _ranges();
         var owners = ranges.Values.Select(range => (Range: range, Dropped: range.DroppedThrough)).ToArray();
         var droppable = _copies.DroppableTombstones(_records.LogStart);
-        var (hasCopied, keptBytes) = (false, 0L);
+        var (hasCopied, keptBytes, kept) = (false, 0L, new HashSet<RecordId>());
         try
         {
             // The next sweep drops the kept tombstones, so they count as garbage.
@@ -101,6 +119,7 @@ public sealed class LogSweep
             if (!droppable.TryGetValue(id.Incarnation, out var through) || id.Revision <= through
                 || !StoredRecord.Parse(record, id).IsTombstone)
                 return false;
+            if (!kept.Add(id)) return true;
             keptBytes += record.Length + RecordOverheadBytes;
             return true;
         }

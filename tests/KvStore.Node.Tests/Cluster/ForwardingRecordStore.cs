@@ -16,7 +16,7 @@ internal abstract class ForwardingRecordStore(IRecordStore inner) : IRecordStore
     public virtual ValueTask<byte[]?> ReadAsync(RecordId id) => inner.ReadAsync(id);
     public virtual void ReadMany(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => inner.ReadMany(ids, records);
     public virtual ReclaimStep? Reclaim(long until, IsLive isLive) => inner.Reclaim(until, isLive);
-    public void Dispose() => inner.Dispose();
+    public virtual void Dispose() => inner.Dispose();
 
     public virtual ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records) =>
         inner.ReadManyAsync(ids, records);

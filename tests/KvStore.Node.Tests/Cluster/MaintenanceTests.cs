@@ -6,7 +6,7 @@ namespace KvStore.Node.Tests.Cluster;
 /// <summary>Long maintenance of one group does not keep the others from their checkpoints.</summary>
 public sealed class MaintenanceTests : IDisposable
 {
-    private const long WalBytes = 1 << 20;
+    private const long WalBytes = 1 << 20, ReserveBytes = 16 << 20;
     private static readonly string Value = new('x', 10_000);
 
     private readonly VirtualCluster _cluster = new(1)
@@ -14,6 +14,7 @@ public sealed class MaintenanceTests : IDisposable
         Configure = static options => options with
         {
             WalSegmentBytes = 64 << 10, WalTargetBytes = WalBytes, FollowerLagBytesMax = 16 << 10,
+            DiskReserveBytes = ReserveBytes,
         },
     };
 
@@ -55,13 +56,47 @@ public sealed class MaintenanceTests : IDisposable
     }
 
     [Fact]
+    public void On_a_scarce_disk_a_replica_empties_and_deletes_its_file_before_another_begins()
+    {
+        List<(ObservedStore Store, int AllCheckpoints)> steps = [];
+        string[] keys = ["a", OtherKey];
+        foreach (var key in keys) _cluster.Put(key, Value);
+        Victim.Disk.CapacityBytes = Victim.Disk.UsedBytes + ReserveBytes * 3 / 2;
+        var stores = keys.Select(key => StoreOf(_cluster.RangeOf(key).Group)).ToList();
+        foreach (var store in stores)
+        {
+            store.StepsPerFile = 3;
+            store.EndlessStep = () =>
+            {
+                steps.Add((store, stores.Sum(each => each.Checkpoints)));
+                _cluster.RunAside(TimeSpan.FromMilliseconds(1), Victim.Life);
+            };
+        }
+
+        _cluster.RunUntil(() => steps.Count >= 30, TimeSpan.FromSeconds(30));
+
+        var files = steps.Take(30).Chunk(3).ToList();
+        Assert.All(files, file => Assert.Single(file.DistinctBy(step => step.Store)));
+        Assert.All(files.Zip(files.Skip(1)),
+            pair => Assert.True(pair.First[^1].AllCheckpoints < pair.Second[0].AllCheckpoints));
+        Assert.Equal(2, files.DistinctBy(file => file[0].Store).Count());
+    }
+
+    [Fact]
+    public void A_node_that_stops_while_it_loads_a_snapshot_closes_the_new_store()
+    {
+        StallLoadOfSnapshot();
+
+        Victim.Node.Dispose();
+        Victim.Stopped();
+
+        Assert.All(_stores.Values, store => Assert.True(store.IsClosed));
+    }
+
+    [Fact]
     public void A_snapshot_that_takes_long_to_load_delays_the_checkpoints_of_other_groups_only_briefly()
     {
-        Victim.Kill();
-        for (var i = 0; i < 30; i++) _cluster.PutUntilAcknowledged("a", Value);
-        Victim.Start();
-        Victim.Workers.Stalled = "snapshot loader";
-        _cluster.RunUntil(() => Victim.Workers.Workers.Any(worker => worker.IsStalled), TimeSpan.FromSeconds(10));
+        StallLoadOfSnapshot();
         var other = StoreOf(_cluster.RangeOf(OtherKey).Group);
         var before = other.Checkpoints;
 
@@ -72,12 +107,27 @@ public sealed class MaintenanceTests : IDisposable
         _cluster.WaitUntilConverged(Slow);
     }
 
+    private void StallLoadOfSnapshot()
+    {
+        Victim.Kill();
+        for (var i = 0; i < 30; i++) _cluster.PutUntilAcknowledged("a", Value);
+        Victim.Start();
+        Victim.Workers.Stalled = "snapshot loader";
+        _cluster.RunUntil(() => Victim.Workers.Workers.Any(worker => worker.IsStalled), TimeSpan.FromSeconds(10));
+    }
+
     private ObservedStore StoreOf(GroupId group) =>
         _stores.Single(each => each.Key.Contains($"/groups/{group}/", StringComparison.Ordinal)).Value;
 
     private sealed class ObservedStore(IRecordStore inner) : ForwardingRecordStore(inner)
     {
+        private int _steps;
+
         public int Checkpoints { get; private set; }
+
+        public bool IsClosed { get; private set; }
+
+        public int StepsPerFile { get; set; } = int.MaxValue;
 
         /// <summary>If set, the store seems to be full of garbage, and each step only calls this action.</summary>
         public Action? EndlessStep { get; set; }
@@ -87,7 +137,13 @@ public sealed class MaintenanceTests : IDisposable
         public override ReclaimStep? Reclaim(long until, IsLive isLive)
         {
             EndlessStep!();
-            return new ReclaimStep(DroppedBytes: 0, HasEmptiedFile: false);
+            return new ReclaimStep(DroppedBytes: 0, HasEmptiedFile: ++_steps % StepsPerFile == 0);
+        }
+
+        public override void Dispose()
+        {
+            IsClosed = true;
+            base.Dispose();
         }
 
         public override bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)

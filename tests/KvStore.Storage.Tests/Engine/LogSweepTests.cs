@@ -121,9 +121,7 @@ public sealed class LogSweepTests : IDisposable
     [Fact]
     public void A_step_covers_only_a_part_of_a_file_of_small_records()
     {
-        var options = KilledWriter.Options with { SegmentBytes = 16 << 20, Rest = static () => { } };
-        using var store = GroupStore.Open(_twins.FileSystem, _twins.Directory,
-            new FasterRecordStoreFactory(_twins.FileSystem, options), NullLogger.Instance);
+        using var store = OpenWithFilesOf(16 << 20);
         var range = store.CreateRange(new RangeIncarnation(1));
         for (ulong revision = 1; revision < 2 * FasterReclaimer.StepRecords; revision++) Put(range, "a", "1", revision);
         range.Compact(range.Revision);
@@ -134,6 +132,51 @@ public sealed class LogSweepTests : IDisposable
         Assert.Equal(SweepOutcome.Completed, store.LogSweep.Step());
         Assert.Equal("1", Get(range, "a"));
     }
+
+    [Fact]
+    public void On_a_scarce_disk_a_sweep_begins_only_a_file_that_it_can_empty_and_finishes_it()
+    {
+        using var store = OpenWithFilesOf(8 << 20);
+        var (range, sweep) = (store.CreateRange(new RangeIncarnation(1)), store.LogSweep);
+        for (var i = 0; i < FasterReclaimer.StepRecords; i++) Put(range, "a", "1", range.Revision.Value + 1);
+        range.Compact(range.Revision);
+        while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
+        Put(range, "a", "2", range.Revision.Value + 1);
+        Checkpoint(store, "");
+        Assert.Equal(SweepOutcome.Blocked, sweep.StepOnScarceDisk());
+
+        while (!sweep.HasCompleteFile) Put(range, "live", "1", range.Revision.Value + 1);
+        Checkpoint(store, "");
+        _twins.FillDisk(KilledWriter.Options.ReserveBytes + (1 << 20));
+        Assert.Equal(SweepOutcome.Blocked, sweep.StepOnScarceDisk());
+        _twins.EmptyDisk();
+        Assert.Equal(SweepOutcome.Advanced, sweep.StepOnScarceDisk());
+        Assert.Equal(SweepOutcome.Completed, sweep.StepOnScarceDisk());
+        Checkpoint(store, "");
+        Assert.False(File.Exists($"{_twins.Directory}/store-1/hlog.log.0"));
+    }
+
+    [Fact]
+    public void The_check_for_room_does_not_count_kept_tombstones_twice()
+    {
+        var store = _twins.Open();
+        var (range, revision) = (store.CreateRange(new RangeIncarnation(1)), 0UL);
+        for (var i = 0; i < 20; i++)
+        {
+            Put(range, $"{i}{Value}", "", ++revision);
+            Delete(range, $"{i}{Value}", ++revision);
+        }
+        for (var i = 0; i < 18; i++) Put(range, "a", Value, ++revision);
+        range.Compact(new Revision(revision));
+        using var again = Restart(store);
+        _twins.FillDisk(freeBytes: 1 << 20);
+
+        Assert.Equal(SweepOutcome.NeedsCheckpoint, again.LogSweep.Step());
+    }
+
+    private GroupStore OpenWithFilesOf(int bytes) => GroupStore.Open(_twins.FileSystem, _twins.Directory,
+        new FasterRecordStoreFactory(_twins.FileSystem,
+            KilledWriter.Options with { SegmentBytes = bytes, Rest = static () => { } }), NullLogger.Instance);
 
     private static void Step(GroupStore store) => Assert.NotEqual(SweepOutcome.Blocked, store.LogSweep.Step());
 

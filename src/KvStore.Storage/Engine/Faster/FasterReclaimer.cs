@@ -48,11 +48,13 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
         // FASTER hangs on a full disk. The next checkpoint also needs a little space.
         var room = fileSystem.AvailableBytes(directory) - options.ReserveBytes - options.PageBytes;
         var mayNotFit = room < options.SegmentBytes;
+        // Only an emptied file frees space, so a step may leave a part of it only if that part is sure to fit later.
+        var recordsMax = room < 2L * options.SegmentBytes ? int.MaxValue : StepRecords;
         using var records = store.Log.Scan(store.Log.BeginAddress, until, ScanBufferingMode.SinglePageBuffering);
         for (var count = 0; room >= 0 && records.GetNext(out _); count++)
         {
             requireUsable();
-            if (count == StepRecords) return records.CurrentAddress;
+            if (count == recordsMax) return records.CurrentAddress;
             // Large records leave up to half of a page empty.
             if (mayNotFit && isLive(in records.GetKey(), FasterFunctions.Bytes(ref records.GetValue())))
                 room -= 2 * (records.NextAddress - records.CurrentAddress);

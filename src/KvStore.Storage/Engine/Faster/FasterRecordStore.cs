@@ -101,6 +101,7 @@ internal sealed class FasterRecordStore : IRecordStore
         PageWriteQueue pages, ILogger logger) => new(fileSystem, directory, options, pages, logger);
 
     public byte[]? RecoveredState { get; }
+    public long FileBytes => _options.SegmentBytes;
     public long LogStart => _store.Log.BeginAddress;
     public long LogEnd => _store.Log.TailAddress;
     public long LogBytes => _store.Log.TailAddress - _store.Log.BeginAddress;

@@ -19,6 +19,7 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
 
     public byte[]? RecoveredState => log.RecoveredState;
     public long ReclaimBytesMin => log.ReclaimBytesMin;
+    public long FileBytes => log.FileBytes;
     public long LogStart => log.LogStart;
     public long LogEnd => log.LogEnd;
     public long LogBytes => log.LogBytes;
