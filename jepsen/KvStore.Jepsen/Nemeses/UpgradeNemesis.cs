@@ -1,10 +1,12 @@
 using KvStore.Client;
+using KvStore.Jepsen.Processes;
 
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
 /// The nemesis that <c>--upgrade-from</c> adds to a run. It upgrades the nodes one by one, rolls the first node back
-/// once, and then raises the cluster version. The other nemeses continue meanwhile.
+/// once, raises the cluster version, and checks that the earlier release is then refused. The other nemeses continue
+/// meanwhile.
 /// </summary>
 /// <param name="earlierServer">The server with which the cluster starts.</param>
 /// <param name="server">The server to which it is upgraded.</param>
@@ -42,8 +44,35 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
             async () => await TryRaiseVersionAsync(context) > before);
         context.Log.End(fault);
         await RunCurrentStageAsync(context);
+        await RequireRefusalAsync(context, order[0]);
         _isUnfinished = context.IsOver;
     }
+
+    /// <summary>Runs a node with the earlier release until it is refused, and then upgrades it again.</summary>
+    private async Task RequireRefusalAsync(NemesisContext context, int n)
+    {
+        var node = context.Cluster.Nodes[n];
+        using (await context.ClaimAsync(n))
+        {
+            var fault = context.Log.Begin(Name, $"roll back node {node.Id}, which must be refused");
+            node.Kill();
+            node.Server = earlierServer;
+            node.Start();
+            node.ExpectEnd();
+            // The node either refuses to open its data, or its peers refuse its connections.
+            await UntilAsync($"node {node.Id} is not refused with the earlier release; see node-{node.Id}/log",
+                async () => await node.HasEndedAsync(Pause, CancellationToken.None)
+                    ? node.LastLine().Contains("version", StringComparison.Ordinal)
+                    : context.Cluster.Nodes.Any(peer => HasRefused(peer, node)));
+            await StartAsync(context, n, server);
+            context.Log.End(fault);
+        }
+    }
+
+    private static bool HasRefused(NodeProcess peer, NodeProcess node) =>
+        File.ReadLines(Path.Combine(Path.GetDirectoryName(peer.ConfigurationFile)!, "log")).Any(
+            line => line.Contains($"node {node.Id} supports only cluster version", StringComparison.Ordinal)
+                && line.Contains("but the cluster has version", StringComparison.Ordinal));
 
     private async Task RestartAsync(NemesisContext context, int n, string program)
     {
@@ -51,16 +80,22 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
         using (await context.ClaimAsync(n))
         {
             var fault = context.Log.Begin(Name, $"{(program == server ? "upgrade" : "roll back")} node {node.Id}");
-            node.Kill();
-            node.Server = program;
-            node.Start();
-            await UntilAsync($"node {node.Id} does not respond after its restart; see node-{node.Id}/log",
-                async () => await context.Leaders.StatusAsync(n, TimeSpan.FromSeconds(1))
-                    is not null);
+            await StartAsync(context, n, program);
             context.Log.End(fault);
         }
 
         await RunCurrentStageAsync(context);
+    }
+
+    /// <summary>Replaces the process of a node that the caller has claimed.</summary>
+    private static Task StartAsync(NemesisContext context, int n, string program)
+    {
+        var node = context.Cluster.Nodes[n];
+        node.Kill();
+        node.Server = program;
+        node.Start();
+        return UntilAsync($"node {node.Id} does not respond after its restart; see node-{node.Id}/log",
+            async () => await context.Leaders.StatusAsync(n, TimeSpan.FromSeconds(1)) is not null);
     }
 
     /// <summary>Lets the clients and the other nemeses work on the current mix of releases.</summary>

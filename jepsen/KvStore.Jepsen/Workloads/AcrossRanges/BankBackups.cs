@@ -51,12 +51,16 @@ internal sealed class BankBackups : IAsyncDisposable
             $"the continuous backup did not catch up in {CatchUpTimeMax.TotalSeconds} s; last error: {_lastError}");
     }
 
-    /// <summary>Stops the backups, but first waits for a full backup if the faults have prevented all so far.</summary>
+    /// <summary>
+    /// Stops the backups and verifies the files of the continuous one. It first waits for a full backup if the faults
+    /// have prevented all so far.
+    /// </summary>
     /// <returns>The finished full backups, each with the period in which it was taken.</returns>
     public async Task<IReadOnlyList<(string Location, long From, long Until)>> StopAsync()
     {
         await Task.WhenAny(_hasFullBackup.Task, _full.Value, Task.Delay(CatchUpTimeMax, _stop.Token));
         await CancelAsync();
+        await _store.VerifyAsync(CancellationToken.None);
         return _fullBackups.Count > 0 ? _fullBackups
             : throw new InvalidOperationException($"no full backup succeeded; last error: {_lastError}");
     }
