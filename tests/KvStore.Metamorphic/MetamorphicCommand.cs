@@ -1,4 +1,4 @@
-using KvStore.Simulation.CommandLine;
+using KvStore.Shared.CommandLine;
 using KvStore.Simulation.Planting;
 
 namespace KvStore.Metamorphic;

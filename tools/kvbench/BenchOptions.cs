@@ -79,24 +79,24 @@ internal sealed record BenchOptions
     /// <exception cref="UsageException">An argument is unknown, missing or out of its limits.</exception>
     public static BenchOptions Parse(string[] args)
     {
-        var arguments = new Arguments(args, "kvbench --help");
+        var arguments = new Arguments(args, null, []);
         var options = new BenchOptions
         {
             Target = Arguments.Named<TargetKind>("target",
-                arguments.Take("target") ?? throw new UsageException("--target is missing; see kvbench --help")),
+                arguments.Text("target") ?? throw new UsageException("--target is missing; see kvbench --help")),
             Cluster = new ClusterAccess(arguments),
-            Load = Arguments.Named<LoadKind>("op", arguments.Take("op") ?? "put"),
-            Callers = (int)arguments.Take("callers", 64, 1, 100_000),
-            Keys = (int)arguments.Take("keys", 10000, 1, 100_000_000),
-            HotRanges = (int)arguments.Take("hot-ranges", 2, 1, 2),
-            Fills = (arguments.Take("fill") ?? "yes") switch { "yes" => true, "no" => false,
+            Load = Arguments.Named<LoadKind>("op", arguments.Text("op") ?? "put"),
+            Callers = arguments.Integer("callers", 64, 1, 100_000),
+            Keys = arguments.Integer("keys", 10000, 1, 100_000_000),
+            HotRanges = arguments.Integer("hot-ranges", 2, 1, 2),
+            Fills = (arguments.Text("fill") ?? "yes") switch { "yes" => true, "no" => false,
                 var other => throw new UsageException($"--fill is '{other}'; expected yes or no") },
-            KeyBytes = (int)arguments.Take("key-bytes", 16, 12, 4096),
-            ValueBytes = (int)arguments.Take("value-bytes", 100, 0, 1 << 20),
-            Seconds = arguments.Take("seconds", 5, 0.1, 3600),
-            WarmUpSeconds = arguments.Take("warm-up-seconds", 2, 0, 3600),
+            KeyBytes = arguments.Integer("key-bytes", 16, 12, 4096),
+            ValueBytes = arguments.Integer("value-bytes", 100, 0, 1 << 20),
+            Seconds = arguments.Real("seconds", 5, 0.1, 3600),
+            WarmUpSeconds = arguments.Real("warm-up-seconds", 2, 0, 3600),
         };
-        arguments.End();
+        arguments.RejectUnread("kvbench --help");
         if ((long)options.Keys * options.KeyBytes > Array.MaxLength)
             throw new UsageException(
                 $"--keys {options.Keys} of --key-bytes {options.KeyBytes} are more than {Array.MaxLength} bytes");

@@ -20,11 +20,12 @@ internal sealed class ClusterAccess
     /// <exception cref="UsageException">The endpoints are missing.</exception>
     public ClusterAccess(Arguments arguments)
     {
-        Endpoints = arguments.TakeEndpoints();
+        Endpoints = arguments.Text("endpoints")?.Split(',', StringSplitOptions.RemoveEmptyEntries)
+            ?? throw new UsageException("--endpoints is missing; see kvbench --help");
         (_authority, _certificate, _key, _user) = (Take("ca"), Take("cert"), Take("key"), Take("user"));
         if (Path.ChangeExtension(_certificate, ".key") is var beside && File.Exists(beside)) _key ??= beside;
 
-        string? Take(string name) => arguments.Take(name) ?? Variable($"KVCTL_{name.ToUpperInvariant()}");
+        string? Take(string name) => arguments.Text(name) ?? Variable($"KVCTL_{name.ToUpperInvariant()}");
     }
 
     public string[] Endpoints { get; }

@@ -25,10 +25,10 @@ internal static class ConnectBench
     /// <exception cref="UsageException">An argument is unknown, missing or out of its limits.</exception>
     public static async Task<int> RunAsync(string[] args, TextWriter output)
     {
-        var arguments = new Arguments(args, "kvbench connect --help");
+        var arguments = new Arguments(args, null, []);
         var cluster = new ClusterAccess(arguments);
-        var count = (int)arguments.Take("clients", 1000, 1, 20_000);
-        arguments.End();
+        var count = arguments.Integer("clients", 1000, 1, 20_000);
+        arguments.RejectUnread("kvbench connect --help");
         var options = cluster.Options();
         options.Timeout = options.ConnectTimeout = TimeLimit;
         var clients = Enumerable.Range(0, count).Select(_ => KvClient.Create(cluster.Endpoints, options)).ToList();

@@ -33,18 +33,18 @@ internal sealed record LeaseBenchOptions
     /// <exception cref="UsageException">An argument is unknown, missing or out of its limits.</exception>
     public static LeaseBenchOptions Parse(string[] args)
     {
-        var arguments = new Arguments(args, "kvbench leases --help");
+        var arguments = new Arguments(args, null, []);
         var options = new LeaseBenchOptions
         {
             Cluster = new ClusterAccess(arguments),
-            Leases = (int)arguments.Take("leases", 100_000, 1, 500_000),
-            Groups = arguments.Take("groups") switch { null or "one" => LeaseGroups.One, "all" => LeaseGroups.All,
+            Leases = arguments.Integer("leases", 100_000, 1, 500_000),
+            Groups = arguments.Text("groups") switch { null or "one" => LeaseGroups.One, "all" => LeaseGroups.All,
                 var groups => throw new UsageException($"--groups is '{groups}'; expected one or all") },
-            Callers = (int)arguments.Take("callers", 16, 1, 10_000),
-            TimeToLiveSeconds = arguments.Take("ttl-seconds", 30, 5, 3600),
-            BeforeSeconds = arguments.Take("before-seconds", 5, 1, 3600),
+            Callers = arguments.Integer("callers", 16, 1, 10_000),
+            TimeToLiveSeconds = arguments.Real("ttl-seconds", 30, 5, 3600),
+            BeforeSeconds = arguments.Real("before-seconds", 5, 1, 3600),
         };
-        arguments.End();
+        arguments.RejectUnread("kvbench leases --help");
         return options.BeforeSeconds < options.TimeToLiveSeconds
             ? options : throw new UsageException("--before-seconds must be less than --ttl-seconds");
     }

@@ -36,18 +36,18 @@ internal sealed record WatchBenchOptions
     /// <exception cref="UsageException">An argument is unknown, missing or out of its limits.</exception>
     public static WatchBenchOptions Parse(string[] args)
     {
-        var arguments = new Arguments(args, "kvbench watch --help");
+        var arguments = new Arguments(args, null, []);
         var options = new WatchBenchOptions
         {
             Cluster = new ClusterAccess(arguments),
-            Single = (int)arguments.Take("single", 1000, 0, 100_000),
-            All = (int)arguments.Take("all", 10, 0, 10_000),
-            Rate = (int)arguments.Take("rate", 5000, 1, 1_000_000),
-            ValueBytes = (int)arguments.Take("value-bytes", 100, 8, 1 << 20),
-            Seconds = arguments.Take("seconds", 5, 0.1, 3600),
-            WarmUpSeconds = arguments.Take("warm-up-seconds", 10, 0, 3600),
+            Single = arguments.Integer("single", 1000, 0, 100_000),
+            All = arguments.Integer("all", 10, 0, 10_000),
+            Rate = arguments.Integer("rate", 5000, 1, 1_000_000),
+            ValueBytes = arguments.Integer("value-bytes", 100, 8, 1 << 20),
+            Seconds = arguments.Real("seconds", 5, 0.1, 3600),
+            WarmUpSeconds = arguments.Real("warm-up-seconds", 10, 0, 3600),
         };
-        arguments.End();
+        arguments.RejectUnread("kvbench watch --help");
         return options.Single + options.All > 0
             ? options : throw new UsageException("--single and --all are 0: nobody watches");
     }

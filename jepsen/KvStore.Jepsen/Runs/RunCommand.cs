@@ -20,9 +20,9 @@ internal static class RunCommand
     public static async Task<int> RunAsync(IReadOnlyList<string> rest, TextWriter output,
         CancellationToken cancellationToken)
     {
-        var arguments =
-            new Arguments(rest, "workload", "nemesis", "time", "nodes", "clients", "seed", "out", "plant", "server",
-                "set", "secure", "kvctl", "upgrade-from", "regions", "round-trip", "jitter", "bandwidth");
+        var arguments = new Arguments(rest,
+            ["workload", "nemesis", "time", "nodes", "clients", "seed", "out", "plant", "server", "set", "kvctl",
+                "upgrade-from", "regions", "round-trip", "jitter", "bandwidth"], ["secure"]);
         var workload = WorkloadList.Find(arguments.Text("workload") ?? "cas");
         var nemeses =
             NemesisList.Find(
@@ -35,7 +35,7 @@ internal static class RunCommand
             throw new UsageException(
                 $"--nemesis: packets cannot be combined with {other.Name}, which needs proxies between the nodes");
         if (nemeses.Any(n => n is RecoveryNemesis)) workload = LossyHistory.Adapt(workload);
-        var isSecure = arguments.Text("secure") is not null;
+        var isSecure = arguments.Has("secure");
         if (isSecure && !workload.SupportsTls)
             throw new UsageException($"--secure: the clients of the workload {workload.Name} do not use TLS");
         if (isSecure) nemeses = [.. nemeses, new TlsNemesis()];

@@ -27,14 +27,18 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("--workload cas --nemesis kill --out /", "--out /: already exists")]
     [InlineData("--workload cas --nemesis kill --color red",
         "--color: unknown option; expected one of --workload, --nemesis, --time, --nodes, --clients, --seed, --out, "
-        + "--plant, --server, --set, --secure, --kvctl, --upgrade-from, --regions, --round-trip, --jitter, "
-        + "--bandwidth")]
+        + "--plant, --server, --set, --kvctl, --upgrade-from, --regions, --round-trip, --jitter, "
+        + "--bandwidth, --secure")]
     [InlineData("--nemesis region --regions eu", "--regions eu: expected 2 to 3 regions, such as eu,us,ap")]
     [InlineData("--nemesis region --jitter 1s",
         "--jitter 1s: expected a time such as 500ms, 60s, 5m or 2h, from 0 s to 0.4 s")]
     [InlineData("--nemesis packets --round-trip 60ms",
         "regions cannot be combined with packets, because they need proxies between the nodes and the current server")]
-    [InlineData("--workload cas --secure yes", "'yes': expected --option value")]
+    [InlineData("--workload cas --secure yes", "'yes': expected an option that begins with --")]
+    [InlineData("--nemesis kill pause", "'pause': expected an option that begins with --")]
+    [InlineData("--nemesis kill --nemesis pause", "--nemesis: given twice")]
+    [InlineData("--nemesis --time 5s", "--nemesis: expected a value after it")]
+    [InlineData("--nemesis kill --seed -1", "--seed -1: expected a whole number from 0 to 2147483647")]
     [InlineData("--workload etcd --nemesis kill --secure", "--secure: the clients of the workload etcd do not use TLS")]
     [InlineData("--workload cas --nemesis", "--nemesis: expected a value after it")]
     public async Task A_wrong_command_line_is_refused_in_one_line(string line, string message)
@@ -53,6 +57,15 @@ public sealed class CommandLineTests : IDisposable
     public async Task A_soak_refuses_an_unknown_workload() =>
         await Assert.ThrowsAsync<UsageException>(
             () => SoakCommand.RunAsync(["--workload", "nothing"], _output, CancellationToken.None));
+
+    [Fact]
+    public void Undeclared_options_may_be_repeated_but_must_be_read()
+    {
+        var arguments = new Arguments(["--rate", "1", "--quick", "--rate", "2.5", "--rte", "3"], null, ["quick"]);
+        Assert.Equal(2.5, arguments.Real("rate", 0, 1, 10));
+        Assert.Equal("--rte: unknown option; see help",
+            Assert.Throws<UsageException>(() => arguments.RejectUnread("help")).Message);
+    }
 
     [Theory]
     [InlineData("2m", 120)]

@@ -1,4 +1,3 @@
-using KvStore.Simulation.CommandLine;
 using KvStore.Simulation.World;
 
 namespace KvStore.Simulation.Faults;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using KvStore.Simulation.CommandLine;
 
 namespace KvStore.Simulation.Planting;
 

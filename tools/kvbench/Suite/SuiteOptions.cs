@@ -63,8 +63,8 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     private static readonly string[] Switches =
     [
-        "--secure", "--large", "--transactions", "--scale", "--compaction", "--ours-only", "--sweep", "--production",
-        "--cliffs", "--regions", "--quick",
+        "secure", "large", "transactions", "scale", "compaction", "ours-only", "sweep", "production", "cliffs",
+        "regions", "quick",
     ];
 
     private static readonly string[] Benchmarks =
@@ -117,13 +117,11 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     /// <exception cref="UsageException">An argument is unknown, missing or out of range.</exception>
     public static SuiteOptions Parse(string[] args)
     {
-        var arguments = new Arguments(
-            [.. args.Where(argument => !Switches.Contains(argument))],
-            "tools/bench --help");
-        var other = arguments.Take("against");
-        var cliffs = Selects(args, "--cliffs", "--regions", "--large") ? CliffOptions.Take(arguments, args) : null;
-        var regions = Selects(args, "--regions", "--against", "--large") ? RegionOptions.Take(arguments, args) : null;
-        var large = Selects(args, "--large", "--cliffs", "--regions") ? LargeOptions.Take(arguments, args) : null;
+        var arguments = new Arguments(args, null, Switches);
+        var other = arguments.Text("against");
+        var cliffs = Selects(args, "--cliffs", "--regions", "--large") ? CliffOptions.Take(arguments) : null;
+        var regions = Selects(args, "--regions", "--against", "--large") ? RegionOptions.Take(arguments) : null;
+        var large = Selects(args, "--large", "--cliffs", "--regions") ? LargeOptions.Take(arguments) : null;
         if (cliffs is null && regions is null && large is null && args.Contains("--quick"))
             throw new UsageException("--quick needs --cliffs, --regions or --large");
         var kind = cliffs is not null ? SuiteKind.Cliffs : regions is not null ? SuiteKind.Regions
@@ -132,7 +130,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             : args.Contains("--secure") ? SuiteKind.Tls
             : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
-        var callers = arguments.Take("callers")
+        var callers = arguments.Text("callers")
             ?? (kind is SuiteKind.Tls or SuiteKind.EtcdApi ? "64 256" : kind is SuiteKind.Ycsb ? "64"
                 : other is null ? "1 64 256" : "128");
         var rounds = kind switch
@@ -147,28 +145,28 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             SuiteKind.Checkout => 2, SuiteKind.Sweep => 5, SuiteKind.EtcdCompaction => 30, _ => 3,
         };
         var keys = kind == SuiteKind.Scale ? 2_000_000 : 10_000;
-        var peer = arguments.Take("peer");
+        var peer = arguments.Text("peer");
         if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
         var options = new SuiteOptions(kind,
-            Rounds: cliffs?.Rounds ?? large?.Rounds ?? (int)arguments.Take("rounds", rounds, 1, 1000),
-            Seconds: cliffs?.Seconds ?? large?.Seconds ?? arguments.Take("seconds", seconds, 0.1, 3600),
+            Rounds: cliffs?.Rounds ?? large?.Rounds ?? arguments.Integer("rounds", rounds, 1, 1000),
+            Seconds: cliffs?.Seconds ?? large?.Seconds ?? arguments.Real("seconds", seconds, 0.1, 3600),
             Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
-            Keys: (int)arguments.Take("keys", keys, 1, 100_000_000),
-            Clients: (int)arguments.Take("clients", 1000, 1, 20_000),
+            Keys: arguments.Integer("keys", keys, 1, 100_000_000),
+            Clients: arguments.Integer("clients", 1000, 1, 20_000),
             Leaders: Arguments.Named<LeaderPlacement>("leaders",
-                arguments.Take("leaders") ?? (IsProductionSetup(kind) ? "spread" : "one")),
+                arguments.Text("leaders") ?? (IsProductionSetup(kind) ? "spread" : "one")),
             WithEtcd: !args.Contains("--ours-only"), WithDotNext: peer is not null,
             OtherCheckout: other is null ? null : Path.GetFullPath(other))
         {
             Scale = kind == SuiteKind.Scale ? ScaleOptions.Take(arguments) : null,
-            Cliffs = cliffs, Regions = regions, Large = large, EtcdProgram = arguments.Take("etcd"),
+            Cliffs = cliffs, Regions = regions, Large = large, EtcdProgram = arguments.Text("etcd"),
             EtcdApi = kind is SuiteKind.EtcdApi or SuiteKind.EtcdCompaction ? EtcdApiOptions.Take(arguments) : null,
             Ycsb = kind is SuiteKind.Ycsb or SuiteKind.Sweep ? YcsbOptions.Take(arguments, kind) : null,
             BulkMebibytes = kind is SuiteKind.Production or SuiteKind.Etcd
-                ? (int)arguments.Take("mebibytes", 128, 1, 4096) : large?.Mebibytes ?? 0,
-            BasePort = (int)arguments.Take("base-port", 7601, 1024, 65_000),
+                ? arguments.Integer("mebibytes", 128, 1, 4096) : large?.Mebibytes ?? 0,
+            BasePort = arguments.Integer("base-port", 7601, 1024, 65_000),
         };
-        arguments.End();
+        arguments.RejectUnread("tools/bench --help");
         return options;
     }
 

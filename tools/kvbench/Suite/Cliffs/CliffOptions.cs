@@ -27,20 +27,20 @@ internal sealed record CliffOptions(int Rounds, double Seconds, int Groups, int 
     public CliffRow[] Rows { get; init; } = [];
 
     /// <exception cref="UsageException">An argument is out of range.</exception>
-    public static CliffOptions Take(Arguments arguments, string[] args)
+    public static CliffOptions Take(Arguments arguments)
     {
-        var defaults = args.Contains("--quick") ? Quick : Full;
+        var defaults = arguments.Has("quick") ? Quick : Full;
         return new(
-            Rounds: (int)arguments.Take("rounds", defaults.Rounds, 1, 1000),
-            Seconds: arguments.Take("seconds", defaults.Seconds, 0.1, 60),
-            Groups: (int)arguments.Take("groups", defaults.Groups, 5, 64),
-            Ranges: (int)arguments.Take("ranges", defaults.Ranges, 70, 1024),
-            Pairs: (int)arguments.Take("pairs", defaults.Pairs, 1, 1000),
-            DeletedKeys: (int)arguments.Take("deleted-keys", defaults.DeletedKeys, 1, 10_000_000),
-            Gigabytes: arguments.Take("gigabytes", defaults.Gigabytes, 0.001, 1000),
-            PauseSeconds: arguments.Take("pause-seconds", defaults.PauseSeconds, 0.1, 86_400))
+            Rounds: arguments.Integer("rounds", defaults.Rounds, 1, 1000),
+            Seconds: arguments.Real("seconds", defaults.Seconds, 0.1, 60),
+            Groups: arguments.Integer("groups", defaults.Groups, 5, 64),
+            Ranges: arguments.Integer("ranges", defaults.Ranges, 70, 1024),
+            Pairs: arguments.Integer("pairs", defaults.Pairs, 1, 1000),
+            DeletedKeys: arguments.Integer("deleted-keys", defaults.DeletedKeys, 1, 10_000_000),
+            Gigabytes: arguments.Real("gigabytes", defaults.Gigabytes, 0.001, 1000),
+            PauseSeconds: arguments.Real("pause-seconds", defaults.PauseSeconds, 0.1, 86_400))
         {
-            Rows = arguments.TakeSubset<CliffRow>("rows"),
+            Rows = arguments.Subset<CliffRow>("rows"),
         };
     }
 

@@ -13,7 +13,7 @@ internal sealed record EtcdApiOptions(double Gigabytes)
     /// <exception cref="UsageException">The API is unknown, or the options select two benchmarks.</exception>
     public static SuiteKind? TakeKind(Arguments arguments, string[] args)
     {
-        var (api, compacts) = (arguments.Take("api"), args.Contains("--compaction"));
+        var (api, compacts) = (arguments.Text("api"), args.Contains("--compaction"));
         if (api is null) return compacts ? throw new UsageException("--compaction needs --api etcd") : null;
         if (api != "etcd") throw new UsageException($"--api is '{api}'; expected etcd");
         if (args.Intersect(["--secure", "--transactions", "--scale", "--against", "--peer"])
@@ -23,5 +23,5 @@ internal sealed record EtcdApiOptions(double Gigabytes)
     }
 
     /// <exception cref="UsageException">An argument is out of range.</exception>
-    public static EtcdApiOptions Take(Arguments arguments) => new(arguments.Take("gigabytes", 10, 0.01, 200));
+    public static EtcdApiOptions Take(Arguments arguments) => new(arguments.Real("gigabytes", 10, 0.01, 200));
 }

@@ -30,21 +30,21 @@ internal sealed record LargeOptions(int Rounds, double Seconds, int FittingKeys,
     public KeyOrder KeyOrder { get; init; }
 
     /// <exception cref="UsageException">An argument is out of range.</exception>
-    public static LargeOptions Take(Arguments arguments, string[] args)
+    public static LargeOptions Take(Arguments arguments)
     {
-        var defaults = args.Contains("--quick") ? Quick : Full;
+        var defaults = arguments.Has("quick") ? Quick : Full;
         return new(
-            Rounds: (int)arguments.Take("rounds", defaults.Rounds, 1, 1000),
-            Seconds: arguments.Take("seconds", defaults.Seconds, 0.1, 60),
-            FittingKeys: (int)arguments.Take("fitting-keys", defaults.FittingKeys, 1000, 1_000_000_000),
-            Keys: (int)arguments.Take("keys", defaults.Keys, 1000, 1_000_000_000),
-            MemoryMebibytes: (int)arguments.Take("memory-mebibytes", defaults.MemoryMebibytes, 256, 1 << 20),
-            Gigabytes: arguments.Take("gigabytes", defaults.Gigabytes, 0.001, 1000),
-            Pairs: (int)arguments.Take("pairs", defaults.Pairs, 1, 1000),
-            Mebibytes: (int)arguments.Take("mebibytes", defaults.Mebibytes, 1, 4096))
+            Rounds: arguments.Integer("rounds", defaults.Rounds, 1, 1000),
+            Seconds: arguments.Real("seconds", defaults.Seconds, 0.1, 60),
+            FittingKeys: arguments.Integer("fitting-keys", defaults.FittingKeys, 1000, 1_000_000_000),
+            Keys: arguments.Integer("keys", defaults.Keys, 1000, 1_000_000_000),
+            MemoryMebibytes: arguments.Integer("memory-mebibytes", defaults.MemoryMebibytes, 256, 1 << 20),
+            Gigabytes: arguments.Real("gigabytes", defaults.Gigabytes, 0.001, 1000),
+            Pairs: arguments.Integer("pairs", defaults.Pairs, 1, 1000),
+            Mebibytes: arguments.Integer("mebibytes", defaults.Mebibytes, 1, 4096))
         {
-            Rows = arguments.TakeSubset<LargeRow>("rows"),
-            KeyOrder = Arguments.Named<KeyOrder>("key-order", arguments.Take("key-order") ?? "random"),
+            Rows = arguments.Subset<LargeRow>("rows"),
+            KeyOrder = Arguments.Named<KeyOrder>("key-order", arguments.Text("key-order") ?? "random"),
         };
     }
 

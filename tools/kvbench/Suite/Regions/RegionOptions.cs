@@ -21,17 +21,17 @@ internal sealed record RegionOptions(int Rounds, double Seconds, int Rate, int M
     public RegionRow[] Rows { get; init; } = [];
 
     /// <exception cref="UsageException">An argument is out of range.</exception>
-    public static RegionOptions Take(Arguments arguments, string[] args)
+    public static RegionOptions Take(Arguments arguments)
     {
-        var defaults = args.Contains("--quick") ? Quick : Full;
+        var defaults = arguments.Has("quick") ? Quick : Full;
         return new(
-            Rounds: (int)arguments.Take("rounds", defaults.Rounds, 1, 1000),
-            Seconds: arguments.Take("seconds", defaults.Seconds, 0.1, 60),
-            Rate: (int)arguments.Take("rate", defaults.Rate, 1, 10_000),
-            Mebibytes: (int)arguments.Take("mebibytes", defaults.Mebibytes, 1, 4096),
-            JitterSeconds: arguments.Take("jitter-seconds", defaults.JitterSeconds, 0.1, 86_400))
+            Rounds: arguments.Integer("rounds", defaults.Rounds, 1, 1000),
+            Seconds: arguments.Real("seconds", defaults.Seconds, 0.1, 60),
+            Rate: arguments.Integer("rate", defaults.Rate, 1, 10_000),
+            Mebibytes: arguments.Integer("mebibytes", defaults.Mebibytes, 1, 4096),
+            JitterSeconds: arguments.Real("jitter-seconds", defaults.JitterSeconds, 0.1, 86_400))
         {
-            Rows = arguments.TakeSubset<RegionRow>("rows"),
+            Rows = arguments.Subset<RegionRow>("rows"),
         };
     }
 

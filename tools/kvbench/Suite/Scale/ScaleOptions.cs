@@ -16,11 +16,11 @@ internal sealed record ScaleOptions(ScaleTarget[] Rows, int RangeMebibytes, int 
 
     /// <exception cref="UsageException">An argument is out of range.</exception>
     public static ScaleOptions Take(Arguments arguments) => new(
-        Rows: arguments.Take("rows")?.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)
+        Rows: arguments.Text("rows")?.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)
             .Select(row => Arguments.Named<ScaleTarget>("rows", row)).ToArray() ?? Enum.GetValues<ScaleTarget>(),
-        RangeMebibytes: (int)arguments.Take("range-mebibytes", 64, 1, 4096),
-        Moves: (int)arguments.Take("moves", 50, 1, 10_000),
-        QuietTime: TimeSpan.FromSeconds(arguments.Take("quiet-seconds", 600, 1, 86_400)),
-        Groups: (int)arguments.Take("groups", 16, 5, 64),
-        Ranges: (int)arguments.Take("ranges", 1024, 70, 1024));
+        RangeMebibytes: arguments.Integer("range-mebibytes", 64, 1, 4096),
+        Moves: arguments.Integer("moves", 50, 1, 10_000),
+        QuietTime: TimeSpan.FromSeconds(arguments.Real("quiet-seconds", 600, 1, 86_400)),
+        Groups: arguments.Integer("groups", 16, 5, 64),
+        Ranges: arguments.Integer("ranges", 1024, 70, 1024));
 }

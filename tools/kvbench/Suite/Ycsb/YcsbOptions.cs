@@ -21,20 +21,20 @@ internal sealed record YcsbOptions(Workload[] Workloads, double? Rate, double Ra
     /// <exception cref="UsageException">An argument is unknown or out of range.</exception>
     public static YcsbOptions Take(Arguments arguments, SuiteKind kind)
     {
-        var names = arguments.Take("workload") ?? "a";
+        var names = arguments.Text("workload") ?? "a";
         var workloads = names == "all" ? Workload.All : [.. names.Split([' ', ',']).Distinct().Select(Named)];
-        var rate = arguments.Take("rate", 0, 1, RateLimit);
+        var rate = arguments.Real("rate", 0, 1, RateLimit);
         var options = AllWorkloads with { Workloads = workloads, Rate = rate > 0 ? rate : null };
         if (kind != SuiteKind.Sweep) return options;
         if (workloads.Length > 1) throw new UsageException("--sweep draws one workload, but --workload names several");
-        var chart = arguments.Take("chart");
+        var chart = arguments.Text("chart");
         if (chart is not null && (chart.Length == 0 || Directory.Exists(chart)
             || !Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(chart)))))
             throw new UsageException($"--chart is '{chart}'; expected a file in an existing directory");
         return options with
         {
             Rate = options.Rate ?? FirstSweepRate, ChartFile = chart,
-            RateMax = arguments.Take("rate-max", RateLimit, options.Rate ?? FirstSweepRate, RateLimit),
+            RateMax = arguments.Real("rate-max", RateLimit, options.Rate ?? FirstSweepRate, RateLimit),
         };
     }
 

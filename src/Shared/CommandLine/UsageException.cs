@@ -1,0 +1,4 @@
+namespace KvStore.Shared.CommandLine;
+
+/// <summary>Invalid user input. The program prints the message, and exits with its code for usage errors.</summary>
+internal sealed class UsageException(string message) : Exception(message);

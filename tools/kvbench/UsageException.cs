@@ -1,3 +1,0 @@
-namespace KvStore.Bench;
-
-internal sealed class UsageException(string message) : Exception(message);
