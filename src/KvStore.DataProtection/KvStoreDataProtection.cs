@@ -2,7 +2,9 @@ using KvStore.DataProtection.Internal;
 using KvStore.Shared;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.AspNetCore.DataProtection.KeyManagement.Internal;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
@@ -29,8 +31,24 @@ public static class KvStoreDataProtection
             var options = provider.GetRequiredService<IOptions<KvDataProtectionOptions>>().Value;
             var loggers = provider.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
             keyRing.XmlRepository = new KeyRingRepository(provider.GetKvClient(options.ClientName),
-                KeyPrefix.Validate(options.Prefix), loggers.CreateLogger("KvStore.DataProtection"));
+                KeyPrefix.Validate(options.Prefix), loggers.CreateLogger("KvStore.DataProtection"),
+                () => provider.GetRequiredService<KeyRingExpiration>().ScheduleReload());
         });
+        AddRetries(builder.Services);
         return builder;
+    }
+
+    /// <summary>
+    /// Only the cache of the key ring gets the wrapper, because applications cast their <see cref="IKeyManager"/> to
+    /// <see cref="XmlKeyManager"/>.
+    /// </summary>
+    private static void AddRetries(IServiceCollection services)
+    {
+        services.TryAddSingleton(provider => new KeyRingExpiration(provider.GetRequiredService<IKeyManager>(),
+            provider.GetService<TimeProvider>() ?? TimeProvider.System));
+        if (services.LastOrDefault(service => service.ServiceType == typeof(IKeyRingProvider))
+                is { ImplementationType: { } cache } && cache.Assembly == typeof(IKeyRingProvider).Assembly)
+            services.AddSingleton(provider => (IKeyRingProvider)ActivatorUtilities.CreateInstance(provider, cache,
+                provider.GetRequiredService<KeyRingExpiration>()));
     }
 }

@@ -81,6 +81,39 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
     }
 
     [Fact]
+    public async Task A_reload_that_failed_in_an_outage_is_repeated_after_two_minutes()
+    {
+        await using var cluster = await KvTestCluster.StartAsync();
+        var (clock, retry) = (new RacingClock(), new ManualTimer());
+        await using var client =
+            KvClient.Create(cluster.ConnectionString, new() { Timeout = Wait.Limit, TimeProvider = clock });
+        await using var running = node.CreateServices(all => all.AddSingleton<IKvClient>(client)
+            .AddSingleton<TimeProvider>(retry).AddDataProtection().PersistKeysToKvStore(ring => ring.Prefix = "late/"));
+        var protector = running.GetDataProtector("test");
+        var secret = protector.Protect("secret");
+        await using var other = Ring("late/", client);
+        var keys = other.GetRequiredService<IKeyManager>();
+        keys.RevokeKey(Assert.Single(keys.GetAllKeys()).KeyId, "It has leaked.");
+
+        await cluster.Nodes[0].KillAsync();
+        clock.IsRacing = true;
+        Assert.False(Assert.Single(running.GetRequiredService<IKeyManager>().GetAllKeys()).IsRevoked);
+        clock.IsRacing = false;
+        await cluster.Nodes[0].RestartAsync();
+        Assert.Equal("secret", protector.Unprotect(secret));
+
+        Assert.Equal(TimeSpan.FromMinutes(2), retry.DueTime);
+        retry.Fire();
+        // This use starts a reload in the background, which finds the revocation and creates a successor.
+        protector.Protect("secret");
+        using var limit = new CancellationTokenSource(Wait.Limit);
+        var options = new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver };
+        await foreach (var _ in client.WatchAsync(KvRange.Prefix("late/"), options, limit.Token))
+            if (keys.GetAllKeys().Count > 1) break;
+        Assert.Single(keys.GetAllKeys(), key => !key.IsRevoked);
+    }
+
+    [Fact]
     public async Task Elements_are_never_overwritten_and_an_unreadable_one_fails_the_whole_read()
     {
         await using var services = Ring("elements/");
@@ -129,6 +162,34 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
             user.Identity?.Name is { } name ? Results.Text(name) : Results.Unauthorized());
         await app.StartAsync();
         return app;
+    }
+
+    /// <summary>A clock with one timer, which fires only when the test says so.</summary>
+    private sealed class ManualTimer : TimeProvider, ITimer
+    {
+        public TimeSpan DueTime { get; private set; }
+
+        public Action Fire { get; private set; } = () => Assert.Fail("No timer was created.");
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            (Fire, DueTime) = (() => callback(state), dueTime);
+            return this;
+        }
+
+        public bool Change(TimeSpan dueTime, TimeSpan period)
+        {
+            DueTime = dueTime;
+            return true;
+        }
+
+        public void Dispose() => Fire = () => Assert.Fail("The timer was disposed.");
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
+        }
     }
 
     /// <summary>While it races, a whole timeout passes between any two readings.</summary>

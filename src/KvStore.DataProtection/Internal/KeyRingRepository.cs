@@ -8,7 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.DataProtection.Internal;
 
 /// <summary>Stores each element in its own key. The interface is synchronous, so every call blocks.</summary>
-internal sealed partial class KeyRingRepository(IKvOperations keys, string prefix, ILogger log)
+/// <param name="scheduleReload">Called when the last known elements are returned in place of a read.</param>
+internal sealed partial class KeyRingRepository(IKvOperations keys, string prefix, ILogger log, Action scheduleReload)
     : IDeletableXmlRepository
 {
     /// <summary>Held during each call, so that a slow read cannot replace a newer revocation.</summary>
@@ -32,6 +33,7 @@ internal sealed partial class KeyRingRepository(IKvOperations keys, string prefi
             catch (KvException e) when (e.IsTransient && _lastKnown is not null)
             {
                 ReloadFailed(log, prefix, e);
+                scheduleReload();
             }
             return [.. _lastKnown.Select(stored => new XElement(stored.Element))];
         }
@@ -67,7 +69,7 @@ internal sealed partial class KeyRingRepository(IKvOperations keys, string prefi
     }
 
     [LoggerMessage(1, LogLevel.Warning,
-        "The key ring '{Prefix}' could not be reloaded. Its last known keys are used until the next reload.")]
+        "The key ring '{Prefix}' could not be reloaded. Its last known keys are used until a retry succeeds.")]
     private static partial void ReloadFailed(ILogger logger, string prefix, Exception error);
 
     private async Task<List<StoredElement>> ReadAsync()
