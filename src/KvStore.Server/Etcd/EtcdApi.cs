@@ -46,7 +46,8 @@ internal sealed class EtcdApi
         var callers = new EtcdCallers(access.Gate, access.Callers, access.EtcdTokens, keyspaces);
         var passwords =
             new EtcdPasswords(access.Gate, access.Passwords, access.EtcdTokens, native, options.EtcdBcryptCost);
-        var leader = new RequiredLeader(node, keyspaces, options.ToNodeOptions().WatchLeaderlessMax);
+        var timeouts = options.ToNodeOptions();
+        var leader = new RequiredLeader(node, keyspaces, timeouts.ElectionTimeoutMax, timeouts.WatchLeaderlessMax);
         inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
             new EtcdWatchService(node, keyspaces, revisions, headers, leader, access.ForWatches, stopping)))));
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.

@@ -30,7 +30,7 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCal
             try
             {
                 await callers.IdentifyAsync(context).ConfigureAwait(false);
-                leader.Check(context);
+                await leader.WaitAsync(context).ConfigureAwait(false);
                 return await handler!(request, context).ConfigureAwait(false);
             }
             catch (Exception e) when (Translate(e, context, out code) is { } translated)

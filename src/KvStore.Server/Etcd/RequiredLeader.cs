@@ -9,12 +9,14 @@ namespace KvStore.Server.Etcd;
 /// Implements the metadata <c>hasleader</c>, with which a client asks for an error while the node has no leader. A node
 /// without a replica of the keyspace relays the metadata instead.
 /// </summary>
+/// <param name="waitMax">How long a unary call waits for a leader, so that it survives a leader transfer.</param>
 /// <param name="leaderlessMax">How long a stream may be without a leader, so that it survives an election.</param>
-internal sealed class RequiredLeader(KvNode node, EtcdKeyspaces keyspaces, TimeSpan leaderlessMax)
+internal sealed class RequiredLeader(KvNode node, EtcdKeyspaces keyspaces, TimeSpan waitMax, TimeSpan leaderlessMax)
 {
     public const string Header = "hasleader";
     private const int ChecksPerLimit = 5;
 
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly NodeError NoLeader = new(NodeErrorCode.Unavailable,
         "this node knows no leader of the keyspace's group, and the call requires one; try another node");
 
@@ -24,10 +26,14 @@ internal sealed class RequiredLeader(KvNode node, EtcdKeyspaces keyspaces, TimeS
     /// <summary>Whether the call requires a leader, and this node's replica knows none.</summary>
     public bool IsMissing(ServerCallContext context) => IsRequested(context) && HasNone(keyspaces.Of(context).Group);
 
-    /// <exception cref="NodeException">The call requires a leader, and there is none.</exception>
-    public void Check(ServerCallContext context)
+    /// <exception cref="NodeException">The call requires a leader, and none has appeared in time.</exception>
+    public async ValueTask WaitAsync(ServerCallContext context)
     {
-        if (IsMissing(context)) throw new NodeException(NoLeader);
+        for (var waited = TimeSpan.Zero; IsMissing(context); waited += PollInterval)
+        {
+            if (waited >= waitMax) throw new NodeException(NoLeader);
+            await Task.Delay(PollInterval, context.CancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Runs a stream's handler, and ends it if it requires a leader and has had none for too long.</summary>

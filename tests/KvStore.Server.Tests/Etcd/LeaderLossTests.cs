@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Grpc.Net.Client;
 using KvStore.Etcd.V3;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
@@ -29,12 +30,36 @@ public sealed class LeaderLossTests
         await nodes.EndAsync(leader);
 
         await NoLeaderAsync(etcd.PutAsync("a"));
+        await NoLeaderAsync(etcd.Kv.PutAsync(new() { Key = Bytes("a") }, HasLeader).ResponseAsync);
         await NoLeaderAsync(required.NextAsync());
         await NoLeaderAsync(renewals.ResponseStream.MoveNext());
         var local = new RangeRequest { Key = Bytes("a"), Serializable = true };
         await NoLeaderAsync(etcd.Kv.RangeAsync(local, HasLeader).ResponseAsync);
         Assert.Empty((await etcd.RangeAsync(local)).Kvs);
         Assert.True((await ordinary.CreateAsync(EtcdWatchCall.Of(Key("a"), start: -1))).Canceled);
+    }
+
+    [Fact]
+    public async Task Calls_that_require_a_leader_survive_its_transfer()
+    {
+        await using var nodes = await SomeNodes.StartAsync(count: 2, replicas: 2, options =>
+            options with { ElectionTimeoutMinMilliseconds = 2000, ElectionTimeoutMaxMilliseconds = 4000 });
+        using GrpcChannel first = EtcdNode.Dial(nodes.Endpoints[0]), second = EtcdNode.Dial(nodes.Endpoints[1]);
+        EtcdCaller[] members = [new(first.CreateCallInvoker()), new(second.CreateCallInvoker())];
+        var local = new RangeRequest { Key = Bytes("a"), Serializable = true };
+        await LeaderAsync(members[1]);
+
+        var moves = 0;
+        await Patiently.UntilAsync(async () =>
+        {
+            var leader = await LeaderAsync(members[0]);
+            var etcd = members[leader - 1];
+            // The cluster may move the leader by itself, and then refuses this move.
+            var move = Record.ExceptionAsync(
+                () => etcd.Maintenance.MoveLeaderAsync(new() { TargetID = 3 - leader }).ResponseAsync);
+            while (!move.IsCompleted) Assert.Empty((await etcd.Kv.RangeAsync(local, HasLeader)).Kvs);
+            return await move is null && ++moves == 5;
+        }, "five leader transfers");
     }
 
     private static async Task<ulong> LeaderAsync(EtcdCaller etcd)
