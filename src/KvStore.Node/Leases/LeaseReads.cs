@@ -3,6 +3,7 @@ using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Leases;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Leases;
 
@@ -13,14 +14,17 @@ namespace KvStore.Node.Leases;
 internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
 {
     /// <summary>Returns null if the group knows nothing of the lease.</summary>
-    public async Task<LeaseView?> FindAsync(GroupId group, LeaseId id, int keysMax, CancellationToken cancellationToken)
+    /// <param name="cover">The sorted intervals that decide <see cref="LeaseView.IsCovered"/>, or null.</param>
+    public async Task<LeaseView?> FindAsync(GroupId group, LeaseId id, int keysMax, CancellationToken cancellationToken,
+        IReadOnlyList<KeyBounds>? cover = null)
     {
         // A transaction across groups is acknowledged before its parts have attached and detached their keys.
-        if (keysMax > 0) await reads.AwaitWritersAsync(group, cancellationToken);
-        return await ReadAsync(group, (table, left) => Describe(table, id, keysMax, left), cancellationToken);
+        if (keysMax > 0 || cover is not null) await reads.AwaitWritersAsync(group, cancellationToken);
+        return await ReadAsync(group, (table, left) => Describe(table, id, keysMax, cover, left), cancellationToken);
     }
 
-    private static LeaseView? Describe(LeaseTable table, LeaseId id, int keysMax, Func<Lease, TimeSpan> left)
+    private static LeaseView? Describe(LeaseTable table, LeaseId id, int keysMax, IReadOnlyList<KeyBounds>? cover,
+        Func<Lease, TimeSpan> left)
     {
         if (table.Find(id) is not { } lease) return null;
         var remaining = left(lease);
@@ -29,6 +33,7 @@ internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
             [.. lease.Users], [.. lease.Keys.Take(keysMax).Select(key => new LeaseKey(key.Keyspace, key.Key))])
         {
             Granter = lease.Granter, Keyspace = lease.Keyspace,
+            IsCovered = cover is not null && lease.HasKeysOnlyIn(cover),
         };
     }
 

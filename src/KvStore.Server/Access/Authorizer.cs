@@ -1,6 +1,7 @@
 using KvStore.Node;
 using KvStore.Server.Accounts;
 using KvStore.StateMachine.Users;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Server.Access;
 
@@ -76,6 +77,12 @@ internal static class Authorizer
         return PermissionsOf(users, caller) is { } rights
             && (rights.Admin != AdminPermissions.None || rights.HasKeysIn(keyspace));
     }
+
+    /// <summary>Returns the intervals that the caller's roles permit it to write, in order.</summary>
+    public static IReadOnlyList<KeyBounds> Writable(UserTable users, Caller caller, string keyspace) =>
+        (EtcdAuthorizer.UserOf(users, caller) is { } user
+            ? users.EtcdAuthOf(caller.Keyspace)!.RightsOf(user) : PermissionsOf(users, caller))?.Writable(keyspace)
+        ?? [];
 
     /// <summary>Returns null unless the caller has proved to be a user of the cluster.</summary>
     private static UserPermissions? PermissionsOf(UserTable users, Caller caller) => caller.Kind switch

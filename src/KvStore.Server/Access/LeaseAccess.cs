@@ -2,10 +2,12 @@ using System.Collections.Concurrent;
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
+using KvStore.Server.Etcd;
 using KvStore.Server.Leases;
+using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Users;
-using AttachedKey = KvStore.StateMachine.Leases.LeaseKey;
+using KvStore.Storage.Engine;
 using LeaseId = KvStore.StateMachine.Leases.LeaseId;
 
 namespace KvStore.Server.Access;
@@ -43,12 +45,9 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         (Caller.Of(context) is { Kind: CallerKind.EtcdUser } caller && caller.Keyspace == keyspace?.Name)
         || !Lacks(context, Scope.Cluster) || !Lacks(context, Scope.Backups) ? null : UserOf(context);
 
-    public bool MayWrite(ServerCallContext context, string keyspace, IEnumerable<AttachedKey> keys)
-    {
-        var access = new AccessRequest("/kvstore.v1.Kv/Delete", Scope.Keys) { Keyspace = keyspace };
-        foreach (var key in keys) new KeyAccessBuilder(access, keyspace).Delete(key.Key);
-        return !Lacks(context, access);
-    }
+    /// <summary>Returns the intervals that the caller may write, in order.</summary>
+    public IReadOnlyList<KeyBounds> Writable(ServerCallContext context, string keyspace) =>
+        MayWriteAll(context, keyspace) ? [default] : Authorizer.Writable(gate.LastUsers, Caller.Of(context), keyspace);
 
     /// <summary>Whether the caller may put a key on every lease of the keyspace.</summary>
     public bool MayWriteAll(ServerCallContext context, string keyspace) =>
@@ -115,12 +114,15 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     /// </summary>
     private async Task<NodeError?> AttachRefusalAsync(ServerCallContext context, ulong lease, LeaseKeyspace keyspace)
     {
+        var caller = Caller.Of(context);
+        var put = new AccessRequest(context.Method, Scope.Keys) { Keyspace = keyspace.Name, IsRelayedUnchecked = true };
+        // The put is charged later, also if it was relayed, but a throttled user must not cause the reads below.
+        if (gate.RateLimiter?.Check(caller with { IsForwarded = false }) is { } throttled)
+            return gate.Conclude(caller, put, throttled);
         if (await MayWriteKeysAsync(context, lease, keyspace).ConfigureAwait(false)
             || await FindGranterAsync(context, new LeaseId(lease), keyspace).ConfigureAwait(false) is null)
             return null;
-        var caller = Caller.Of(context);
-        return gate.Conclude(caller,
-            new AccessRequest(context.Method, Scope.Keys) { Keyspace = keyspace.Name, IsRelayedUnchecked = true },
+        return gate.Conclude(caller, put,
             new NodeError(NodeErrorCode.PermissionDenied,
                 $"user {caller.Name} may not write all keys of the lease; use a lease of its own"));
     }
@@ -128,13 +130,16 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     /// <summary>The group's leader decides, because the caller may not be allowed to see the keys.</summary>
     private Task<bool> MayWriteKeysAsync(ServerCallContext context, ulong lease, LeaseKeyspace keyspace) =>
         AskGroupAsync(router.ServeAsync(context, AtLeader, () => keyspace.Group, static group => group,
-            async group => await node.Leases.FindAsync(group, new(lease), int.MaxValue, context.CancellationToken)
-                .ConfigureAwait(false) is { } view && MayWrite(context, keyspace.Name, view.Keys),
+            async group => await node.Leases.FindAsync(group, new(lease), 0, context.CancellationToken,
+                Writable(context, keyspace.Name)).ConfigureAwait(false) is { IsCovered: true },
             async (channel, options) => (await new Lease.LeaseClient(channel).TimeToLiveAsync(
                 new() { Lease = lease, Group = keyspace.Group.Value, Keyspace = keyspace.Name, CheckWrite = true },
                 options).ResponseAsync.ConfigureAwait(false)).KeysWritable));
 
-    private static async Task<T> AskGroupAsync<T>(Task<T> answer)
+    /// <summary>
+    /// Keeps the group's own error, except for NotLeader, which a client would apply to the group of its request.
+    /// </summary>
+    internal static async Task<T> AskGroupAsync<T>(Task<T> answer)
     {
         try
         {
@@ -142,8 +147,9 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         }
         catch (RpcException e)
         {
-            throw new NodeException(
-                new NodeError(NodeErrorCode.Unavailable, $"the lease's group does not answer: {e.Status.Detail}"));
+            throw new NodeException(EtcdErrors.NativeOf(e) is { Code: not ErrorCode.NotLeader } native
+                ? Errors.FromProto(native)
+                : new NodeError(NodeErrorCode.Unavailable, $"the lease's group does not answer: {e.Status.Detail}"));
         }
     }
 

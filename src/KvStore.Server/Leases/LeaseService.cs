@@ -149,9 +149,11 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     private async Task<LeaseTimeToLiveResponse> TimeToLiveHereAsync(GroupId group, LeaseTimeToLiveRequest request,
         ServerCallContext context)
     {
-        var needsAll = request is { Keyspace.Length: > 0 } and ({ Keys: true, AllKeys: true } or { CheckWrite: true });
+        var needsAll = request is { Keyspace.Length: > 0, Keys: true, AllKeys: true };
+        var writable =
+            request is { Keyspace.Length: > 0, CheckWrite: true } ? access.Writable(context, request.Keyspace) : null;
         var lease = await node.Leases.FindAsync(group, new LeaseId(request.Lease),
-            needsAll ? int.MaxValue : request.Keys ? KeysPerGroupMax : 0, context.CancellationToken)
+            needsAll ? int.MaxValue : request.Keys ? KeysPerGroupMax : 0, context.CancellationToken, writable)
             .ConfigureAwait(false);
         if (lease is null || !MatchesKeyspace(lease, request) || (request.Group == 0 && lease.HasEnded))
             return request.Group == 0
@@ -160,7 +162,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         {
             Lease = request.Lease, TtlMs = (ulong)lease.TimeToLive.TotalMilliseconds,
             RemainingMs = (ulong)lease.Remaining.TotalMilliseconds, Granter = lease.Granter,
-            KeysWritable = needsAll && request.CheckWrite && access.MayWrite(context, request.Keyspace, lease.Keys),
+            KeysWritable = lease.IsCovered,
         };
         if (!request.Keys) return answer;
         answer.Keys.AddRange(

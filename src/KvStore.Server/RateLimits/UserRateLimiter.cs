@@ -42,10 +42,11 @@ internal sealed class UserRateLimiter(ITimeSource time)
             return null;
         }
 
-        var refusal = bucket.TryTake(operations, access.Bytes);
-        if (refusal is not null) _refusals.AddOrUpdate(BucketName(caller), 1, static (_, count) => count + 1);
-        return refusal;
+        return Counted(caller, bucket.TryTake(operations, access.Bytes));
     }
+
+    /// <summary>Returns an error if the caller is throttled, otherwise null. Nothing is charged.</summary>
+    public NodeError? Check(Caller caller) => Counted(caller, BucketOf(caller)?.TryTake(0, 0));
 
     public void ChargeResponse(Caller caller, int bytes) => BucketOf(caller)?.Take(0, bytes);
 
@@ -58,6 +59,12 @@ internal sealed class UserRateLimiter(ITimeSource time)
     private static bool IsExemptFromThrottling(string method) => method is "/kvstore.v1.Lease/KeepAlive"
         or "/kvstore.v1.Lease/Revoke" or "/kvstore.v1.Lock/Release" or "/kvstore.v1.Lock/Withdraw"
         or "/kvstore.v1.Election/Resign";
+
+    private NodeError? Counted(Caller caller, NodeError? refusal)
+    {
+        if (refusal is not null) _refusals.AddOrUpdate(BucketName(caller), 1, static (_, count) => count + 1);
+        return refusal;
+    }
 
     private UserTokenBucket? BucketOf(Caller caller) =>
         caller is { Kind: CallerKind.Certificate or CallerKind.Token or CallerKind.EtcdUser, IsForwarded: false }

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Leases;
 
@@ -70,6 +71,24 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     /// reported that it has no such keys and will not attach any.
     /// </summary>
     public SortedSet<GroupId> Users => _users ?? NoUsers;
+
+    /// <summary>
+    /// Whether all keys, which must be of one keyspace, lie in the sorted intervals. It takes at most one lookup per
+    /// interval, however many keys the lease has.
+    /// </summary>
+    public bool HasKeysOnlyIn(IReadOnlyList<KeyBounds> intervals)
+    {
+        if (Keys.Count == 0) return true;
+        var (next, last) = (Keys.Min, Keys.Max);
+        foreach (var (start, end) in intervals)
+        {
+            if (next.Key.Span.SequenceCompareTo(start.Span) < 0) return false;
+            if (end.IsEmpty || last.Key.Span.SequenceCompareTo(end.Span) < 0) return true;
+            if (next.Key.Span.SequenceCompareTo(end.Span) < 0)
+                next = Keys.GetViewBetween(next with { Key = end }, last).Min;
+        }
+        return false;
+    }
 
     public void Attach(in AttachedKey key)
     {

@@ -18,6 +18,9 @@ public sealed record LeaseView(LeaseId Id, TimeSpan TimeToLive, TimeSpan Remaini
 
     /// <inheritdoc cref="Lease.Keyspace"/>
     public KeyspaceId Keyspace { get; init; }
+
+    /// <summary>Whether the read named intervals, and all keys in this group lie in them.</summary>
+    public bool IsCovered { get; init; }
 }
 
 /// <summary>A key that is deleted when its lease ends.</summary>

@@ -68,6 +68,10 @@ internal sealed class UserPermissions
     public IReadOnlyList<KeyBounds> Readable(string keyspace) =>
         _named.GetValueOrDefault(keyspace, _others).Read.Intervals;
 
+    /// <summary>The intervals that the user may write, in order.</summary>
+    public IReadOnlyList<KeyBounds> Writable(string keyspace) =>
+        _named.GetValueOrDefault(keyspace, _others).Write.Intervals;
+
     private static bool Has(KeyIntervalSet keys, ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? end) =>
         end is { } border ? keys.Covers(key, border.Span) : keys.Contains(key);
 }

@@ -193,12 +193,17 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
     public async Task The_rate_limit_applies_to_direct_and_relayed_calls(int node)
     {
         var etcd = await AddAsync("greedy", node, On("greedy/"));
+        var asNode = new EtcdCaller(cluster.Dial(cluster.Homes[0].Options.TlsCertificateFile, node));
+        var foreign = (await asNode.GrantAsync()).ID;
+        await asNode.PutAsync("not-greedy", lease: foreign);
         foreach (var (server, home) in cluster.Servers.Zip(cluster.Homes))
             server.Change(home.Options with { SharesOfUsers = $"greedy{node}=0/500" });
 
         // One large value exceeds the limit for longer than the test runs.
         await etcd.PutAsync("greedy/a", new string('x', 1_000_000));
         await FailsAsync(StatusCode.ResourceExhausted, "too many requests", etcd.PutAsync("greedy/a"));
+        // A check of the lease's keys would deny this put.
+        await FailsAsync(StatusCode.ResourceExhausted, "too many requests", etcd.PutAsync("greedy/a", lease: foreign));
     }
 
     private static KvPermission On(string prefix, KvAccess access = KvAccess.ReadWrite) =>
