@@ -1,6 +1,6 @@
 using DotNext.Net.Cluster.Consensus.Raft;
 using Grpc.Core;
-using KvStore.Bench.Etcd;
+using KvStore.DotNextPeer.Etcd;
 
 namespace KvStore.DotNextPeer;
 

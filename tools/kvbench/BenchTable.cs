@@ -115,7 +115,7 @@ internal sealed class BenchTable
 
     private List<Run> EtcdUnary(string op, int callers) => Of("etcd", op, callers, op == "get" ? "fresh" : "");
 
-    private List<Run> EtcdTxn64(int callers) => Of("etcd", "txn64", callers / EtcdTarget.PutsPerTransaction, "");
+    private List<Run> EtcdTxn64(int callers) => Of("etcd", "txn64", callers / Loads.PutsPerTransaction, "");
 
     private static double? MedianRatio(List<Run> ours, List<Run> theirs, Func<Run, double> figure) =>
         ours.Count == 0 || theirs.Count == 0 ? null : Median(ours.Zip(theirs, (a, b) => figure(a) / figure(b)));

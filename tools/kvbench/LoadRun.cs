@@ -1,15 +1,17 @@
 using System.Diagnostics;
+using KvStore.Bench.Stores;
 
 namespace KvStore.Bench;
 
 /// <summary>Keeps a number of callers busy and counts what they get done after the warm-up.</summary>
-internal sealed class LoadRun
+/// <param name="write">One call of a load that writes, given the numbers of the caller and of a key. For a load of
+/// gets, it writes the key before the measurement.</param>
+internal sealed class LoadRun(BenchOptions options, IStore store, BenchKeys keys, Func<int, int, ValueTask> write)
 {
     private const int FillersMax = 256;
     private static readonly TimeSpan PauseAfterError = TimeSpan.FromMilliseconds(10);
 
-    private readonly BenchOptions _options;
-    private readonly ITarget _target;
+    private readonly int _operationsPerCall = options.Load == LoadKind.Txn64 ? Loads.PutsPerTransaction : 1;
     /// <summary>
     /// One for each processor, so that the counts stay in its cache: a load that fetches its own memory takes time from
     /// the nodes beside it.
@@ -21,19 +23,13 @@ internal sealed class LoadRun
     private long _errors;
     private string? _firstError;
 
-    public LoadRun(BenchOptions options, ITarget target)
-    {
-        _options = options;
-        _target = target;
-    }
-
     public async Task<BenchReport> RunAsync()
     {
-        if (_options is { Load: LoadKind.Get, Fills: true }) await FillAsync();
-        var callers = Enumerable.Range(0, _options.Callers).Select(CallAsync).ToArray();
+        if (options is { Load: LoadKind.Get, Fills: true }) await FillAsync();
+        var callers = Enumerable.Range(0, options.Callers).Select(CallAsync).ToArray();
         // A call that waits for contended keys can outlast the measured time, and must still count for the p99.
-        var countsAllCalls = _options.UsesHotKeys;
-        if (!countsAllCalls) await Task.Delay(TimeSpan.FromSeconds(_options.WarmUpSeconds));
+        var countsAllCalls = options.UsesHotKeys;
+        if (!countsAllCalls) await Task.Delay(TimeSpan.FromSeconds(options.WarmUpSeconds));
         _measuring = true;
         var started = Stopwatch.GetTimestamp();
         var slowest = await SlowestSecondAsync(started);
@@ -44,7 +40,7 @@ internal sealed class LoadRun
         await Task.WhenAll(callers);
         var total = new LatencyHistogram();
         foreach (var lane in _lanes) lane.AddTo(total);
-        return new BenchReport(_options, total.Count * _target.OperationsPerCall, seconds, slowest,
+        return new BenchReport(options, total.Count * _operationsPerCall, seconds, slowest,
             total.Microseconds(0.5), total.Microseconds(0.99), _errors, _firstError);
     }
 
@@ -54,11 +50,11 @@ internal sealed class LoadRun
     {
         double? slowest = null;
         var (counted, at) = (0L, started);
-        for (var left = _options.Seconds; left > 0; left--)
+        for (var left = options.Seconds; left > 0; left--)
         {
             await Task.Delay(TimeSpan.FromSeconds(Math.Min(left, 1)));
             if (left < 1) break;
-            var (count, now) = (_lanes.Sum(lane => lane.Count) * _target.OperationsPerCall, Stopwatch.GetTimestamp());
+            var (count, now) = (_lanes.Sum(lane => lane.Count) * _operationsPerCall, Stopwatch.GetTimestamp());
             slowest =
                 Math.Min(slowest ?? double.MaxValue,
                     (count - counted) / Stopwatch.GetElapsedTime(at, now).TotalSeconds);
@@ -79,9 +75,12 @@ internal sealed class LoadRun
             var begin = Stopwatch.GetTimestamp();
             try
             {
-                await _target.CallAsync(caller, (int)(random % (uint)_options.Keys));
+                var index = (int)(random % (uint)options.Keys);
+                if (options.Load == LoadKind.Get) await store.GetAsync(keys[index]);
+                else await write(caller, index);
             }
-            catch (Exception e) when (e is Client.KvException or Grpc.Core.RpcException or InvalidOperationException)
+            catch (Exception e) when (e is Client.KvException or Grpc.Core.RpcException or InvalidOperationException
+                or Suite.BenchException)
             {
                 Interlocked.Increment(ref _errors);
                 Interlocked.CompareExchange(ref _firstError, e.Message, null);
@@ -98,9 +97,9 @@ internal sealed class LoadRun
         var next = -1;
         await Task.WhenAll(Enumerable.Range(0, FillersMax).Select(async caller =>
         {
-            for (int i; (i = Interlocked.Increment(ref next)) < _options.Keys;
+            for (int i; (i = Interlocked.Increment(ref next)) < options.Keys;
                  )
-                await _target.FillAsync(caller, i);
+                await write(caller, i);
         }));
     }
 }

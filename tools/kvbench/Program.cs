@@ -30,9 +30,7 @@ try
     if (args is ["leases", .. var others])
         return await new LeaseBench(LeaseBenchOptions.Parse(others)).RunAsync(Console.Out);
     if (args is ["connect", .. var words]) return await ConnectBench.RunAsync(words, Console.Out);
-    var options = BenchOptions.Parse(args);
-    await using var target = await Targets.OpenAsync(options);
-    var report = await new LoadRun(options, target).RunAsync();
+    var report = await Loads.RunAsync(BenchOptions.Parse(args));
     Console.WriteLine(report.ToJson());
     return report.Errors > report.Operations / 100 ? 1 : 0;
 }

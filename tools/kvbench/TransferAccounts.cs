@@ -5,8 +5,8 @@ namespace KvStore.Bench;
 /// <summary>Gives each caller two accounts in different ranges, and remembers their balances.</summary>
 /// <param name="callers">The number of callers.</param>
 /// <param name="keys">At least <see cref="KeysPerCaller"/> keys for each caller.</param>
-/// <param name="commit">Runs one transaction for a caller, and returns whether its conditions held.</param>
-internal sealed class TransferAccounts(int callers, BenchKeys keys, Func<int, BalanceChange[], ValueTask<bool>> commit)
+/// <param name="commit">Runs one transaction, and returns whether its conditions held.</param>
+internal sealed class TransferAccounts(int callers, BenchKeys keys, Func<BalanceChange[], ValueTask<bool>> commit)
 {
     /// <summary>A caller owns one key in each range and uses two, so that all ranges get the same load.</summary>
     public const int KeysPerCaller = 4;
@@ -20,7 +20,7 @@ internal sealed class TransferAccounts(int callers, BenchKeys keys, Func<int, Ba
         var before = _moved[caller];
         var after = before + 1 ?? 0;
         _moved[caller] = null;
-        if (!await commit(caller, [Change(0, -before, -after), Change(1, before, after)]))
+        if (!await commit([Change(0, -before, -after), Change(1, before, after)]))
             throw new InvalidOperationException("An account does not have the balance that was last written.");
         _moved[caller] = after;
 

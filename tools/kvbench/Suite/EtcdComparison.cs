@@ -39,8 +39,8 @@ internal sealed class EtcdComparison(Workspace workspace, Floors floors)
             _measurements.Run(["--target", "unary", .. ours.LoadArguments], operation, callers);
             if (dotNext is not null) _measurements.Run(dotNext.AwaitLeader(), operation, callers);
             // This keeps as many puts in flight as our callers do.
-            if (etcd is not null && operation == "put" && callers >= EtcdTarget.PutsPerTransaction)
-                _measurements.Run(etcd, "txn64", callers / EtcdTarget.PutsPerTransaction);
+            if (etcd is not null && operation == "put" && callers >= Loads.PutsPerTransaction)
+                _measurements.Run(etcd, "txn64", callers / Loads.PutsPerTransaction);
         }
         if (etcd is null) return;
         // etcd is fastest with far more puts in flight.

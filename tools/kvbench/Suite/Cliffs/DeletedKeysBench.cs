@@ -1,3 +1,4 @@
+using KvStore.Bench.Stores;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Client;
 
@@ -23,15 +24,17 @@ internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
     public async Task<List<TargetResult>> RunAsync(bool withEtcd)
     {
         var etcd = !withEtcd ? null
-            : await EtcdStore.DescribeAsync(workspace, async store => $"{await MeasureIntervalAsync(store)}");
+            : await EtcdStore.DescribeAsync(workspace,
+                async (store, nodes) => $"{await MeasureIntervalAsync(store, () => nodes.CpuTime)}");
         using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort,
             settings: new() { ["BalanceNewCluster"] = false });
         await using var client = await cluster.ConnectAsync();
-        var ours = new SdkStore(cluster, client, workspace.Interrupted);
+        var ours = new SdkStore(client);
+        var oneByOne = await MeasureAsync(ours, () => cluster.CpuTime, _each, ours.DeleteEachAsync);
         return
         [
-            Result("one by one", await MeasureAsync(ours, _each, () => ours.DeleteEachAsync(_each)), null),
-            Result("as an interval", await MeasureIntervalAsync(ours), etcd),
+            Result("one by one", oneByOne, null),
+            Result("as an interval", await MeasureIntervalAsync(ours, () => cluster.CpuTime), etcd),
         ];
     }
 
@@ -39,21 +42,23 @@ internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
         new($"the first key of a prefix, after {deletedKeys:N0} keys before it were deleted {how}", $"{ours}",
             etcd, $"at most {RatioMax} times", ours.Ratio <= RatioMax);
 
-    private Task<Cost> MeasureIntervalAsync(IStore store) =>
-        MeasureAsync(store, _interval, () => store.DeleteIntervalAsync(_interval));
+    private Task<Cost> MeasureIntervalAsync(IStore store, Func<TimeSpan> cpuTime) =>
+        MeasureAsync(store, cpuTime, _interval, store.DeleteIntervalAsync);
 
-    private async Task<Cost> MeasureAsync(IStore store, NumberedKeys keys, Func<Task> delete)
+    private async Task<Cost> MeasureAsync(IStore store, Func<TimeSpan> cpuTime, NumberedKeys keys,
+        Func<NumberedKeys, CancellationToken, Task> delete)
     {
         await store.PutAsync(_clean[0], Value);
-        await store.FillAsync(keys with { Count = keys.Count + 1 }, Value);
-        await delete();
+        await store.FillAsync(keys with { Count = keys.Count + 1 }, Value, workspace.Interrupted);
+        await delete(keys, workspace.Interrupted);
         new Measurements(workspace).AwaitQuietDisk();
         // Cold nodes would make the prefix without deleted keys look expensive.
-        await ReadFirstAsync(store, _clean);
+        await ReadFirstAsync(store, cpuTime, _clean);
         List<Cost> rounds = [];
         while (rounds.Count < _options.Rounds)
         {
-            var (clean, deleted) = (await ReadFirstAsync(store, _clean), await ReadFirstAsync(store, keys));
+            var clean = await ReadFirstAsync(store, cpuTime, _clean);
+            var deleted = await ReadFirstAsync(store, cpuTime, keys);
             Console.Error.WriteLine($"  {keys.Prefix}: {deleted:N0} µs, and {clean:N0} µs without deleted keys");
             rounds.Add(new(deleted, deleted / clean));
         }
@@ -62,15 +67,15 @@ internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
     }
 
     /// <summary>Returns the nodes' CPU time per read in microseconds.</summary>
-    private async Task<double> ReadFirstAsync(IStore store, NumberedKeys keys)
+    private async Task<double> ReadFirstAsync(IStore store, Func<TimeSpan> cpuTime, NumberedKeys keys)
     {
-        var (prefix, before) = (KvRange.Prefix(keys.Prefix), store.CpuTime);
+        var (prefix, before) = (KvRange.Prefix(keys.Prefix), cpuTime());
         var result = await LoadDriver.RunClosedAsync(async () =>
         {
             if (await store.ScanAsync(prefix, 1) is not [var first] || keys.NumberOf(first) != keys.Count)
                 throw new BenchException($"The first key of {keys.Prefix} is not {keys[keys.Count]}.");
         }, Callers, Task.Delay(TimeSpan.FromSeconds(_options.Seconds), workspace.Interrupted));
         return result.Fault is { } fault ? throw new BenchException(fault)
-            : (store.CpuTime - before).TotalMicroseconds / result.Operations;
+            : (cpuTime() - before).TotalMicroseconds / result.Operations;
     }
 }

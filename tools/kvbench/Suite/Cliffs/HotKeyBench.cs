@@ -1,3 +1,4 @@
+using KvStore.Bench.Stores;
 using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Cliffs;
@@ -35,7 +36,7 @@ internal sealed class HotKeyBench(Workspace workspace)
             foreach (var scenario in scenarios)
             {
                 var etcd = !withEtcd || scenario.OnEtcd is not { } create ? null : await EtcdStore.DescribeAsync(
-                    workspace, store => MeasureEtcdAsync(name => create(store, name), scenario.Callers));
+                    workspace, (store, _) => MeasureEtcdAsync(name => create(store, name), scenario.Callers));
                 results.AddRange(await CompareAsync(scenario, [.. clients], etcd));
             }
             return results;

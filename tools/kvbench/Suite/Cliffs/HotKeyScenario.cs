@@ -1,3 +1,5 @@
+using KvStore.Bench.Stores;
+
 namespace KvStore.Bench.Suite.Cliffs;
 
 /// <summary>A load on hot keys with its targets.</summary>

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using KvStore.Bench.Stores;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Client;
 
@@ -30,7 +31,7 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
         // etcd's database is about twice as large as the data.
         var etcd = !withEtcd ? null
             : 2 * _bytes > EtcdStore.QuotaBytes ? "too much data for its limit of 8 GiB"
-            : await EtcdStore.DescribeAsync(workspace, MeasureEtcdAsync);
+            : await EtcdStore.DescribeAsync(workspace, (store, _) => MeasureEtcdAsync(store));
         return new($"the longest call in {cliffs.PauseSeconds} s of mixed load on {cliffs.Gigabytes} GB", description,
             etcd, $"at most {TargetMilliseconds} ms", ours is { Fault: null, Longest: <= TargetMilliseconds });
     }
@@ -39,7 +40,7 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
     {
         using var cluster = LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.BasePort);
         await using var client = await cluster.ConnectAsync();
-        var store = new SdkStore(cluster, client, workspace.Interrupted);
+        var store = new SdkStore(client);
         await FillAsync(store);
         var before = await ReadStallsAsync();
         var (result, description) = await MeasureAsync(store);
@@ -63,7 +64,7 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
         foreach (var (index, keys) in _quarters.Index())
         {
             Console.Error.WriteLine($"  writing {keys.Count:N0} keys, part {index + 1}/{_quarters.Length}");
-            await store.FillAsync(keys, _value);
+            await store.FillAsync(keys, _value, workspace.Interrupted);
         }
         new Measurements(workspace).AwaitQuietDisk();
     }
@@ -86,7 +87,7 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
         switch (Random.Shared.Next(100))
         {
             case < 50:
-                if (!await store.ExistsAsync(keys[number])) throw new BenchException($"{keys[number]} is missing.");
+                await store.GetAsync(keys[number]);
                 break;
             case < 95:
                 await store.PutAsync(keys[number], _value);

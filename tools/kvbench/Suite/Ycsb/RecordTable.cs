@@ -1,9 +1,11 @@
 using System.Text;
+using KvStore.Bench.Stores;
+using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Ycsb;
 
 /// <summary>Numbered records in one store, and YCSB's operations on them. Thread-safe.</summary>
-internal sealed class RecordTable(IRecordStore store)
+internal sealed class RecordTable(IStore store)
 {
     private const int FieldBytes = 100, RecordBytes = 10 * FieldBytes, ScanLengthMax = 100, Loaders = 64;
     private readonly Lock _lock = new();
@@ -42,11 +44,11 @@ internal sealed class RecordTable(IRecordStore store)
 
     private async ValueTask<ReadOnlyMemory<byte>> ReadAsync(byte[] key) =>
         await store.GetAsync(key) is { Length: RecordBytes } record ? record
-            : throw new BenchException($"The record {Encoding.ASCII.GetString(key)} is missing or incomplete.");
+            : throw new BenchException($"The record {Encoding.ASCII.GetString(key)} is incomplete.");
 
     private async ValueTask ScanAsync(byte[] start, int limit)
     {
-        var count = await store.ScanAsync(start, limit);
+        var count = (await store.ScanAsync(KvRange.From(start), limit)).Count;
         if (count < 1 || count > limit)
             throw new BenchException($"A scan of up to {limit} records from an existing key returned {count}.");
     }

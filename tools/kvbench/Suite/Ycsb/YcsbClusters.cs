@@ -1,8 +1,13 @@
+using KvStore.Bench.Stores;
+using KvStore.Client;
+
 namespace KvStore.Bench.Suite.Ycsb;
 
 /// <summary>Starts KvStore and etcd with mutual TLS, loads the same keys into both, and measures them.</summary>
 internal sealed class YcsbClusters(Workspace workspace)
 {
+    private const string KeyspaceName = "ycsb";
+
     private readonly SuiteOptions _options = workspace.Options;
     private readonly string? _etcdVersion = ReferenceCluster.WantedEtcdVersion(workspace.Options);
 
@@ -14,18 +19,18 @@ internal sealed class YcsbClusters(Workspace workspace)
     {
         using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort, secure: true);
         await using var client = await cluster.ConnectAsync();
-        var ours = await SdkRecordStore.CreateAsync(cluster, client);
+        var ours = await CreateKeyspaceAsync(cluster, client);
         if (_etcdVersion is null)
         {
             await LoadAndUseAsync(ours);
             return;
         }
         using var etcdNodes = ReferenceCluster.StartEtcd(workspace, cluster.Certificates);
-        using var etcd = new EtcdRecordStore(Workspace.Endpoints(_options.EtcdPort).Split(','), cluster.Certificates);
+        using var etcd = new EtcdStore(Workspace.Endpoints(_options.EtcdPort).Split(','), cluster.Certificates);
         await etcd.AwaitLeaderAsync(workspace.Interrupted);
         await LoadAndUseAsync(ours, etcd);
 
-        async Task LoadAndUseAsync(params IRecordStore[] stores)
+        async Task LoadAndUseAsync(params IStore[] stores)
         {
             var tables = stores.Select(store => new RecordTable(store)).ToArray();
             foreach (var table in tables) await table.LoadAsync(_options.Keys, workspace.Interrupted);
@@ -39,6 +44,22 @@ internal sealed class YcsbClusters(Workspace workspace)
 
     public Task<LoadResult> MeasureOpenAsync(RecordTable table, Workload workload, double rate) =>
         MeasureAsync(end => LoadDriver.RunOpenAsync(() => table.RunAsync(workload.NextOperation()), rate, end));
+
+    /// <summary>Creates a keyspace and splits it into one equal range per group, as before a bulk load.</summary>
+    private static async Task<SdkStore> CreateKeyspaceAsync(LocalCluster cluster, KvClient client)
+    {
+        cluster.Kvctl("keyspace", "create", KeyspaceName).Run();
+        var map = await client.Cluster.MapAsync();
+        var first = map.Ranges.Single(range => range.Keyspace == KeyspaceName).Group;
+        var others = map.Groups.Select(group => group.Id).Except([0UL, first]).ToList();
+        var hashesPerGroup = ulong.MaxValue / (ulong)(others.Count + 1);
+        foreach (var (index, group) in others.Index())
+        {
+            await client.Cluster.SplitRangeAsync(RecordTable.KeyOfHash(hashesPerGroup * (ulong)(index + 1)),
+                new KvSplitOptions { Keyspace = KeyspaceName, TargetGroup = group });
+        }
+        return new SdkStore(client.Keyspace(KeyspaceName));
+    }
 
     private async Task<LoadResult> MeasureAsync(Func<Task, Task<LoadResult>> runUntil)
     {
