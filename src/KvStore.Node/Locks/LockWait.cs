@@ -16,6 +16,7 @@ public sealed class LockWait
     private List<(LogIndex Index, LockEvent Event)>? _early;
     private LogIndex? _claimed;
     private bool _done;
+    private readonly TaskCompletionSource _queued = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     internal LockWait(LockWaits owner, GroupId group, string name, ulong lease,
         Action<LockClaimResult, NodeError?> completed)
@@ -27,14 +28,8 @@ public sealed class LockWait
     internal string Lock { get; }
     internal ulong Lease { get; }
 
-    /// <summary>Whether the claim was put into the queue, because another claim held the lock.</summary>
-    internal bool HasQueued
-    {
-        get
-        {
-            lock (_owner.Gate) return _claimed is not null;
-        }
-    }
+    /// <summary>Completes when the claim has been put into the queue, because another claim held the lock.</summary>
+    internal Task Queued => _queued.Task;
 
     /// <summary>Stops waiting, so that the callback is not called. The claim itself is not withdrawn.</summary>
     public void Stop()
@@ -66,6 +61,7 @@ public sealed class LockWait
             _claimed = index;
             (seen, _early) = (_early, null);
         }
+        _queued.TrySetResult();
         foreach (var (at, what) in seen ?? []) Happened(at, what);
     }
 

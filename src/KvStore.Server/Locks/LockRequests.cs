@@ -82,6 +82,10 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
             node.Locks.Acquire(AcquisitionOf(request), CallTime.Deadline(context, time), Completing(completion));
         try
         {
+            // However short the wait is, only a claim that has been applied can be reported as waiting.
+            if (request.WaitEnd == WaitEnd.KeepPlace && claim is not null)
+                await Task.WhenAny(completion.Task, claim.Queued).WaitAsync(context.CancellationToken)
+                    .ConfigureAwait(false);
             var answer =
                 await completion.Task.WaitAsync(WaitOf(request, context), context.CancellationToken)
                     .ConfigureAwait(false);
@@ -94,7 +98,7 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
         finally
         {
             claim?.Stop();
-            if (claim is { HasQueued: true }) waited?.Invoke();
+            if (claim is { Queued.IsCompleted: true }) waited?.Invoke();
         }
         return request.WaitEnd == WaitEnd.KeepPlace
             ? new AcquireLockResponse { Waiting = true }

@@ -1,8 +1,11 @@
+using Grpc.Core;
+using Grpc.Net.Client;
 using KvStore.Client;
 using KvStore.Client.Elections;
 using KvStore.Client.Locks;
 using KvStore.Client.Tests.Fakes;
 using KvStore.Client.Transactions;
+using Locking = KvStore.Protocol.V1.Locking;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
@@ -133,6 +136,23 @@ public sealed class LockTests(SingleNode node) : IClassFixture<SingleNode>, IAsy
             () => Client.Locks.AcquireAsync("x", new KvLockOptions { Value = new byte[4097] }));
         await Assert.ThrowsAsync<KvInvalidArgumentException>(
             () => Client.Locks.AcquireAsync("x", new KvLockOptions { TimeToLive = TimeSpan.Zero }));
+    }
+
+    [Fact]
+    public async Task A_claim_that_is_refused_after_its_wait_has_elapsed_is_not_reported_as_waiting()
+    {
+        var lease = await Client.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
+        await Client.Leases.RevokeAsync(lease);
+        using var channel = GrpcChannel.ForAddress(node.Endpoint);
+        var locks = new Locking.Lock.LockClient(channel);
+
+        var errors = await Task.WhenAll(Enumerable.Range(0, 500).Select(_ => Assert.ThrowsAsync<RpcException>(
+            () => locks.AcquireAsync(new()
+            {
+                Name = "refused", Lease = lease.Value, WaitMs = 1, WaitEnd = Locking.WaitEnd.KeepPlace,
+            }).ResponseAsync)));
+
+        Assert.All(errors, error => Assert.Equal(StatusCode.NotFound, error.StatusCode));
     }
 
     [Fact]
