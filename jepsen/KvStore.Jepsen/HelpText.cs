@@ -15,6 +15,7 @@ internal static class HelpText
           check                 checks a history that was recorded earlier
           soak                  runs every workload under every nemesis
           soak kill|power       repeats kills or power cuts, and reads back every acknowledged write
+          soak limits           fills a cluster up to every limit, and then copies, moves, backs up and restarts
           suite                 executes the fault runs of CI, which jepsen/suite.txt lists
 
         workloads:

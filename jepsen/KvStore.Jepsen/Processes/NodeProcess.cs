@@ -26,6 +26,16 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
     /// <summary>The process id, which is valid only while the node is running.</summary>
     public int ProcessId => _process!.Id;
     public bool IsRunning => _process is { HasExited: false };
+    /// <summary>The greatest resident memory of the current process, or 0 if the node is not running.</summary>
+    public long PeakResidentBytes
+    {
+        get
+        {
+            _process?.Refresh();
+            return IsRunning ? _process!.PeakWorkingSet64 : 0;
+        }
+    }
+
     public bool IsPaused { get; private set; }
     public int? ExitCode => _process is { HasExited: true } ended ? ended.ExitCode : null;
 

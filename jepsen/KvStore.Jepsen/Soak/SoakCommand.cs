@@ -1,3 +1,5 @@
+using KvStore.Jepsen.Limits;
+
 namespace KvStore.Jepsen.Soak;
 
 /// <summary>
@@ -7,7 +9,7 @@ internal static class SoakCommand
 {
     public const string Usage =
         "soak [--time 60s] [--workload NAME,…] [--nemesis NAME,…] [--nodes 3|5] | soak kill|power [--rounds N] "
-        + "[--nodes 3|5] [--writers N] [--all-every N]";
+        + "[--nodes 3|5] [--writers N] [--all-every N] | " + LimitSoak.Usage;
 
     /// <returns>The exit code: 0 if no problem was found, otherwise 1.</returns>
     /// <exception cref="UsageException">An option is invalid.</exception>
@@ -18,6 +20,7 @@ internal static class SoakCommand
             CrashSoak.RunAsync(CrashSoakOptions.Read(CrashKind.Kill, options), output, cancellationToken),
         ["power", .. var options] =>
             CrashSoak.RunAsync(CrashSoakOptions.Read(CrashKind.Power, options), output, cancellationToken),
+        ["limits", .. var options] => LimitSoak.RunAsync(options, output, cancellationToken),
         _ => MatrixSoak.RunAsync(rest, output, cancellationToken),
     };
 }

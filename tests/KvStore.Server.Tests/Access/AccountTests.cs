@@ -1,4 +1,5 @@
 using System.Text;
+using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client;
 using KvStore.Client.Users;
@@ -6,6 +7,8 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Tls;
 using static KvStore.Server.Tests.Access.UserCluster;
+using RoleRecord = KvStore.StateMachine.Protos.Commands.RoleRecord;
+using UsersState = KvStore.StateMachine.Protos.State.UsersState;
 
 namespace KvStore.Server.Tests.Access;
 
@@ -128,6 +131,10 @@ public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluste
         await RefusedAsync<KvInvalidArgumentException>(Roles.GrantAsync("eve", On("a", 0)), "read, write or both");
         await RefusedAsync<KvInvalidArgumentException>(
             Roles.GrantAsync("eve", new KvPermission(KvAccess.Read, new KvRange("b", "a"))), "after start");
+        await RefusedAsync<KvInvalidArgumentException>(Accounts.AddAsync(new string('x', 129)), "1 to 128 characters");
+        var roles = Enumerable.Range(0, 9000).Select(i => new RoleRecord { Name = $"{i}".PadLeft(128, 'r') });
+        await RefusedAsync<KvPreconditionFailedException>(
+            Accounts.ImportAsync(new UsersState { Roles = { roles } }.ToByteArray()), "limit of 1048576 bytes");
         await RefusedAsync<KvPreconditionFailedException>(Accounts.AddAsync("eve"), "user eve already exists");
         await RefusedAsync<KvPreconditionFailedException>(Accounts.InitializeAsync("x"), "already has users");
         await RefusedAsync<KvPreconditionFailedException>(Accounts.DeleteAsync("root"), "last administrator");

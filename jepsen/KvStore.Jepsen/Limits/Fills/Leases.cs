@@ -1,0 +1,43 @@
+using Grpc.Core;
+using KvStore.Protocol.V1;
+using static KvStore.Jepsen.Limits.LimitClients;
+using static KvStore.Jepsen.Limits.Refusals;
+
+namespace KvStore.Jepsen.Limits.Fills;
+
+/// <summary>The longest TTL, the largest keep-alive request, and a lease table that is full of long keys.</summary>
+internal sealed class Leases : ILimit
+{
+    private const int PerRequest = 1000, KeysPerLease = 64;
+    private const string Full = "LeaseMebibytesMax";
+    private ulong _lease;
+
+    public async Task FillAsync(LimitClients clients)
+    {
+        await ExpectAsync(Invalid, "from 1000", () => clients.GrantAsync(999));
+        await ExpectAsync(Invalid, $"{TtlMillisecondsMax}", () => clients.GrantAsync(TtlMillisecondsMax + 1));
+        var leases = new ulong[PerRequest + 1];
+        await RepeatAsync(leases.Length, 64, async i => leases[i] = await clients.GrantAsync());
+        await RenewAsync(clients, leases[1..]);
+        await ExpectAsync(Invalid, $"limit is {PerRequest}", () => RenewAsync(clients, leases));
+        var transactions = clients.Sizes.LeaseMebibytes * (Mebibyte / KeyBytesMax) / KeysPerLease;
+        await ExhaustAsync(Full, transactions, 4,
+            i => AttachAsync(clients, $"{i}", leases[i % leases.Length]));
+        _lease = leases[0];
+    }
+
+    public Task CheckAsync(LimitClients clients) =>
+        ExpectAsync(Exhausted, Full, () => AttachAsync(clients, "more", _lease));
+
+    private static Task<TransactionResponse> AttachAsync(LimitClients clients, string name, ulong lease) =>
+        clients.CommitAsync(Enumerable.Range(0, KeysPerLease).Select(i =>
+            new TransactionOperation { Put = new() { Key = Key($"leased/{name}/{i}", KeyBytesMax), Lease = lease } }));
+
+    private static async Task RenewAsync(LimitClients clients, ulong[] leases)
+    {
+        using var stream = clients.Leases.KeepAlive();
+        await stream.RequestStream.WriteAsync(new() { Leases = { leases } });
+        await stream.ResponseStream.MoveNext();
+        ThrowIfAny(stream.ResponseStream.Current.Error);
+    }
+}

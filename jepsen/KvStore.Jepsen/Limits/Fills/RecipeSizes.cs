@@ -1,0 +1,21 @@
+using KvStore.Client.Recipes;
+using static KvStore.Jepsen.Limits.Refusals;
+
+namespace KvStore.Jepsen.Limits.Fills;
+
+/// <summary>The longest name of a recipe, the most permits and the largest payload of a scheduled job.</summary>
+internal sealed class RecipeSizes : ILimit
+{
+    public async Task FillAsync(LimitClients clients)
+    {
+        await ScheduleAsync(500, 64 << 10);
+        await ExpectAsync(Invalid, "500", () => ScheduleAsync(501, 0));
+        await ExpectAsync(Invalid, "65536", () => ScheduleAsync(500, (64 << 10) + 1));
+        var semaphore = new KvSemaphore(clients.Sdk, "permits", 100);
+        for (var i = 0; i < semaphore.Permits; i++) await semaphore.AcquireAsync();
+        await ExpectAsync(Invalid, "100", () => new KvSemaphore(clients.Sdk, "more", 101).AcquireAsync());
+
+        Task ScheduleAsync(int name, int payload) => new KvScheduler(clients.Sdk, new string('n', name))
+            .ScheduleAsync(new string('j', name), KvSchedule.Cron("0 0 1 1 *"), new byte[payload]);
+    }
+}

@@ -1,0 +1,47 @@
+using KvStore.Protocol.V1;
+using static KvStore.Jepsen.Limits.LimitClients;
+using static KvStore.Jepsen.Limits.Refusals;
+
+namespace KvStore.Jepsen.Limits.Fills;
+
+/// <summary>The largest request, response and nesting of a transaction, and the most keys that it examines.</summary>
+internal sealed class TransactionSizes : ILimit
+{
+    private const int Quarter = Mebibyte - 512, Keys = 10_000;
+
+    public async Task FillAsync(LimitClients clients)
+    {
+        await clients.CommitAsync(Puts(Quarter));
+        // Unless etcd keyspaces may receive larger messages, the gRPC server refuses the request before the node.
+        var (code, text) = clients.Sizes.ValueBytes > 3 * Mebibyte / 2
+            ? (Invalid, $"{4 * Mebibyte}") : (Exhausted, "maximum configured message size");
+        await ExpectAsync(code, text, () => clients.CommitAsync(Puts(Mebibyte)));
+        await clients.CommitAsync(Gets(4));
+        await ExpectAsync(Invalid, $"{4 * Mebibyte - 1024}", () => clients.CommitAsync(Gets(5)));
+        foreach (var (keyspace, depth, keys) in new[] { ("default", 8, 1_000_000), (EtcdKeyspace, 48, 10_000_000) })
+        {
+            await clients.CommitAsync([Nested(depth)], keyspace);
+            await ExpectAsync(Invalid, $"{depth}", () => clients.CommitAsync([Nested(depth + 1)], keyspace));
+            // Ten million keys keep all replicas busy for seconds, so only the full size examines them.
+            if (keyspace == EtcdKeyspace && clients.Sizes != LimitSizes.Full) continue;
+            // One key is left out, because the transaction also examines the key that it writes.
+            await clients.LoadAsync("examined", 1, Keys - 1, keyspace);
+            await clients.CommitAsync(Counts(keys / Keys), keyspace);
+            await ExpectAsync(Invalid, $"{keys} keys", () => clients.CommitAsync(Counts(keys / Keys + 1), keyspace));
+        }
+    }
+
+    private static IEnumerable<TransactionOperation> Puts(int bytes) => Enumerable.Range(0, 4)
+        .Select(i => new TransactionOperation { Put = new() { Key = Key($"quarter/{i}"), Value = Bytes(bytes) } });
+
+    private static IEnumerable<TransactionOperation> Gets(int count) =>
+        Enumerable.Repeat(new TransactionOperation { Get = new() { Key = Key("quarter/0") } }, count);
+
+    private static IEnumerable<TransactionOperation> Counts(int count) => Enumerable.Repeat(
+        new TransactionOperation { Get = new() { Key = Key("examined/"), End = Key("examined0"), CountOnly = true } },
+        count);
+
+    private static TransactionOperation Nested(int depth) => depth == 1
+        ? new() { Get = new() { Key = Key("nested") } }
+        : new() { Transaction = new() { Success = { Nested(depth - 1) } } };
+}

@@ -1,0 +1,71 @@
+using KvStore.Backup;
+using KvStore.Client;
+using KvStore.Jepsen.Processes;
+using KvStore.Jepsen.Runs;
+
+namespace KvStore.Jepsen.Limits;
+
+/// <summary>The operations that must work with any state that the limits allow.</summary>
+internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, string directory)
+{
+    /// <summary>The node that receives the copies. The other nodes keep the clients' streams.</summary>
+    public const int CopyNode = 3;
+    private ulong _range, _home, _other;
+
+    /// <summary>Moves the filled range to the group of the locks, so that one group holds all kinds of state.</summary>
+    public async Task GatherAsync()
+    {
+        var map = await client.Cluster.MapAsync();
+        var range = map.Ranges.Single(each => each is { Keyspace: "default", Keys.End.Length: 0 });
+        (_range, _home) = (range.Id, (await client.Locks.DescribeAsync("any")).Group);
+        _other = map.Ranges.First(each => each.Keyspace == "default" && each.Group != _home).Group;
+        if (range.Group != _home) await client.Cluster.MoveRangeAsync(_range, _home);
+    }
+
+    public async Task MoveThereAndBackAsync()
+    {
+        await client.Cluster.MoveRangeAsync(_range, _other);
+        await client.Cluster.MoveRangeAsync(_range, _home);
+    }
+
+    /// <summary>Replaces all replicas of one node with copies.</summary>
+    public async Task CopyAsync()
+    {
+        var copies = new Dictionary<ulong, ulong>();
+        foreach (var group in (await client.Cluster.MapAsync()).Groups)
+            copies[group.Id] = await client.Cluster.ReseedReplicaAsync(CopyNode, group.Id);
+        while ((await client.Cluster.MapAsync()).Groups.Any(group => group.Wanted.Count > 0 || !group.Replicas.Any(
+            replica => replica is { Node: CopyNode, Kind: KvReplicaKind.Voter } && replica.Id >= copies[group.Id])))
+            await Task.Delay(100);
+    }
+
+    public async Task BackUpAsync()
+    {
+        var location = Directory.CreateDirectory(Path.Combine(directory, "backup"));
+        using (var store = new KvBackupStore(location.FullName))
+        {
+            await store.CreateBackupAsync(client);
+            await store.VerifyAsync();
+        }
+        location.Delete(recursive: true);
+    }
+
+    /// <summary>Lets the copies lead, so that the following checks read them.</summary>
+    public async Task LeadFromCopiesAsync()
+    {
+        foreach (var group in (await client.Cluster.MapAsync()).Groups)
+            await client.Cluster.TransferLeadershipAsync(group.Id, CopyNode);
+    }
+
+    public Task<long> CountKeysAsync() => client.CountAsync(KvRange.All);
+
+    public async Task CheckAsync(long keys)
+    {
+        if (await CountKeysAsync() is var found && found != keys)
+            throw new InvalidOperationException($"The default keyspace has {found} keys instead of {keys}.");
+        var nodes = await Task.WhenAll(cluster.Endpoints.Select(endpoint => client.Cluster.StatusAsync(endpoint)));
+        if (ReplicaAgreement.Difference(
+            nodes.SelectMany(node => node.Replicas.Select(replica => ((int)node.NodeId, replica)))) is { } difference)
+            throw new InvalidOperationException(difference);
+    }
+}

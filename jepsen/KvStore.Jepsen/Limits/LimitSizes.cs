@@ -1,0 +1,35 @@
+using System.Globalization;
+
+namespace KvStore.Jepsen.Limits;
+
+/// <summary>The limits that depend on the nodes' settings. All other limits always have their real size.</summary>
+internal sealed record LimitSizes(int MemoryMebibytes, int ValueBytes, int LeaseMebibytes, int Watches, int Revisions)
+{
+    private const int ShortMemoryMebibytes = 512;
+
+    /// <summary>The defaults, the largest values, and the least memory at which a node reduces no budget.</summary>
+    public static LimitSizes Full { get; } = new(4096, 10 << 20, 256, 100_000, 1_000_000);
+
+    /// <summary>
+    /// The sizes for a short run. The peer frame is not scaled, because a group's locks and sessions still exceed it.
+    /// </summary>
+    public static LimitSizes Small { get; } = new(1024, 1536 << 10, 8, 22_000, 1000);
+
+    /// <summary>Whether the memory may run out before a limit is reached.</summary>
+    public bool IsShortOfMemory => MemoryMebibytes <= ShortMemoryMebibytes;
+
+    /// <summary>The limit of a group's sessions, and that of its queued writes.</summary>
+    public int GroupMebibytes => MemoryMebibytes / 64;
+
+    public LimitSizes WithShortMemory() =>
+        this with { MemoryMebibytes = ShortMemoryMebibytes, Watches = Math.Min(Watches, ShortMemoryMebibytes * 64) };
+
+    public Dictionary<string, string> ToEnvironment() => new Dictionary<string, int>
+    {
+        ["MemoryMebibytesMax"] = MemoryMebibytes, ["ValueBytesMax"] = ValueBytes,
+        ["LeaseMebibytesMax"] = LeaseMebibytes, ["WatchesMax"] = Watches, ["HistoryRevisionsKept"] = Revisions,
+        ["DataGroups"] = 2, ["CheckpointLogMebibytes"] = 64, ["WalTargetMebibytes"] = 1536,
+        // Three nodes and their clients share the cores, which must not cause elections.
+        ["ElectionTimeoutMinMilliseconds"] = 1500, ["ElectionTimeoutMaxMilliseconds"] = 3000,
+    }.ToDictionary(each => $"KVSTORE_{each.Key}", each => each.Value.ToString(CultureInfo.InvariantCulture));
+}

@@ -1,0 +1,77 @@
+using System.Diagnostics;
+using KvStore.Jepsen.Limits.Fills;
+using KvStore.Jepsen.Processes;
+
+namespace KvStore.Jepsen.Limits;
+
+/// <summary>The test of all limits together: one round with enough memory for them, and one with too little.</summary>
+internal static class LimitSoak
+{
+    public const string Usage =
+        "soak limits [--size full|small] [--memory enough|short] [--only all|NAME,…] [--every N]";
+
+    public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
+    {
+        // The suite passes a seed to every run, but this one has no random choices.
+        var arguments = new Arguments(rest, "size", "memory", "only", "every", "server", "directory", "seed");
+        var sizes = arguments.Text("size") switch
+        {
+            null or "full" => LimitSizes.Full,
+            "small" => LimitSizes.Small,
+            var other => throw new UsageException($"--size {other}: expected full or small"),
+        };
+        LimitSizes[] rounds = arguments.Text("memory") switch
+        {
+            null => [sizes, sizes.WithShortMemory()],
+            "enough" => [sizes],
+            "short" => [sizes.WithShortMemory()],
+            var other => throw new UsageException($"--memory {other}: expected enough or short"),
+        };
+        var (server, began, peaks) = (arguments.Server(), Stopwatch.GetTimestamp(), new List<string>());
+        foreach (var round in rounds)
+        {
+            var limits = Choose(arguments.Text("only"));
+            var every = arguments.Integer("every", limits.Count, 1, 100);
+            var directory = arguments.Text("directory") is { } parent
+                ? Path.Combine(parent, $"{round.MemoryMebibytes}")
+                : Directory.CreateTempSubdirectory("kvstore-limits-").FullName;
+            output.WriteLine($"Three nodes with {round.MemoryMebibytes} MiB each, in {directory}");
+            await using var cluster = await ProcessCluster.StartAsync(
+                new() { Server = server, Directory = directory, Environment = round.ToEnvironment() },
+                cancellationToken);
+            await using var clients = new LimitClients(cluster.Endpoints, round);
+            var run = new LimitRound(cluster, clients, new(cluster, clients.Sdk, directory), output, cancellationToken);
+            try
+            {
+                await run.RunAsync(limits, round.IsShortOfMemory ? limits.Count : every);
+            }
+            catch (Exception e) when (e is not OperationCanceledException)
+            {
+                output.WriteLine($" FAILED\n{e}\ndata and logs: {directory}");
+                return 1;
+            }
+            peaks.Add($"{run.PeakMebibytes} of {round.MemoryMebibytes} MiB");
+            await cluster.DisposeAsync();
+            cluster.Wipe();
+        }
+        output.WriteLine($"All limits held in {Stopwatch.GetElapsedTime(began).TotalSeconds:0} s, and no node exited. "
+            + $"Peak memory: {string.Join(", and ", peaks)}.");
+        return 0;
+    }
+
+    /// <summary>The limits that make every later operation slower, or refuse later grants, come last.</summary>
+    private static List<ILimit> Choose(string? names)
+    {
+        List<ILimit> all =
+        [
+            new RecordSizes(), new TransactionSizes(), new RecipeSizes(), new EtcdResponses(), new QueuedWrites(),
+            new SlowReaders(), new Watches(), new History(), new SnapshotHolds(), new SpreadPrefixes(),
+            new Keyspaces(), new Ranges(), new Sessions(), new Locks(), new Leases(),
+        ];
+        // The splits take minutes, and their number cannot be scaled, so they run only on request.
+        if (names is null) return all.FindAll(limit => limit is not Ranges);
+        return names == "all" ? all : [.. names.Split(',').Select(name => all.Find(each => each.GetType().Name == name)
+            ?? throw new UsageException(
+                $"--only {name}: expected one of {string.Join(", ", all.Select(each => each.GetType().Name))}"))];
+    }
+}
