@@ -48,14 +48,16 @@ internal static class SuiteCommand
             FormattableString.Invariant($"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{run.Group}-{seed}")));
         using var log = new StringWriter(CultureInfo.InvariantCulture);
         var writer = TextWriter.Synchronized(log);
+        // The command and the directory are printed first, so that they are known even if the run hangs or crashes.
+        output.WriteLine($"tools/jepsen {string.Join(' ', command)} (writing to {directory})");
         var exitCode = await Commands.RunAsync(
             [.. command, command[0] == "soak" ? "--directory" : "--out", directory], writer, writer, cancellationToken);
-        cancellationToken.ThrowIfCancellationRequested();
         var lines = log.ToString().TrimEnd().Split('\n');
         if (!run.Accepts(exitCode, lines[^1]))
         {
             output.WriteLine(log);
             output.WriteLine($"FAILED: tools/jepsen {string.Join(' ', command)}. The evidence is in {directory}.");
+            cancellationToken.ThrowIfCancellationRequested();
             return false;
         }
         Directory.Delete(directory, recursive: true);
