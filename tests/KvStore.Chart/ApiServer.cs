@@ -50,13 +50,7 @@ internal sealed class ApiServer : IDisposable
     /// <summary>Passes each object of a collection and each change to the handler, which learns of deletions.</summary>
     public async Task WatchAsync(string path, Func<JsonNode, bool, Task> handle)
     {
-        HttpResponseMessage response = null!;
-        // The API server refuses watches while it fills the cache of a new resource.
-        await Check.UntilAsync(async () =>
-        {
-            response = await _http.GetAsync($"{path}?watch=true", HttpCompletionOption.ResponseHeadersRead);
-            return response.StatusCode != HttpStatusCode.TooManyRequests;
-        }, $"{path} can be watched");
+        using var response = await RequestAsync(HttpMethod.Get, $"{path}?watch=true", null);
         using var reader = new StreamReader(await response.EnsureSuccessStatusCode().Content.ReadAsStreamAsync());
         while (await reader.ReadLineAsync() is { } line)
         {
@@ -72,14 +66,27 @@ internal sealed class ApiServer : IDisposable
     /// <summary>Returns null if the object is gone or was replaced, which controllers can cause at any time.</summary>
     private async Task<JsonNode?> SendAsync(HttpMethod method, string path, object? body)
     {
-        using var request = new HttpRequestMessage(method, path);
-        if (body is not null)
-            request.Content = new StringContent(JsonSerializer.Serialize(body), Encoding.UTF8,
-                method == HttpMethod.Patch ? "application/strategic-merge-patch+json" : "application/json");
-        using var response = await _http.SendAsync(request);
+        using var response = await RequestAsync(method, path, body);
         var text = await response.Content.ReadAsStringAsync();
         if (response.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict) return null;
         Check.That(response.IsSuccessStatusCode, $"{method} {path}: {text}");
         return JsonNode.Parse(text);
+    }
+
+    /// <summary>The API server refuses lists and watches while it fills the cache of a new resource.</summary>
+    private async Task<HttpResponseMessage> RequestAsync(HttpMethod method, string path, object? body)
+    {
+        HttpResponseMessage? response = null;
+        await Check.UntilAsync(async () =>
+        {
+            response?.Dispose();
+            using var request = new HttpRequestMessage(method, path);
+            if (body is not null)
+                request.Content = new StringContent(JsonSerializer.Serialize(body), Encoding.UTF8,
+                    method == HttpMethod.Patch ? "application/strategic-merge-patch+json" : "application/json");
+            response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+            return response.StatusCode != HttpStatusCode.TooManyRequests;
+        }, $"the API server admits {method} {path}");
+        return response!;
     }
 }
