@@ -26,9 +26,12 @@ internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
                 ?? release.NewObject("cert-manager.io/v1", "Certificate", certificate.Secret);
             var (previous, spec) = (stored["spec"], SpecOf(certificate));
             if (JsonNode.DeepEquals(previous, spec)) continue;
+            // The chart of 0.4.0 refuses this read, so its mounted secrets stay with cert-manager, which renews them.
+            var isOutdated = previous is not null
+                && (await Secret.ReadAsync(api, release, SecretOf(certificate), cancellationToken)).Exists;
             stored["spec"] = spec;
             await api.SaveAsync(release.Certificates, stored, cancellationToken);
-            if (previous is not null) await DiscardAsync(certificate, cancellationToken);
+            if (isOutdated) await DiscardAsync(certificate, cancellationToken);
         }
 
         var issued = await AwaitAsync(certificates, cancellationToken);

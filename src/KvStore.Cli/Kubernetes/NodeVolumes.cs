@@ -6,6 +6,9 @@ namespace KvStore.Cli.Kubernetes;
 /// <summary>Keeps the volume claims of a release's nodes at its current size. A claim never shrinks.</summary>
 internal sealed class NodeVolumes(KubernetesApi api, HelmRelease release, TextWriter log)
 {
+    /// <summary>How long a starting node waits for the API server, which a network policy can block.</summary>
+    public TimeSpan MatchTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
     /// <summary>Returns the claims of all nodes, except those that are being deleted.</summary>
     public static async Task<List<JsonNode>> ListAsync(KubernetesApi api, HelmRelease release,
         CancellationToken cancellationToken)
@@ -55,14 +58,20 @@ internal sealed class NodeVolumes(KubernetesApi api, HelmRelease release, TextWr
     {
         try
         {
+            await MatchAsync().WaitAsync(MatchTimeout, cancellationToken);
+        }
+        catch (Exception e) when (e is CommandException or TimeoutException)
+        {
+            log.WriteLine($"kvctl: the volume of {pod} was not compared with those of the other nodes: "
+                + (e is TimeoutException ? "the Kubernetes API server does not respond" : e.Message));
+        }
+
+        async Task MatchAsync()
+        {
             var claims = (await ListAsync(api, release, cancellationToken))
                 .ToLookup(claim => (string?)claim["metadata"]!["name"] == $"data-{pod}");
             if (claims[false].Select(SizeOf).OrderByDescending(BytesOf).ElementAtOrDefault(1) is not { } size) return;
             foreach (var own in claims[true]) await GrowAsync(own, size, cancellationToken);
-        }
-        catch (CommandException e)
-        {
-            log.WriteLine($"kvctl: the volume of {pod} was not compared with those of the other nodes: {e.Message}");
         }
     }
 

@@ -97,6 +97,21 @@ public sealed class PrepareTests : IDisposable
         Assert.Empty(_kubernetes.Objects);
     }
 
+    [Fact]
+    public async Task A_job_with_the_permissions_of_the_previous_chart_changes_no_certificate()
+    {
+        var stored = Release.NewObject("cert-manager.io/v1", "Certificate", "kv-1-tls");
+        stored["spec"] = new JsonObject { ["secretName"] = "kv-1-tls" };
+        await _kubernetes.Api.SaveAsync(Release.Certificates, stored, CancellationToken.None);
+        _kubernetes.Changes.Clear();
+        _kubernetes.Failure = request =>
+            request.EndsWith(".issued", StringComparison.Ordinal) ? HttpStatusCode.Forbidden : null;
+        var publisher = _kubernetes.Publisher() with { Issuer = CertManager() };
+        await RefusedAsync("Forbidden",
+            publisher.PublishAsync([Release.NodeCertificate(ordinal: 1, id: 1)], CancellationToken.None));
+        Assert.Empty(_kubernetes.Changes);
+    }
+
     [Theory]
     [InlineData("1024Gi", "")]
     [InlineData("1T", "DELETE kv-1")]
@@ -123,6 +138,15 @@ public sealed class PrepareTests : IDisposable
             request.StartsWith("PUT", StringComparison.Ordinal) ? HttpStatusCode.Forbidden : null;
         await new NodeVolumes(_kubernetes.Api, Release, _kubernetes.Log).MatchOthersAsync("kv-1-0", default);
         Assert.Equal(grows, _kubernetes.Log.ToString().Contains("kv-1-0 keeps its size", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_node_starts_although_the_API_server_does_not_respond()
+    {
+        _kubernetes.BeforeRequest = _ => new TaskCompletionSource().Task;
+        var volumes = new NodeVolumes(_kubernetes.Api, Release, _kubernetes.Log) { MatchTimeout = TimeSpan.Zero };
+        await volumes.MatchOthersAsync("kv-1-0", CancellationToken.None);
+        Assert.Contains("does not respond", _kubernetes.Log.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
