@@ -25,7 +25,8 @@ internal sealed class ContainerCommand(JsonNode pod, JsonNode container, string 
         {
             var user = pod.At("spec/securityContext");
             return $"env -i {string.Join(' ', _environment.Select(each => Shell.Quote($"{each.Key}={each.Value}")))} "
-                + $"chroot --userspec={user.Text("runAsUser")}:{user.Text("runAsGroup")} {image}";
+                + $"chroot --userspec={user.Text("runAsUser")}:{user.Text("runAsGroup")} "
+                + $"--groups={user.Text("fsGroup")} {image}";
         }
     }
 
