@@ -47,10 +47,10 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     /// Creates the console of this process. Output to a closed descriptor (<c>&gt;&amp;-</c>) is discarded.
     /// </summary>
     public static CliConsole OfProcess() => new(
-        DescriptorCalls.WasGiven(OutputDescriptor) ? new OutputStream(OutputDescriptor) : Stream.Null,
-        DescriptorCalls.WasGiven(ErrorDescriptor)
+        LibcDescriptors.WasGiven(OutputDescriptor) ? new OutputStream(OutputDescriptor) : Stream.Null,
+        LibcDescriptors.WasGiven(ErrorDescriptor)
             ? new MessageWriter(new OutputStream(ErrorDescriptor)) : TextWriter.Null,
-        DescriptorCalls.WasGiven(InputDescriptor) ? Console.OpenStandardInput() : null,
+        LibcDescriptors.WasGiven(InputDescriptor) ? Console.OpenStandardInput() : null,
         System.Environment.GetEnvironmentVariable)
         {
             Program = ProgramName.Find(System.Environment.GetEnvironmentVariable),

@@ -61,7 +61,7 @@ internal static class Kvctl
     {
         List<string> unknown = [.. UnknownOptions.In(parsed)];
         return unknown.Count > 0
-            ? unknown : [.. parsed.Errors.Select(error => error.Message), .. AnyBytes.Misplaced(parsed)];
+            ? unknown : [.. parsed.Errors.Select(error => error.Message), .. RawByteArguments.Misplaced(parsed)];
     }
 
     public static RootCommand Build(CliConsole console)

@@ -10,7 +10,7 @@ namespace KvStore.Cli;
 internal sealed record Profile
 {
     /// <summary>The path of the profile that a local cluster with TLS creates.</summary>
-    public static readonly string Usual = Path.Combine(Local.LocalStore.UsualDirectory, "profile.json");
+    public static readonly string Usual = Path.Combine(Local.LocalClusterDirectory.UsualDirectory, "profile.json");
 
     public string? Endpoints { get; init; }
     public string? AuthorityFile { get; init; }

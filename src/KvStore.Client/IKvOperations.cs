@@ -22,7 +22,7 @@ public interface IKvOperations
 
     /// <inheritdoc cref="KvKeyspace.LoadAsync"/>
     Task LoadAsync(IReadOnlyList<KvLoadEntry> entries, CancellationToken cancellationToken = default) =>
-        Internal.SortedLoad.PutEachAsync(this, entries, cancellationToken);
+        Internal.BulkLoader.PutEachAsync(this, entries, cancellationToken);
 
     /// <inheritdoc cref="KvKeyspace.DeleteAsync"/>
     ValueTask<DeleteResult> DeleteAsync(KvBytes key, KvWriteOptions? options = null,

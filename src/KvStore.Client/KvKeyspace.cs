@@ -90,7 +90,7 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvInvalidArgumentException">An entry is invalid or out of order.</exception>
     public Task LoadAsync(IReadOnlyList<KvLoadEntry> entries, CancellationToken cancellationToken = default) =>
-        SortedLoad.RunAsync(WithoutPrefix(), _prefix, entries, cancellationToken);
+        BulkLoader.RunAsync(WithoutPrefix(), _prefix, entries, cancellationToken);
 
     /// <summary>Deletes a key if it exists.</summary>
     /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>

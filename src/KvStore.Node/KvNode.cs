@@ -51,10 +51,10 @@ public sealed class KvNode : IDisposable
         Scans = new ScanPath(_replicas, Reads, runtime.Transactions, options.LeaderTimeout, services.Time);
         Leases = new LeaseReads(Reads, services.Time);
         Watches = new WatchPath(_replicas, runtime.Watches, Reads, () => runtime.IsStopping);
-        Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, Reads);
-        Users = new KnownUsers(_replicas, Reads, services.Time);
-        Backups = new NodeBackups(_replicas, Reads, Writes, HandOffs);
-        Snapshots = new NodeSnapshots(_replicas, Calls, KeyLocks, runtime.HandOffWaits, Writes);
+        Locks = new LockOperations(_replicas, runtime.Calls, runtime.LockWaits, Reads);
+        Users = new UserTableCache(_replicas, Reads, services.Time);
+        Backups = new BackupOperations(_replicas, Reads, Writes, HandOffs);
+        Snapshots = new SnapshotOperations(_replicas, Calls, KeyLocks, runtime.HandOffWaits, Writes);
         SpaceAlarms = new SpaceAlarms(_replicas);
         if (options.Scrub is { } scrub)
         {
@@ -118,7 +118,7 @@ public sealed class KvNode : IDisposable
             var failure = new NodeFailure(logger);
             var runtime = new NodeRuntime(options, services, directory, wal, failure, random, logger);
             foreach (var replica in recovered) runtime.Factory.AddRecovered(replica);
-            NodeLog.Opened(logger, options.Id, options.DataDirectory,
+            NodeLogMessages.Opened(logger, options.Id, options.DataDirectory,
                 Convert.ToHexStringLower(directory.Identity.ClusterId.Span), recovered.Count);
             return new KvNode(options, services, directory, wal, failure, runtime);
         }
@@ -176,7 +176,7 @@ public sealed class KvNode : IDisposable
     /// </summary>
     public string? NotReadyReason => NotReady?.Text;
 
-    private NotReady? NotReady =>
+    private ReadinessFailure? NotReady =>
         Failure is { } failure ? new(NodeErrorReason.Stopping, $"the node has stopped: {failure.Message}")
         : _runtime.IsStopping ? new(NodeErrorReason.Stopping, NodeError.Stopping.Message)
         : Membership.NotReady is { } notAMember ? notAMember
@@ -201,24 +201,24 @@ public sealed class KvNode : IDisposable
 
     internal LeaseReads Leases { get; }
 
-    internal NodeBackups Backups { get; }
+    internal BackupOperations Backups { get; }
 
-    internal NodeSnapshots Snapshots { get; }
+    internal SnapshotOperations Snapshots { get; }
 
-    internal NodeKeyspaces Keyspaces => _runtime.Keyspaces;
+    internal KeyspaceOperations Keyspaces => _runtime.Keyspaces;
 
     internal SpaceAlarms SpaceAlarms { get; }
 
     internal Transport.RoundTrips RoundTrips => _runtime.RoundTrips;
 
     /// <summary>The operations on locks and elections.</summary>
-    public NodeLocks Locks { get; }
+    public LockOperations Locks { get; }
 
     /// <summary>Reservations of keys, and the locks of snapshots.</summary>
-    public NodeKeyLocks KeyLocks => _runtime.Transactions.KeyLocks;
+    public KeyLockOperations KeyLocks => _runtime.Transactions.KeyLocks;
 
     /// <summary>Splits, moves and merges of ranges.</summary>
-    public NodeHandOffs HandOffs => _runtime.HandOffs;
+    public HandOffOperations HandOffs => _runtime.HandOffs;
 
     /// <summary>The size and load of the cluster's ranges.</summary>
     public RangeReports RangeReports => _runtime.RangeReports;
@@ -233,9 +233,9 @@ public sealed class KvNode : IDisposable
 
     internal Transactions.Turns.KeyTurns Turns => _runtime.Transactions.Turns;
 
-    internal KnownUsers Users { get; }
+    internal UserTableCache Users { get; }
 
-    internal KnownGroups Groups => _runtime.Groups;
+    internal GroupExistenceCheck Groups => _runtime.Groups;
 
     internal NodeBudgets Budgets => _runtime.Budgets;
 
@@ -329,7 +329,8 @@ public sealed class KvNode : IDisposable
     /// <param name="abandoned">The keyspaces whose ranges may start again empty if the group has no voter left.</param>
     public Task<string?> TakeOverAsync(GroupId group, QuorumRecovery recovery,
         params IReadOnlyCollection<string> abandoned) =>
-        new TakeOverPath(Id, _replicas, Reads, Writes).RequestAsync(group, recovery, abandoned, _services.Time.Now);
+        new ForcedReconfigurationPath(Id, _replicas, Reads, Writes)
+            .RequestAsync(group, recovery, abandoned, _services.Time.Now);
 
     /// <summary>
     /// Returns the revision below which the range's history is compacted, or null if this node does not have the range.
@@ -356,7 +357,7 @@ public sealed class KvNode : IDisposable
         if (_runtime.BeginStopping() && Failure is null)
         {
             _runtime.Watches.EndAll(NodeError.Stopping);
-            var drain = new Drain(_runtime.Workers.Loops.Count, _services.Time.Now + deadline);
+            var drain = new GracefulShutdown(_runtime.Workers.Loops.Count, _services.Time.Now + deadline);
             foreach (var loop in _runtime.Workers.Loops) loop.Post(LoopInput.BeginDrain(drain));
             await drain.Completion;
         }

@@ -91,36 +91,37 @@ internal sealed class NodeRuntime
         Calls = new GroupCalls(options, () => View, transport, time, RoundTrips, random.Next(), failure);
         _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
         Watches = new WatchHub(options, Memory, time, () => View, failure);
-        var uses = new MemoryUses(() => View, services.RecordStores, Watches, transport);
+        var uses = new MemoryUseEstimator(() => View, services.RecordStores, Watches, transport);
         MemoryMonitor = services.MemoryGauge is { } gauge
             ? new MemoryMonitor(gauge, options.Memory, Memory, uses.Estimate, uses.SpareBytes, time, failure, logger)
             : null;
         HandOffWaits = new HandOffWaits(services.Workers, time, options.QueueBytesMax, failure);
         var counts = new TransactionCounts();
-        var lockedReads = new LockedReads(Calls, time, counts);
+        var lockedReads = new BlockedReads(Calls, time, counts);
         Reads = new ReadPath(Registry, LeaseTrust, lockedReads, HandOffWaits, failure, options.LeaderTimeout, time);
-        Groups = new KnownGroups(Registry, Reads);
-        var leases = new LeaseAdmissions(Calls, () => View.Map, Groups);
+        Groups = new GroupExistenceCheck(Registry, Reads);
+        var leases = new LeaseRegistrations(Calls, () => View.Map, Groups);
         var handOffs = new HandOffServices(options, () => View, new HandOffWorker(services.Workers, time, failure),
             Calls, pace, HandOffWaits, new HandOffCounts(), logger);
         _handOffLeaders = new HandOffScheduler(handOffs, failure);
-        HandOffs = new NodeHandOffs(handOffs, _handOffLeaders);
+        HandOffs = new HandOffOperations(handOffs, _handOffLeaders);
         RangeReports = new RangeReports(() => View, Calls, HandOffs);
         Balancer = new Balancer(handOffs, RangeReports, services.WallClock);
         var moving =
-            new MovingWrites(() => View, HandOffWaits, options.LeaderTimeout, time, batch => Writes!.Propose(batch));
-        Transactions = new NodeTransactions(options, services, () => View, Calls, leases,
+            new HandOffWriteRetrier(() => View, HandOffWaits, options.LeaderTimeout, time, batch =>
+                Writes!.Propose(batch));
+        Transactions = new TransactionDispatcher(options, services, () => View, Calls, leases,
             batch => Writes!.Propose(batch), moving, HandOffWaits, lockedReads, counts, logger);
         Writes = new WritePath(options, Budgets, Registry, WalWriter, Calls, leases, Transactions, moving,
             failure, time, () => IsStopping);
-        Keyspaces = new NodeKeyspaces(Registry, Calls, HandOffWaits, time);
+        Keyspaces = new KeyspaceOperations(Registry, Calls, HandOffWaits, time);
         _queries = new QueryServer(Reads, RangeReports, Keyspaces, options.LeaderTimeout);
-        var corrupt = new CorruptReplicas(directory, () => View, Calls, removal, logger);
+        var corrupt = new CorruptReplicaReplacer(directory, () => View, Calls, removal, logger);
         _background.AddTimer(corrupt.Look);
 
         Outdated = new OutdatedReplicas(services.FileSystem, directory.Path, () => View, logger);
         var led = new LedGroupCounter(() => View);
-        var leaders = new LeaderLog(options, logger, services.Events);
+        var leaders = new LeadershipLogger(options, logger, services.Events);
         var leaderServices = new LeaderServices(Calls, Balancer)
         {
             SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look,
@@ -186,12 +187,12 @@ internal sealed class NodeRuntime
     public LockWaits LockWaits { get; } = new();
     public PeerIdentities Peers { get; }
     public ReadPath Reads { get; }
-    public KnownGroups Groups { get; }
-    public NodeKeyspaces Keyspaces { get; }
+    public GroupExistenceCheck Groups { get; }
+    public KeyspaceOperations Keyspaces { get; }
 
-    public NodeTransactions Transactions { get; }
+    public TransactionDispatcher Transactions { get; }
 
-    public NodeHandOffs HandOffs { get; }
+    public HandOffOperations HandOffs { get; }
 
     public HandOffWaits HandOffWaits { get; }
 

@@ -7,7 +7,7 @@ using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Node;
 
-public sealed record NodeStatus(NodeId Id, ReadOnlyMemory<byte> ClusterId, NotReady? NotReady,
+public sealed record NodeStatus(NodeId Id, ReadOnlyMemory<byte> ClusterId, ReadinessFailure? NotReady,
     IReadOnlyList<ReplicaStatus> Replicas, long WalBytes);
 
 /// <summary>

@@ -27,7 +27,7 @@ public abstract class WriteBatch
     /// <summary>Set when the batch first waits for a hand-off, so that repeated waits share one limit.</summary>
     internal MonotonicTime? WaitsForHandOffUntil { get; set; }
 
-    /// <summary>Set by <see cref="LargeDeletions.Admit"/>.</summary>
+    /// <summary>Set by <see cref="DeletionAdmission.Admit"/>.</summary>
     internal DeletionReservation? Deletion { get; set; }
 
     /// <summary>Must be called before an admitted batch reports its outcome or is proposed again.</summary>

@@ -12,18 +12,18 @@ internal sealed class ForwardedReads(Replica replica, ulong firstId)
     private int _count;
 
     /// <summary>The strictest proof of leadership that any waiting read requires.</summary>
-    private ReadProof _proof;
+    private ReadConfirmationMode _proof;
 
     public bool HasWaiting => _waiting.Count > 0;
 
-    public void Add(ulong requestId, ReadProof proof)
+    public void Add(ulong requestId, ReadConfirmationMode proof)
     {
         if (replica.Leader == ReplicaId.None || _count >= replica.Options.PendingReadsMax)
         {
             replica.Outbox.Answer(new ReadState(requestId, LogIndex.None, Failed: true));
             return;
         }
-        if (_waiting.Count == 0 || proof == ReadProof.Quorum) _proof = proof;
+        if (_waiting.Count == 0 || proof == ReadConfirmationMode.Quorum) _proof = proof;
         _waiting.Add(requestId);
         _count++;
     }

@@ -21,7 +21,7 @@ internal sealed class RaftLog
     private Entry[]? _slice;
     private long _sliceBytesMax;
 
-    public RaftLog(RaftOptions options, RaftStart start)
+    public RaftLog(RaftOptions options, RaftInitialState start)
     {
         Invariant.That(start.Applied >= start.SnapshotIndex);
         _options = options;

@@ -54,7 +54,7 @@ public sealed class RaftMessage
     public ulong ClockMicroseconds { get; init; }
 
     /// <summary>In ReadIndex, the proof of leadership that the requester accepts.</summary>
-    public ReadProof Proof { get; init; }
+    public ReadConfirmationMode Proof { get; init; }
 
     /// <summary>In InstallSnapshot, the configuration as of <see cref="Index"/>.</summary>
     public Configuration? Configuration { get; init; }

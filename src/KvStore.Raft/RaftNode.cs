@@ -14,11 +14,11 @@ public sealed class RaftNode
     private readonly Replica _replica;
 
     /// <param name="options">The settings. An invalid setting causes an <see cref="ArgumentException"/>.</param>
-    /// <param name="start">The durable state. All configuration changes after <see cref="RaftStart.SnapshotIndex"/>
-    /// take effect, whether or not they have been applied.</param>
+    /// <param name="start">The durable state. All configuration changes after
+    /// <see cref="RaftInitialState.SnapshotIndex"/> take effect, whether or not they have been applied.</param>
     /// <param name="now">The start time. The replica grants no vote for <see cref="RaftOptions.ElectionTimeoutMin"/>
     /// after this time.</param>
-    public RaftNode(RaftOptions options, RaftStart start, MonotonicTime now) =>
+    public RaftNode(RaftOptions options, RaftInitialState start, MonotonicTime now) =>
         _replica = new Replica(options, start, now);
 
     public RaftRole Role => _replica.Role.Kind;
@@ -118,7 +118,7 @@ public sealed class RaftNode
     /// delivered in <see cref="Ready.ReadStates"/> with the same id. On the leader, the request always uses a quorum
     /// round, because the host can check the leader lease directly.
     /// </summary>
-    public void ReadIndex(ulong requestId, MonotonicTime now, ReadProof proof = ReadProof.Quorum)
+    public void ReadIndex(ulong requestId, MonotonicTime now, ReadConfirmationMode proof = ReadConfirmationMode.Quorum)
     {
         _replica.Advance(now);
         _replica.Role.ReadIndex(requestId, proof);

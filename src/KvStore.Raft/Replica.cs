@@ -13,7 +13,7 @@ internal sealed class Replica
     private readonly MonotonicTime _started;
     private HardState _handedOut;
 
-    public Replica(RaftOptions options, RaftStart start, MonotonicTime now)
+    public Replica(RaftOptions options, RaftInitialState start, MonotonicTime now)
     {
         options.Validate();
         Options = options;

@@ -144,7 +144,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         if (group != GroupId.Meta) return Refused;
         if (_map is not null) return Unchanged;
-        if (ClusterMapRecords.TryBuild(command) is not { } built) return Refused;
+        if (ClusterMapCodec.TryBuild(command) is not { } built) return Refused;
         Volatile.Write(ref _map, built);
         hash.Change(StateChangeKind.MapInitialized, built.Revision, (ulong)built.Ranges.Count,
             (ulong)built.Groups.Count);
@@ -157,7 +157,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (group != GroupId.Meta || _map is null) return Refused;
         var change = ClusterMapChanges.Apply(_map, command);
         if (change.Refusal is { } reason) return entry.Refuse(reason);
-        var response = change.Node is { } node ? ClusterMapRecords.ToRecord(node).ToByteArray() : null;
+        var response = change.Node is { } node ? ClusterMapCodec.ToRecord(node).ToByteArray() : null;
         if (change.Map is not { } changed) return Unchanged with { Id = change.Number, Response = response };
         Volatile.Write(ref _map, changed);
         hash.Change(StateChangeKind.MapChanged, changed.Revision, (ulong)command.ChangeCase, change.Number);
@@ -197,7 +197,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     private CommandResult CreateRange(CreateRange command)
     {
         if (command.Range is null) return Refused;
-        var range = RangeRecords.FromRecord(command.Range);
+        var range = RangeDescriptorCodec.FromRecord(command.Range);
         if (ranges.Contains(range.Id)) return Unchanged;
         if (Keyspaces.IsDropped(range.Keyspace)) return Refused;
         // A leader with an outdated map must not recreate a range that has left the group.
@@ -239,7 +239,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
             HandOffs.Interrupt();
             // Only a restore records floors in the map. A recovery, which sets LeaseGap, affects only its own group.
             if (command.LeaseGap == 0 && _map.Supports(ClusterFeature.MovingRanges))
-                Volatile.Write(ref _map, ClusterMapRecords.WithFloors(_map, command));
+                Volatile.Write(ref _map, ClusterMapCodec.WithFloors(_map, command));
         }
         leases.StartAbove(command.LeaseNumber, command.LeaseGap);
         locks.StartAbove(command.Number);

@@ -67,7 +67,7 @@ public sealed class GroupStateMachine
         // If there are no leases, no record can have a lease, so the scan for attached keys is skipped.
         _leases.Restore(state, state.Leases.Count == 0 ? [] : _ranges.Attached());
         _locks = new LockTable(_hash, lease => _leases.IsUsableIn(new LeaseId(lease), KeyspaceId.System));
-        _locks.Restore(state.Locks.Select(LockRecords.FromRecord), state.LastFencingToken);
+        _locks.Restore(state.Locks.Select(LockRecordCodec.FromRecord), state.LastFencingToken);
         _leases.Ended += lease => _locks.LeaseEnded(lease.Value, Applied.Next);
         _fences = new FenceTable(_hash);
         _fences.Restore(state);
@@ -94,7 +94,7 @@ public sealed class GroupStateMachine
         _reconciler.Restore(state.Reconciliation);
         var expiry = new ExpiryCommands(_ranges, records, Expiries);
         var sessionTransfer = new SessionTransfer(_sessions);
-        var release = new RangeRelease(Parts, _leases, sessionTransfer);
+        var release = new RangeCleanup(Parts, _leases, sessionTransfer);
         _handOffs = new HandOffCommands(group, _ranges, _leases, Expiries, _hash,
             new HandOffSource(group, _ranges, _leases, Parts, sessionTransfer, release,
                 new RangeMerge(_ranges, sessionTransfer, _entry), _entry),
@@ -103,7 +103,7 @@ public sealed class GroupStateMachine
         Keyspaces.Restore(state);
         _groupCommands =
             new GroupCommandApplier(group, _ranges, _sessions, leaseCommands, _lockCommands, _hash,
-                state.ClusterMap is null ? null : ClusterMapRecords.FromRecord(state.ClusterMap), state.SessionBase,
+                state.ClusterMap is null ? null : ClusterMapCodec.FromRecord(state.ClusterMap), state.SessionBase,
                 state.Users is null ? UserTable.Empty : new UserTable(state.Users), expiry, _entry)
             {
                 Reconciler = _reconciler, Parts = Parts, HandOffs = _handOffs,
@@ -118,7 +118,7 @@ public sealed class GroupStateMachine
         _applied = state.AppliedIndex;
         _appliedTerm = state.AppliedTerm;
         _groupTime = state.GroupTimeUs;
-        Configuration = ConfigurationRecords.FromRecord(state.Configuration ?? new ConfigurationRecord());
+        Configuration = ConfigurationCodec.FromRecord(state.Configuration ?? new ConfigurationRecord());
     }
 
     public LogIndex Applied => new(Volatile.Read(ref _applied));
@@ -207,8 +207,8 @@ public sealed class GroupStateMachine
         var state = new GroupState
         {
             GroupId = _group.Value, AppliedIndex = _applied, AppliedTerm = _appliedTerm, GroupTimeUs = _groupTime,
-            Configuration = ConfigurationRecords.ToRecord(Configuration),
-            ClusterMap = Map is { } map ? ClusterMapRecords.ToRecord(map) : null,
+            Configuration = ConfigurationCodec.ToRecord(Configuration),
+            ClusterMap = Map is { } map ? ClusterMapCodec.ToRecord(map) : null,
             SessionBytesMax = _sessions.BytesMax, SessionBase = _groupCommands.SessionBase,
             Users = Users.Version == 0 ? null : Users.State,
         };
@@ -218,7 +218,7 @@ public sealed class GroupStateMachine
         state.Ranges.AddRange(_ranges.Capture());
         state.Sessions.AddRange(_sessions.Capture());
         _leases.Capture(state);
-        state.Locks.AddRange(_locks.All.Select(LockRecords.ToRecord));
+        state.Locks.AddRange(_locks.All.Select(LockRecordCodec.ToRecord));
         state.LastFencingToken = _locks.LastToken;
         _fences.Capture(state);
         Parts.Capture(state);

@@ -31,7 +31,8 @@ public sealed class LocalRegionsTests : IDisposable
     [Fact]
     public async Task An_existing_cluster_refuses_another_layout()
     {
-        new LocalStore(_directory, _directory).Write(new LocalState(LocalState.CurrentVersion, "t", 7101, [Node(1)])
+        new LocalClusterDirectory(_directory, _directory)
+            .Write(new LocalState(LocalState.CurrentVersion, "t", 7101, [Node(1)])
         {
             Regions = LocalRegions.Parse("eu", "60ms", "20ms"),
         });

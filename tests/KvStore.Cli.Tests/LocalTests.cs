@@ -63,7 +63,7 @@ public sealed class LocalTests : IDisposable
     [Fact]
     public async Task A_process_that_got_a_dead_nodes_number_is_left_alone()
     {
-        var store = new LocalStore(_directory, _directory);
+        var store = new LocalClusterDirectory(_directory, _directory);
         var node =
             new LocalNode(1, Environment.ProcessId, "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", store.ConfigFile(1),
                 "log");
@@ -79,7 +79,7 @@ public sealed class LocalTests : IDisposable
     [Fact]
     public async Task Signals_reach_a_nodes_process()
     {
-        var store = new LocalStore(_directory, _directory);
+        var store = new LocalClusterDirectory(_directory, _directory);
         using var process =
             Process.Start(
                 new ProcessStartInfo("/bin/sh", ["-c", "read never", store.ConfigFile(1)])

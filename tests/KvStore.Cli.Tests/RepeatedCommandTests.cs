@@ -88,7 +88,7 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
         var running = _nodes[0];
         await running.InitializeAsync();
         var directory = Path.GetDirectoryName(running.Options.DataDirectory)!;
-        var store = new LocalStore(directory, directory);
+        var store = new LocalClusterDirectory(directory, directory);
         // The node runs in this process. kvctl recognizes a node's process by the configuration file in its arguments.
         using var process = Process.Start(
             new ProcessStartInfo("/bin/sh", ["-c", "read never", store.ConfigFile(1)])

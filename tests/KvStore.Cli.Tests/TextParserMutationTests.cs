@@ -16,7 +16,8 @@ public sealed class TextParserMutationTests
         {"header":{},"kvs":[{"key":"YQ==","value":"YQ==","lease":7}],"count":1}
         [{"key":"c","flags":0,"value":"YQ=="}]
         """).CheckAwaiting(
-        async input => await new EntryReader(new MemoryStream(input), KeyEncoding.Utf8).ReadAsync(default).CountAsync(),
+        async input =>
+            await new ImportReader(new MemoryStream(input), KeyEncoding.Utf8).ReadAsync(default).CountAsync(),
         error => error is CommandException);
 
     [Fact]

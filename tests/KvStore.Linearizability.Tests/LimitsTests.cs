@@ -138,7 +138,7 @@ public sealed class LimitsTests
     {
         var history = History.Of([.. HardHistories.ListReadOfNothing("x", 5)]);
         var component =
-            new ComponentCheck(history, Partition.Of(history.Operations).Single(), new MemoryBudget(1 << 20));
+            new ComponentCheck(history, HistoryPartitioner.Of(history.Operations).Single(), new MemoryBudget(1 << 20));
         Assert.Equal(SearchStatus.Exhausted, component.Run(1_000_000));
         using var cancellation = new CancellationTokenSource();
         var limits = new CheckLimits(new CheckOptions(), cancellation.Token);
@@ -152,7 +152,7 @@ public sealed class LimitsTests
     {
         var history = History.Of([.. HardHistories.ListReadOfNothing("x", 12)]);
         var budget = new MemoryBudget(1 << 20);
-        var component = new ComponentCheck(history, Partition.Of(history.Operations).Single(), budget);
+        var component = new ComponentCheck(history, HistoryPartitioner.Of(history.Operations).Single(), budget);
         Assert.Equal(SearchStatus.Exhausted, component.Run(100_000_000));
         budget.Charge((1 << 20) - budget.Held);
 

@@ -192,7 +192,7 @@ public sealed class RaftNodeTests
         var bench = new Bench(term: 2, log: [1, 2]);
         bench.Step(bench.Append(term: 2, previous: 2, previousTerm: 2, commit: 2));
         Assert.Throws<InvariantViolationException>(() => bench.Node.Compact(new LogIndex(9)));
-        var log = new RaftLog(bench.Replica.Options, new RaftStart
+        var log = new RaftLog(bench.Replica.Options, new RaftInitialState
         {
             HardState = default, SnapshotIndex = default, SnapshotTerm = default, Configuration = Configuration.Empty,
             Applied = new LogIndex(2),
@@ -243,7 +243,7 @@ public sealed class RaftNodeTests
     {
         var log = new MemoryLog();
         log.Reset(new LogIndex(40), new Term(7));
-        var node = new RaftNode(new RaftOptions { Group = new(1), Self = new(4), Seed = 1 }, new RaftStart
+        var node = new RaftNode(new RaftOptions { Group = new(1), Self = new(4), Seed = 1 }, new RaftInitialState
         {
             HardState = default, SnapshotIndex = new(40), SnapshotTerm = new(7),
             Configuration = new Configuration([new(1)], learners: [new(4)]),

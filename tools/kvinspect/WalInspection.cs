@@ -118,7 +118,7 @@ internal sealed class WalInspection(IFileSystem fileSystem, InspectOptions optio
         {
             if (options.Group is { } only && group != only) continue;
             HardState state = votes.StateOf(group);
-            string log = replay.Groups.TryGetValue(group, out GroupLog? found)
+            string log = replay.Groups.TryGetValue(group, out GroupLogIndex? found)
                 ? $"compacted up to {found.CompactedIndex}, "
                     + (found.IsEmpty
                         ? "no entries"

@@ -64,7 +64,7 @@ internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, s
         if (await CountKeysAsync() is var found && found != keys)
             throw new InvalidOperationException($"The default keyspace has {found} keys instead of {keys}.");
         var nodes = await Task.WhenAll(cluster.Endpoints.Select(endpoint => client.Cluster.StatusAsync(endpoint)));
-        if (ReplicaAgreement.Difference(
+        if (ReplicaHashCheck.Difference(
             nodes.SelectMany(node => node.Replicas.Select(replica => ((int)node.NodeId, replica)))) is { } difference)
             throw new InvalidOperationException(difference);
     }

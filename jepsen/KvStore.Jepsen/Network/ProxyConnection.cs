@@ -73,7 +73,7 @@ internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth,
         }
 
         var buffer = new byte[PieceBytes];
-        var transit = link.Path is { } path ? new BytesInTransit(from, path, end) : null;
+        var transit = link.Path is { } path ? new DelayedSocketReader(from, path, end) : null;
         while (true)
         {
             ReadOnlyMemory<byte> piece;

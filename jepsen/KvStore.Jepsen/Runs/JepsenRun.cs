@@ -71,11 +71,11 @@ internal sealed class JepsenRun
                 await ProcessCluster.StartAsync(ClusterOptions(), cancellationToken);
             await using var leaders = new LeaderFinder(cluster);
             await using var control = new ClusterClient(cluster, cluster.Endpoints, () => new());
-            await using var actors = new ActorPool(cluster, _recorder, _options.Clients, _options.Seed);
+            await using var actors = new RecordingClientPool(cluster, _recorder, _options.Clients, _options.Seed);
             _groups = await GroupsAsync(cluster, cancellationToken);
             return await WorkAsync(cluster, leaders, control, actors, cancellationToken)
                 ?? EndedByItself(cluster)
-                ?? await ReplicaAgreement.DifferenceAsync(leaders, _options.Nodes);
+                ?? await ReplicaHashCheck.DifferenceAsync(leaders, _options.Nodes);
         }
         // After any failure, the history recorded so far is still worth checking. Print the cause for diagnosis.
         catch (Exception e) when (e is not UsageException && !cancellationToken.IsCancellationRequested)
@@ -87,7 +87,7 @@ internal sealed class JepsenRun
 
     /// <returns>The problem that prevented the workload from finishing, or null.</returns>
     private async Task<string?> WorkAsync(ProcessCluster cluster, LeaderFinder leaders, ClusterClient control,
-        ActorPool actors, CancellationToken cancellationToken)
+        RecordingClientPool actors, CancellationToken cancellationToken)
     {
         try
         {
@@ -116,7 +116,7 @@ internal sealed class JepsenRun
     // Runs the load under faults, and then heals the cluster while the load continues.
     private async Task<string?> RunLoadWithFaultsAsync(ProcessCluster cluster, LeaderFinder leaders,
         ClusterClient control,
-        ActorPool actors, CancellationToken cancellationToken)
+        RecordingClientPool actors, CancellationToken cancellationToken)
     {
         using var storm = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var load = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

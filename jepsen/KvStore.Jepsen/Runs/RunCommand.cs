@@ -34,7 +34,7 @@ internal static class RunCommand
             && nemeses.FirstOrDefault(n => n.Wiring == NetworkMode.Proxies) is { } other)
             throw new UsageException(
                 $"--nemesis: packets cannot be combined with {other.Name}, which needs proxies between the nodes");
-        if (nemeses.Any(n => n is RecoveryNemesis)) workload = LossyHistory.Adapt(workload);
+        if (nemeses.Any(n => n is RecoveryNemesis)) workload = QuorumLossHistory.Adapt(workload);
         var isSecure = arguments.Has("secure");
         if (isSecure && !workload.SupportsTls)
             throw new UsageException($"--secure: the clients of the workload {workload.Name} do not use TLS");

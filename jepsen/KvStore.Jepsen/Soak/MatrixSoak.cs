@@ -44,7 +44,7 @@ internal static class MatrixSoak
 
                 var result = await JepsenRun.RunAsync(new RunOptions
                 {
-                    Workload = nemesis is RecoveryNemesis ? LossyHistory.Adapt(workload) : workload,
+                    Workload = nemesis is RecoveryNemesis ? QuorumLossHistory.Adapt(workload) : workload,
                     Nemeses = [nemesis],
                     Time = time,
                     Nodes = arguments.OneOf("nodes", 3, 3, 5),

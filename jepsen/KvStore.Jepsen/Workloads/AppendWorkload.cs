@@ -16,23 +16,23 @@ internal sealed class AppendWorkload : IWorkload
 
     public string PickCut(Random random) => $"{_units.Pick(random)}.{random.Next(1, Lists)}";
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var unit = _units.Pick(actor.Random);
-        if (await ReadAsync(actor, unit) is { } lists && actor.Role == ActorRole.Writer)
+        if (await ReadAsync(actor, unit) is { } lists && actor.Role == RecordingClientRole.Writer)
             await AppendAsync(actor, unit, lists);
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public Task<bool> FinishAsync(Actor actor) =>
+    public Task<bool> FinishAsync(RecordingClient actor) =>
         FinalReads.AllAsync(_units.Used, async unit => await ReadAsync(actor, unit) is not null);
 
-    private static async Task<IReadOnlyList<string?>?> ReadAsync(Actor actor, string unit) =>
+    private static async Task<IReadOnlyList<string?>?> ReadAsync(RecordingClient actor, string unit) =>
         (await TransactionOperations.CallAsync(actor,
             new Transaction([], [.. Enumerable.Range(0, Lists).Select(i => TransactionStep.Get($"{unit}.{i}"))],
             [])))?.Found;
 
-    private Task AppendAsync(Actor actor, string unit, IReadOnlyList<string?> lists)
+    private Task AppendAsync(RecordingClient actor, string unit, IReadOnlyList<string?> lists)
     {
         var first = actor.Random.Next(Lists);
         var second = (first + 1 + actor.Random.Next(Lists - 1)) % Lists;

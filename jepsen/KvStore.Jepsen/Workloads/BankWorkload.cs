@@ -18,19 +18,19 @@ internal sealed class BankWorkload : IWorkload
 
     public string PickCut(Random random) => $"{_banks.Pick(random)}.{random.Next(1, Accounts)}";
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var bank = _banks.Pick(actor.Random);
-        if (await ReadAsync(actor, bank) is { } balances && actor.Role == ActorRole.Writer)
+        if (await ReadAsync(actor, bank) is { } balances && actor.Role == RecordingClientRole.Writer)
             await TransferAsync(actor, bank, balances);
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public Task<bool> FinishAsync(Actor actor) =>
+    public Task<bool> FinishAsync(RecordingClient actor) =>
         FinalReads.AllAsync(_banks.Used, async bank => await ReadAsync(actor, bank) is not null);
 
     /// <summary>Reads all balances. If the accounts do not exist yet, the same transaction creates them.</summary>
-    private static async Task<long[]?> ReadAsync(Actor actor, string bank)
+    private static async Task<long[]?> ReadAsync(RecordingClient actor, string bank)
     {
         var keys = Enumerable.Range(0, Accounts).Select(i => $"{bank}.{i}").ToList();
         var reads = keys.Select(TransactionStep.Get).ToList();
@@ -42,7 +42,7 @@ internal sealed class BankWorkload : IWorkload
         return [.. answer.Found.Select(text => text is null ? 0 : long.Parse(text, CultureInfo.InvariantCulture))];
     }
 
-    private static Task TransferAsync(Actor actor, string bank, long[] balances)
+    private static Task TransferAsync(RecordingClient actor, string bank, long[] balances)
     {
         var from = actor.Random.Next(Accounts);
         var to = (from + 1 + actor.Random.Next(Accounts - 1)) % Accounts;

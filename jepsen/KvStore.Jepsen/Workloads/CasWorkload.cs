@@ -15,22 +15,22 @@ internal sealed class CasWorkload : IWorkload
     private readonly ConcurrentDictionary<string, string> _guesses = new();
     private int _values;
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var key = _keys.Pick(actor.Random);
-        var dice = actor.Role == ActorRole.Reader ? 0 : actor.Random.Next(100);
+        var dice = actor.Role == RecordingClientRole.Reader ? 0 : actor.Random.Next(100);
         if (dice < 30) await RegisterOperations.GetAsync(actor, key);
         else if (dice < 90) await SwapAsync(actor, key);
         else await PutAsync(actor, key);
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public Task<bool> FinishAsync(Actor actor) =>
+    public Task<bool> FinishAsync(RecordingClient actor) =>
         FinalReads.AllAsync(_keys.Used, key => RegisterOperations.GetAsync(actor, key));
 
     private string NewValue() => $"v{Interlocked.Increment(ref _values)}";
 
-    private Task<bool> SwapAsync(Actor actor, string key)
+    private Task<bool> SwapAsync(RecordingClient actor, string key)
     {
         var value = NewValue();
         return RegisterOperations.SwapAsync(actor, key, _guesses.GetValueOrDefault(key), value, answer =>
@@ -41,7 +41,7 @@ internal sealed class CasWorkload : IWorkload
         });
     }
 
-    private async Task PutAsync(Actor actor, string key)
+    private async Task PutAsync(RecordingClient actor, string key)
     {
         var value = NewValue();
         if (await RegisterOperations.PutAsync(actor, key, value)) _guesses[key] = value;

@@ -16,18 +16,18 @@ internal sealed class ElectionWorkload : IWorkload
     private static readonly string[] Elections = ["scheduler", "janitor"];
     private int _values;
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var election = Elections[actor.Random.Next(Elections.Length)];
-        if (actor.Role == ActorRole.Reader) await LeaderAsync(actor, election);
+        if (actor.Role == RecordingClientRole.Reader) await LeaderAsync(actor, election);
         else await LeadAsync(actor, election);
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public Task<bool> FinishAsync(Actor actor) =>
+    public Task<bool> FinishAsync(RecordingClient actor) =>
         FinalReads.AllAsync(Elections, election => LeaderAsync(actor, election));
 
-    private async Task LeadAsync(Actor actor, string election)
+    private async Task LeadAsync(RecordingClient actor, string election)
     {
         var options = new KvLockOptions
         {
@@ -61,7 +61,7 @@ internal sealed class ElectionWorkload : IWorkload
 
     private string NewValue() => $"v{Interlocked.Increment(ref _values)}";
 
-    private static Task<bool> LeaderAsync(Actor actor, string election) =>
+    private static Task<bool> LeaderAsync(RecordingClient actor, string election) =>
         actor.ReadAsync(election, ElectionHistory.Leader, async client =>
         await client.Elections.LeaderAsync(election) is { } leader
             ? new JsonObject { ["token"] = leader.FencingToken, ["value"] = leader.Value.ToString() } : null);

@@ -27,14 +27,14 @@ internal interface IWorkload
     /// Executes the next operation of one sequential client, including any pause. It is called repeatedly until the
     /// load stops.
     /// </summary>
-    Task StepAsync(Actor actor, CancellationToken stop);
+    Task StepAsync(RecordingClient actor, CancellationToken stop);
 
     /// <summary>
     /// Performs the final reads that the check needs, after the cluster has been healed. The reads are recorded in the
     /// history.
     /// </summary>
     /// <returns>Whether every read succeeded.</returns>
-    Task<bool> FinishAsync(Actor actor);
+    Task<bool> FinishAsync(RecordingClient actor);
 
     /// <summary>Stops background work. It is called before the cluster stops, also if the run has failed.</summary>
     Task CleanUpAsync() => Task.CompletedTask;

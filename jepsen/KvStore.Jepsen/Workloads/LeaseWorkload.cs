@@ -18,7 +18,7 @@ internal sealed class LeaseWorkload : IWorkload
     private static readonly TimeSpan EndMax = TimeSpan.FromSeconds(5);
     private static readonly string[] Prefixes = ["a", "h", "p", "u"];
 
-    private readonly ConcurrentDictionary<Actor, HeldLeaseState> _held = new();
+    private readonly ConcurrentDictionary<RecordingClient, HeldLeaseState> _held = new();
     private readonly ConcurrentDictionary<string, bool> _keys = new();
     private int _numbers;
 
@@ -28,14 +28,14 @@ internal sealed class LeaseWorkload : IWorkload
         public int StepsLeft { get; set; }
     }
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         if (!_held.TryGetValue(actor, out var held)) await GrantAsync(actor);
         else if (!await GoOnAsync(actor, held)) _held.TryRemove(actor, out _);
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public async Task<bool> FinishAsync(Actor actor)
+    public async Task<bool> FinishAsync(RecordingClient actor)
     {
         // Wait for the longest TTL, because another client may have just renewed its lease.
         await Task.Delay(TimeToLiveMax + EndMax);
@@ -43,7 +43,7 @@ internal sealed class LeaseWorkload : IWorkload
             key => ReadAsync(actor, key, LeaseHistory.FinalRead));
     }
 
-    private async Task GrantAsync(Actor actor)
+    private async Task GrantAsync(RecordingClient actor)
     {
         var timeToLive =
             (TimeToLiveMin + ((TimeToLiveMax - TimeToLiveMin) * actor.Random.NextDouble())).TotalMilliseconds;
@@ -61,7 +61,7 @@ internal sealed class LeaseWorkload : IWorkload
     }
 
     /// <returns>Whether the client keeps using the lease.</returns>
-    private static async Task<bool> GoOnAsync(Actor actor, HeldLeaseState held)
+    private static async Task<bool> GoOnAsync(RecordingClient actor, HeldLeaseState held)
     {
         if (held.StepsLeft-- == 0)
         {
@@ -88,11 +88,11 @@ internal sealed class LeaseWorkload : IWorkload
         return true;
     }
 
-    private static Task<bool> RevokeAsync(Actor actor, HeldLeaseState held) =>
+    private static Task<bool> RevokeAsync(RecordingClient actor, HeldLeaseState held) =>
         actor.WriteAsync(held.Key, LeaseHistory.Revoke, null, async client =>
         await FoundAsync(() => client.Leases.RevokeAsync(held.Lease)));
 
-    private static Task<bool> ReadAsync(Actor actor, string key, string op) =>
+    private static Task<bool> ReadAsync(RecordingClient actor, string key, string op) =>
         actor.ReadAsync(key, op, async client => await client.GetAsync(key) is not null);
 
     /// <summary>Executes the call and returns whether the lease existed.</summary>

@@ -17,10 +17,10 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(10);
     private readonly RotatingKeys _keys = new("lock", 4, TimeSpan.FromSeconds(20));
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var key = _keys.Pick(actor.Random);
-        if (actor.Role == ActorRole.Reader) await GetAsync(actor, key, _ => { });
+        if (actor.Role == RecordingClientRole.Reader) await GetAsync(actor, key, _ => { });
         else await SectionAsync(actor, key);
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
@@ -29,11 +29,11 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
     /// Verifies that every lock can still be acquired, regardless of what happened to earlier holders and waiters, and
     /// then reads every key.
     /// </summary>
-    public async Task<bool> FinishAsync(Actor actor) =>
+    public async Task<bool> FinishAsync(RecordingClient actor) =>
         await FinalReads.AllAsync(_keys.Used, key => TakeAsync(actor, key))
             && await FinalReads.AllAsync(_keys.Used, key => GetAsync(actor, key, _ => { }));
 
-    private static async Task<bool> TakeAsync(Actor actor, string key)
+    private static async Task<bool> TakeAsync(RecordingClient actor, string key)
     {
         KvLock? held = null;
         await actor.WriteAsync(LockOf(key), LockHistory.Acquire, null, async client =>
@@ -47,7 +47,7 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
         return true;
     }
 
-    private async Task SectionAsync(Actor actor, string key)
+    private async Task SectionAsync(RecordingClient actor, string key)
     {
         var pauses = actor.Random.Next(2) == 0;
         var options = new KvLockOptions
@@ -71,7 +71,7 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
         }
     }
 
-    private async Task WriteAsync(Actor actor, string key, string? found, KvFence fence)
+    private async Task WriteAsync(RecordingClient actor, string key, string? found, KvFence fence)
     {
         var value = LockHistory.Next(found, fence.Token);
         var request = new JsonObject { ["lock"] = fence.Lock, ["token"] = fence.Token, ["value"] = value };
@@ -80,7 +80,7 @@ internal sealed class LockWorkload(Fencing fencing) : IWorkload
                 .Revision);
     }
 
-    private static Task<bool> GetAsync(Actor actor, string key, Action<string?> found) =>
+    private static Task<bool> GetAsync(RecordingClient actor, string key, Action<string?> found) =>
         actor.ReadAsync(key, LockHistory.Get, async client =>
     {
         var entry = await client.GetAsync(key);

@@ -15,11 +15,11 @@ internal static class RegisterOperations
     /// because the other levels would block at a leader that has lost its quorum instead of exposing its stale
     /// responses.
     /// </summary>
-    public static Task<bool> GetAsync(Actor actor, string key)
+    public static Task<bool> GetAsync(RecordingClient actor, string key)
     {
         var options = actor.Random.Next(10) switch
         {
-            _ when actor.Role == ActorRole.Reader => null,
+            _ when actor.Role == RecordingClientRole.Reader => null,
             0 => Quorum,
             <= 2 => Follower,
             _ => null,
@@ -28,14 +28,14 @@ internal static class RegisterOperations
             async client => Text(await client.GetAsync(key, options)));
     }
 
-    public static Task<bool> PutAsync(Actor actor, string key, string value) =>
+    public static Task<bool> PutAsync(RecordingClient actor, string key, string value) =>
         actor.WriteAsync(key, "put", value, async client =>
     {
         await client.PutAsync(key, value);
         return null;
     });
 
-    public static Task<bool> DeleteAsync(Actor actor, string key) =>
+    public static Task<bool> DeleteAsync(RecordingClient actor, string key) =>
         actor.WriteAsync(key, "delete", null,
             async client => (await client.DeleteAsync(key)).Existed);
 
@@ -44,7 +44,7 @@ internal static class RegisterOperations
     /// <param name="expected">The expected value, or null if the key must not exist.</param>
     /// <param name="value">The new value.</param>
     /// <param name="learn">Receives the full response, of which the history records only a part.</param>
-    public static Task<bool> SwapAsync(Actor actor, string key, string? expected, string value,
+    public static Task<bool> SwapAsync(RecordingClient actor, string key, string? expected, string value,
         Action<CompareAndSwapResult> learn) =>
             actor.WriteAsync(key, "cas", new JsonArray(expected, value), async client =>
     {

@@ -12,10 +12,10 @@ internal sealed class RegisterWorkload : IWorkload
     private readonly RotatingKeys _keys = new("register", 4, TimeSpan.FromSeconds(10));
     private int _values;
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var key = _keys.Pick(actor.Random);
-        var dice = actor.Role == ActorRole.Reader ? 0 : actor.Random.Next(100);
+        var dice = actor.Role == RecordingClientRole.Reader ? 0 : actor.Random.Next(100);
         if (dice < 40) await RegisterOperations.GetAsync(actor, key);
         else if (dice < 95)
             await RegisterOperations.PutAsync(actor, key, $"v{Interlocked.Increment(ref _values)}");
@@ -23,6 +23,6 @@ internal sealed class RegisterWorkload : IWorkload
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public Task<bool> FinishAsync(Actor actor) =>
+    public Task<bool> FinishAsync(RecordingClient actor) =>
         FinalReads.AllAsync(_keys.Used, key => RegisterOperations.GetAsync(actor, key));
 }

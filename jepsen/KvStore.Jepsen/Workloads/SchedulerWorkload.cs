@@ -9,8 +9,8 @@ namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
 /// Clients schedule one-off jobs beside a cron job that runs every second. Workers count each occurrence in another
-/// group; some fail, and some pause beyond their lease first. <see cref="EffectHistory"/> checks that every occurrence
-/// was completed exactly once.
+/// group; some fail, and some pause beyond their lease first. <see cref="ExactlyOnceHistory"/> checks that every
+/// occurrence was completed exactly once.
 /// </summary>
 internal sealed class SchedulerWorkload : IWorkload
 {
@@ -24,12 +24,12 @@ internal sealed class SchedulerWorkload : IWorkload
 
     private int _jobs;
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
-        if (actor.Role == ActorRole.Writer)
+        if (actor.Role == RecordingClientRole.Writer)
         {
             var job = Interlocked.Increment(ref _jobs).ToString(CultureInfo.InvariantCulture);
-            await actor.WriteAsync(job, EffectHistory.Submit, null, async client =>
+            await actor.WriteAsync(job, ExactlyOnceHistory.Submit, null, async client =>
             {
                 await ScheduleAsync(client, job, KvSchedule.Once(DateTimeOffset.UtcNow));
                 return null;
@@ -43,8 +43,8 @@ internal sealed class SchedulerWorkload : IWorkload
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public Task<bool> FinishAsync(Actor actor) =>
-        FinalReads.RepeatAsync(() => actor.ReadAsync("worker", EffectHistory.Count, async client =>
+    public Task<bool> FinishAsync(RecordingClient actor) =>
+        FinalReads.RepeatAsync(() => actor.ReadAsync("worker", ExactlyOnceHistory.Count, async client =>
         {
             await SchedulerOf(client).DeleteAsync(CronJob);
             // A job that cannot be taken for this long is reported as lost.
@@ -55,7 +55,7 @@ internal sealed class SchedulerWorkload : IWorkload
                 if (await WorkAsync(client, luck: 9)) idle.Restart();
                 else await Task.Delay(Rest);
             }
-            return await EffectHistory.ReadCountsAsync(client, Effects);
+            return await ExactlyOnceHistory.ReadCountsAsync(client, Effects);
         }));
 
     private static KvScheduler SchedulerOf(KvClient client) => new(client, "jobs");
@@ -75,7 +75,7 @@ internal sealed class SchedulerWorkload : IWorkload
         if (run is null) return false;
         if (luck == 0) await Task.Delay(Unrenewed.TimeToLive * 1.3);
         var name = run.Job != CronJob ? run.Job
-            : EffectHistory.Tick + run.ScheduledFor.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
+            : ExactlyOnceHistory.Tick + run.ScheduledFor.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
         if (luck == 1) await run.FailAsync("The workload fails one attempt in ten.");
         else
             await run.CompleteAsync(async transaction =>

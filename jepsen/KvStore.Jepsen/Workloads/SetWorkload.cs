@@ -18,10 +18,10 @@ internal sealed class SetWorkload : IWorkload
     private readonly RotatingKeys _sets = new("set", 4, Lifetime);
     private int _elements;
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var set = _sets.Pick(actor.Random);
-        if (actor.Role == ActorRole.Reader)
+        if (actor.Role == RecordingClientRole.Reader)
         {
             await ReadAsync(actor, set);
             await ThinkTime.RestAsync(actor, RestOfReader, stop);
@@ -37,12 +37,13 @@ internal sealed class SetWorkload : IWorkload
         await ThinkTime.RestAsync(actor, RestOfAdder, stop);
     }
 
-    public Task<bool> FinishAsync(Actor actor) => FinalReads.AllAsync(_sets.Used, set => ReadAsync(actor, set));
+    public Task<bool> FinishAsync(RecordingClient actor) =>
+        FinalReads.AllAsync(_sets.Used, set => ReadAsync(actor, set));
 
     private static string KeyOf(string set, int element) =>
         string.Create(CultureInfo.InvariantCulture, $"{set}/{element}");
 
-    private static Task<bool> ReadAsync(Actor actor, string set) =>
+    private static Task<bool> ReadAsync(RecordingClient actor, string set) =>
         actor.ReadAsync(set, SetHistory.Read, async client =>
     {
         var found = new JsonArray();

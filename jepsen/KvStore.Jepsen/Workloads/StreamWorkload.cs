@@ -7,7 +7,7 @@ namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
 /// Clients append events together with a row in another group, and competing consumers of one consumer group count each
-/// event in a third group. <see cref="EffectHistory"/> checks that every event was handled exactly once.
+/// event in a third group. <see cref="ExactlyOnceHistory"/> checks that every event was handled exactly once.
 /// </summary>
 internal sealed class StreamWorkload : IWorkload
 {
@@ -17,9 +17,9 @@ internal sealed class StreamWorkload : IWorkload
 
     public bool NeedsHistory => true;
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
-        if (actor.Role == ActorRole.Reader)
+        if (actor.Role == RecordingClientRole.Reader)
         {
             await actor.WriteAsync(Group, "consume", null,
                 async client => await ConsumeAsync(client));
@@ -27,7 +27,8 @@ internal sealed class StreamWorkload : IWorkload
         else
         {
             var id = Interlocked.Increment(ref _events).ToString(CultureInfo.InvariantCulture);
-            await actor.WriteAsync(id, EffectHistory.Submit, null, async client => await client.RunAsync(transaction =>
+            await actor.WriteAsync(id, ExactlyOnceHistory.Submit, null, async client =>
+                await client.RunAsync(transaction =>
             {
                 transaction.Put(Rows + id, "");
                 return StreamOf(client).AppendAsync(transaction, [id]);
@@ -36,15 +37,15 @@ internal sealed class StreamWorkload : IWorkload
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public Task<bool> FinishAsync(Actor actor) =>
-        FinalReads.RepeatAsync(() => actor.ReadAsync(Group, EffectHistory.Count, async client =>
+    public Task<bool> FinishAsync(RecordingClient actor) =>
+        FinalReads.RepeatAsync(() => actor.ReadAsync(Group, ExactlyOnceHistory.Count, async client =>
         {
             // An append with an unknown outcome can still commit, so only rows from before the last batch count.
             var before = await client.SnapshotAsync(Rows);
             int handled;
             do handled = await ConsumeAsync(client);
             while (handled > 0);
-            var counts = await EffectHistory.ReadCountsAsync(client, Effects);
+            var counts = await ExactlyOnceHistory.ReadCountsAsync(client, Effects);
             await foreach (var row in before.ScanAsync(Rows))
                 counts.TryAdd(row.KeyText[Rows.Length..], 0);
             return counts;

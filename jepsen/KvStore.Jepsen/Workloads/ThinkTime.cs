@@ -12,9 +12,9 @@ internal static class ThinkTime
     /// Waits for a random time of up to twice the mean. A reader sometimes waits much longer. Returns early when the
     /// load stops.
     /// </summary>
-    public static async Task RestAsync(Actor actor, TimeSpan mean, CancellationToken stop)
+    public static async Task RestAsync(RecordingClient actor, TimeSpan mean, CancellationToken stop)
     {
-        if (actor.Role == ActorRole.Reader && actor.Random.Next(LongRestOfReader) == 0) mean = LongRest;
+        if (actor.Role == RecordingClientRole.Reader && actor.Random.Next(LongRestOfReader) == 0) mean = LongRest;
         await Task.Delay(mean * 2 * actor.Random.NextDouble(), stop).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing);
     }

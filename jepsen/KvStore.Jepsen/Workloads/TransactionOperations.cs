@@ -15,14 +15,14 @@ internal static class TransactionOperations
     /// Returns whether the conditions held and the results of the executed gets in order, or null if the call did not
     /// complete.
     /// </summary>
-    public static Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAsync(Actor actor,
+    public static Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAsync(RecordingClient actor,
         Transaction transaction) => CallAsync(actor, transaction, client => client.Transaction());
 
-    /// <summary>Like <see cref="CallAsync(Actor, Transaction)"/>, for keys in any ranges.</summary>
-    public static Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAcrossRangesAsync(Actor actor,
+    /// <summary>Like <see cref="CallAsync(RecordingClient, Transaction)"/>, for keys in any ranges.</summary>
+    public static Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAcrossRangesAsync(RecordingClient actor,
         Transaction transaction) => CallAsync(actor, transaction, client => client.Transaction().AcrossRanges());
 
-    private static async Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAsync(Actor actor,
+    private static async Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAsync(RecordingClient actor,
         Transaction transaction, Func<KvClient, KvTransaction> begin)
     {
         KvTransactionResult? answer = null;

@@ -17,23 +17,23 @@ internal sealed class WatchWorkload : IWorkload
     private static readonly string[] Feeds = ["a-feed/", "h-feed/", "p-feed/", "u-feed/"];
     private static readonly TimeSpan RestOfWriter = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan FinalTimeout = TimeSpan.FromSeconds(60);
-    private readonly ConcurrentDictionary<Actor, FeedPosition> _places = new();
+    private readonly ConcurrentDictionary<RecordingClient, FeedPosition> _places = new();
     private int _values;
     private int _watches;
 
     public bool NeedsHistory => true;
 
-    public Task StepAsync(Actor actor, CancellationToken stop) =>
-        actor.Role == ActorRole.Reader ? WatchAsync(actor, stop) : WriteAsync(actor, stop);
+    public Task StepAsync(RecordingClient actor, CancellationToken stop) =>
+        actor.Role == RecordingClientRole.Reader ? WatchAsync(actor, stop) : WriteAsync(actor, stop);
 
-    public async Task<bool> FinishAsync(Actor actor)
+    public async Task<bool> FinishAsync(RecordingClient actor)
     {
         foreach (var feed in Feeds)
             if (!await FinalReads.RepeatAsync(() => WholeAsync(actor, feed))) return false;
         return true;
     }
 
-    private async Task WriteAsync(Actor actor, CancellationToken stop)
+    private async Task WriteAsync(RecordingClient actor, CancellationToken stop)
     {
         var feed = Feeds[actor.Random.Next(Feeds.Length)];
         var key = string.Create(CultureInfo.InvariantCulture, $"{feed}{actor.Random.Next(KeysOfFeed)}");
@@ -55,7 +55,7 @@ internal sealed class WatchWorkload : IWorkload
     }
 
     /// <summary>Runs one segment of a watch for up to a few seconds. The next step resumes the watch.</summary>
-    private async Task WatchAsync(Actor actor, CancellationToken stop)
+    private async Task WatchAsync(RecordingClient actor, CancellationToken stop)
     {
         var place =
             _places.GetOrAdd(actor,
@@ -92,7 +92,7 @@ internal sealed class WatchWorkload : IWorkload
     }
 
     /// <summary>Writes a final key, and then records all events of the feed up to that write.</summary>
-    private static async Task<bool> WholeAsync(Actor actor, string feed)
+    private static async Task<bool> WholeAsync(RecordingClient actor, string feed)
     {
         ulong last = 0;
         if (!await actor.WriteAsync(feed, WatchHistory.Put, new JsonArray(feed + "end", "end"),

@@ -48,9 +48,9 @@ internal static class WorkloadList
         new("bank-restore", "cross-bank with full and continuous backups, which are restored and audited",
             () => new BankRestoreWorkload(), BankHistory.Judge),
         new("stream", "an event stream with an outbox, whose consumers must handle each event once",
-            () => new StreamWorkload(), EffectHistory.Judge),
+            () => new StreamWorkload(), ExactlyOnceHistory.Judge),
         new("scheduler", "one-off and cron jobs whose workers fail or pause, and must complete each occurrence once",
-            () => new SchedulerWorkload(), EffectHistory.Judge)
+            () => new SchedulerWorkload(), ExactlyOnceHistory.Judge)
         {
             CallsWaitForOthers = true,
         },

@@ -25,7 +25,7 @@ internal sealed class CheckRun
         _limits = new CheckLimits(options, cancellation);
         _budget = new MemoryBudget(options.MemoryBytesMax);
         _open = new Queue<ComponentCheck>(
-            Partition.Of(history.Operations).Select(c => new ComponentCheck(history, c, _budget)));
+            HistoryPartitioner.Of(history.Operations).Select(c => new ComponentCheck(history, c, _budget)));
         _componentCount = _open.Count;
     }
 

@@ -77,7 +77,7 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
     /// <summary>
     /// Returns the drops since the previous map, including those of keyspaces that were also created since then.
     /// </summary>
-    private IEnumerable<StoredDrop> FindDrops(KvClusterMap map, List<StoredKeyspace> live, SegmentManifest last)
+    private IEnumerable<StoredKeyspaceDrop> FindDrops(KvClusterMap map, List<StoredKeyspace> live, SegmentManifest last)
     {
         var gone = Keyspaces!.Live.Where(known => !live.Exists(keyspace => keyspace.Id == known.Id))
             .Select(known => (known.Id, known.Name))
@@ -90,7 +90,7 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
             // loss may lose the creation of a keyspace.
             var drop = map.DroppedKeyspaces.FirstOrDefault(each => each.Id == id);
             var second = drop?.Time.ToUnixTimeSeconds() ?? saved;
-            yield return new StoredDrop(id, name, second,
+            yield return new StoredKeyspaceDrop(id, name, second,
                 drop?.UnsavedHolds.Contains(last.Name) == false ? second : Math.Min(saved, second));
         }
     }

@@ -51,7 +51,7 @@ internal sealed class SegmentLines
     /// <exception cref="KvBackupException">The content is invalid.</exception>
     public static SegmentLines Read(BackupFileContent content, BackupKey? key, SegmentManifest segment,
         BackupManifest full,
-        Func<LogRange, RecoveryCut> cutOf, long usersBefore)
+        Func<LogRange, RecoveryPointFilter> cutOf, long usersBefore)
     {
         var bases = RangeLayouts.Overlaps(segment.Ranges, full.Ranges).ToLookup(pair => pair.One, pair => pair.Other);
         var ranges = segment.Ranges.DistinctBy(range => range.Range)
@@ -67,7 +67,7 @@ internal sealed class SegmentLines
     /// Returns the write on a line if the restore applies it. Lines with leases and users are recorded directly in this
     /// object.
     /// </summary>
-    private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, (BaseRevisions, RecoveryCut)> ranges,
+    private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, (BaseRevisions, RecoveryPointFilter)> ranges,
         long usersBefore)
     {
         if (json.TryGetProperty("alive", out var lease)) Leases.Add(BackupLease.Read(lease));

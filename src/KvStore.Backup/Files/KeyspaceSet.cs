@@ -10,7 +10,8 @@ namespace KvStore.Backup.Files;
 /// <param name="LastId">The greatest id that the cluster had assigned. A greater id means a later keyspace.</param>
 /// <param name="Live">The keyspaces whose ranges the manifest lists.</param>
 /// <param name="Dropped">In a segment, the keyspaces that were dropped since the previous segment.</param>
-internal sealed record KeyspaceSet(bool IsComplete, ulong LastId, List<StoredKeyspace> Live, List<StoredDrop> Dropped)
+internal sealed record KeyspaceSet(bool IsComplete, ulong LastId, List<StoredKeyspace> Live,
+    List<StoredKeyspaceDrop> Dropped)
 {
     /// <summary>Describes the keyspaces of some ranges. Returns null if the map has no definitions.</summary>
     public static KeyspaceSet? Of(KvClusterMap map, IEnumerable<KvRangePlace> ranges, bool isComplete)

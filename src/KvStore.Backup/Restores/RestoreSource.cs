@@ -48,7 +48,8 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     public long? RecoveryPoint => At ?? Last?.Until;
 
     /// <summary>The logged writes to restore. There must be at least one segment.</summary>
-    public RecoveryCut Cut => At is { } at ? new RecoveryCut(at) : RecoveryCut.Newest(Last!.Ranges);
+    public RecoveryPointFilter Cut =>
+        At is { } at ? new RecoveryPointFilter(at) : RecoveryPointFilter.Newest(Last!.Ranges);
 
     /// <summary>
     /// Reads the changes in a segment that are newer than the full backup and precede the recovery point.
@@ -59,8 +60,8 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
         return SegmentLines.Read(await Log!.Files.ReadFileAsync(segment.File, cancellationToken).ConfigureAwait(false),
             LogKey, segment, Full, CutOf, At ?? long.MaxValue);
 
-        RecoveryCut CutOf(LogRange range) => !Restores(range) ? RecoveryCut.Nothing
-            : Find(range)?.SavedSecond is { } saved ? new RecoveryCut(Math.Min(saved, cut.Before)) : cut;
+        RecoveryPointFilter CutOf(LogRange range) => !Restores(range) ? RecoveryPointFilter.Nothing
+            : Find(range)?.SavedSecond is { } saved ? new RecoveryPointFilter(Math.Min(saved, cut.Before)) : cut;
     }
 
     /// <summary>Whether the range belongs to a keyspace that exists at the recovery point.</summary>

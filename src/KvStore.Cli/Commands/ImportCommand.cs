@@ -20,9 +20,9 @@ internal static class ImportCommand
 
     internal static async Task<ExitCode> RunAsync(CommandContext context, CancellationToken cancellationToken)
     {
-        var reader = new EntryReader(context.Console.Input, context.Keys);
+        var reader = new ImportReader(context.Console.Input, context.Keys);
         await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Bulk);
-        var writer = new EntryWriter(async (entry, token) =>
+        var writer = new ImportWriter(async (entry, token) =>
         {
             IKvOperations keys = entry.Keyspace is { } name ? client.Keyspace(name) : client;
             var options = entry.TimeToLive is { } ttl ? new KvWriteOptions { TimeToLive = ttl } : null;

@@ -12,7 +12,7 @@ internal static class LocalCommand
         var directory = new Option<string>("--directory")
         {
             Description = "The directory of the local cluster's data and logs", HelpName = "PATH", Recursive = true,
-            DefaultValueFactory = _ => LocalStore.UsualDirectory,
+            DefaultValueFactory = _ => LocalClusterDirectory.UsualDirectory,
         };
         var command =
             CommandBuilder.New("local", "Runs a development cluster on this machine.",

@@ -51,7 +51,7 @@ internal static class NodeCommand
         await using var client = await context.ConnectAsync(cancellationToken);
         var map = await client.Cluster.MapAsync(cancellationToken);
         var asking = NodeStates.AskEachAsync(client, map, cancellationToken);
-        var bytes = await NodeBytes.ReadAsync(client, map, cancellationToken);
+        var bytes = await NodeDataSizes.ReadAsync(client, map, cancellationToken);
         var states = await asking;
         context.Print(Describe(NodeStates.WithLeaders(map, states).Groups, states, bytes, context.Format));
         return ExitCode.Ok;

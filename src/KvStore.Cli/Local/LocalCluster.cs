@@ -30,14 +30,14 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly LocalStore _store = new(directory, shownDirectory);
+    private readonly LocalClusterDirectory _store = new(directory, shownDirectory);
     private readonly TextWriter _progress = context.Console.Error;
 
     private string Program => context.Console.Program;
 
     /// <summary>Returns a `kvctl local` command line for this cluster that the user can copy and paste.</summary>
     private string Command(string words) =>
-        $"{Program} local {words}{(shownDirectory == LocalStore.UsualDirectory ? "" : $" --directory {ProgramName.Quoted(shownDirectory)}")}";
+        $"{Program} local {words}{(shownDirectory == LocalClusterDirectory.UsualDirectory ? "" : $" --directory {ProgramName.Quoted(shownDirectory)}")}";
 
     /// <param name="asked">The number of nodes. Null keeps the existing number, or defaults to three for a new cluster,
     /// or to one per region if that is more.</param>
@@ -98,7 +98,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     private string ExportCommandFor(LocalState state)
     {
         if (_store.Certificates.Exist)
-            return shownDirectory == LocalStore.UsualDirectory
+            return shownDirectory == LocalClusterDirectory.UsualDirectory
                 ? "" : $"  export {GlobalOptions.ProfileVariable}={ProgramName.Quoted(_store.Certificates.ProfileFile)}\n";
         var nodes = string.Join(',', state.Nodes.Select(node => node.ClientAddress));
         return context.Endpoints.Contains(string.Create(CultureInfo.InvariantCulture, $":{state.BasePort}"),
@@ -198,7 +198,8 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             NodeAt(last + 1, state.BasePort), region ?? state.Regions?.RegionOf(last + 1), state.Nodes);
         await NodePorts.WaitUntilFreeAsync(node, cancellationToken);
         var join = string.Join(',', running.Select(each => each.ClientAddress));
-        LocalStore.WriteConfig(node, _store.Certificates.Secure(ConfigOf(node, state.Regions) with { Join = join }));
+        LocalClusterDirectory.WriteConfig(node,
+            _store.Certificates.Secure(ConfigOf(node, state.Regions) with { Join = join }));
         var process = NodeProcess.Start(server, node);
         node = node with { ProcessId = process.Id };
         state.Nodes.Add(node);
@@ -245,7 +246,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             created.Select(n => new InitialMemberConfig(n.NodeId, n.ClientAddress, n.PeerAddress, n.Region, n.Zone))
                 .ToList();
         foreach (var node in created)
-            LocalStore.WriteConfig(
+            LocalClusterDirectory.WriteConfig(
                 node, _store.Certificates.Secure(ConfigOf(node, regions) with { Token = token, Founders = founders }));
         var state = new LocalState(LocalState.CurrentVersion, token, basePort, created) { Regions = regions };
         _store.Write(state);

@@ -45,7 +45,7 @@ internal sealed class ChildProcess
         IReadOnlyList<string> command, IEnumerable<(string Name, string Value)> variables, ProcessGroup group,
         Terminal? terminal, Action<ChildProcess, int> stopped, out int error)
     {
-        foreach (var (name, value) in variables) _ = ProcessCalls.SetVariable(Terminated(name), Terminated(value), 1);
+        foreach (var (name, value) in variables) _ = LibcProcess.SetVariable(Terminated(name), Terminated(value), 1);
         var words = new nint[command.Count + 1];
         var attributes = Marshal.AllocHGlobal(AttributesBytes);
         var actions = Marshal.AllocHGlobal(ActionsBytes);
@@ -53,18 +53,18 @@ internal sealed class ChildProcess
         try
         {
             for (var i = 0; i < command.Count; i++) words[i] = Copy(Terminated(command[i]));
-            _ = ProcessCalls.NewAttributes(attributes);
+            _ = LibcProcess.NewAttributes(attributes);
             // Restore the defaults for SIGPIPE, which .NET ignores, and SIGTTOU, which the terminal hand-over ignores.
-            _ = ProcessCalls.EmptySignals(signals);
-            foreach (var signal in (int[])[BrokenPipe, BackgroundWrite]) _ = ProcessCalls.AddSignal(signals, signal);
-            _ = ProcessCalls.SetDefaultSignals(attributes, signals);
-            var grouped = group == ProcessGroup.Own ? ProcessCalls.SpawnInOwnGroup : (short)0;
-            _ = ProcessCalls.SetFlags(attributes, (short)(ProcessCalls.SpawnWithDefaultSignals | grouped));
-            _ = ProcessCalls.NewActions(actions);
+            _ = LibcProcess.EmptySignals(signals);
+            foreach (var signal in (int[])[BrokenPipe, BackgroundWrite]) _ = LibcProcess.AddSignal(signals, signal);
+            _ = LibcProcess.SetDefaultSignals(attributes, signals);
+            var grouped = group == ProcessGroup.Own ? LibcProcess.SpawnInOwnGroup : (short)0;
+            _ = LibcProcess.SetFlags(attributes, (short)(LibcProcess.SpawnWithDefaultSignals | grouped));
+            _ = LibcProcess.NewActions(actions);
             var isGiven = terminal?.GiveAtStart(actions) ?? false;
-            error = ProcessCalls.Spawn(out var id, Terminated(command[0]), actions, attributes, words, Environment());
-            _ = ProcessCalls.EndActions(actions);
-            _ = ProcessCalls.EndAttributes(attributes);
+            error = LibcProcess.Spawn(out var id, Terminated(command[0]), actions, attributes, words, Environment());
+            _ = LibcProcess.EndActions(actions);
+            _ = LibcProcess.EndAttributes(attributes);
             if (error != 0) return null;
             if (!isGiven) terminal?.GiveTo(id);
             var child = new ChildProcess(id);
@@ -88,10 +88,10 @@ internal sealed class ChildProcess
     {
         while (true)
         {
-            var child = ProcessCalls.Wait(ProcessCalls.AnyChild, out var status, ProcessCalls.WaitStopped);
+            var child = LibcProcess.Wait(LibcProcess.AnyChild, out var status, LibcProcess.WaitStopped);
             if (child < 0)
             {
-                if (Marshal.GetLastPInvokeError() == ProcessCalls.ErrorInterrupted) continue;
+                if (Marshal.GetLastPInvokeError() == LibcProcess.ErrorInterrupted) continue;
                 // The child was reaped elsewhere, for example because kvctl's parent had set SIGCHLD to be ignored.
                 _ended.SetException(
                     new CommandException(ExitCode.Error, "the command has exited, but its exit code is unavailable"));

@@ -87,17 +87,17 @@ internal sealed class CrashWatchdog : IDisposable
         var actions = Marshal.AllocHGlobal(ChildProcess.ActionsBytes);
         try
         {
-            _ = ProcessCalls.NewAttributes(attributes);
+            _ = LibcProcess.NewAttributes(attributes);
             // In its own process group, the watchdog survives a signal to kvctl's group.
-            _ = ProcessCalls.SetFlags(attributes, ProcessCalls.SpawnInOwnGroup);
-            _ = ProcessCalls.NewActions(actions);
-            _ = ProcessCalls.SpawnWithDescriptor(actions, (int)_pipe.ClientSafePipeHandle.DangerousGetHandle(), 0);
-            var error = ProcessCalls.Spawn(out var shell, "/bin/sh\0"u8.ToArray(), actions, attributes, words,
+            _ = LibcProcess.SetFlags(attributes, LibcProcess.SpawnInOwnGroup);
+            _ = LibcProcess.NewActions(actions);
+            _ = LibcProcess.SpawnWithDescriptor(actions, (int)_pipe.ClientSafePipeHandle.DangerousGetHandle(), 0);
+            var error = LibcProcess.Spawn(out var shell, "/bin/sh\0"u8.ToArray(), actions, attributes, words,
                 ChildProcess.Environment());
-            _ = ProcessCalls.EndActions(actions);
-            _ = ProcessCalls.EndAttributes(attributes);
-            while (error == 0 && ProcessCalls.Wait(shell, out _, 0) < 0
-                && Marshal.GetLastPInvokeError() == ProcessCalls.ErrorInterrupted)
+            _ = LibcProcess.EndActions(actions);
+            _ = LibcProcess.EndAttributes(attributes);
+            while (error == 0 && LibcProcess.Wait(shell, out _, 0) < 0
+                && Marshal.GetLastPInvokeError() == LibcProcess.ErrorInterrupted)
                 continue;
             return error;
         }

@@ -22,7 +22,7 @@ internal sealed class Descendants
 
     public Descendants()
     {
-        ProcessCalls.AdoptOrphans();
+        LibcProcess.AdoptOrphans();
         _others = [
             .. Read().Where(process => process.Value.Parent == Environment.ProcessId).Select(process => process.Key)];
     }
@@ -42,7 +42,7 @@ internal sealed class Descendants
         // child.
         if (living.Count == 0) living = Living();
         foreach (var process in living)
-            if (Signals.Send(process, signal) != 0 && Marshal.GetLastPInvokeError() == ProcessCalls.ErrorNotPermitted)
+            if (Signals.Send(process, signal) != 0 && Marshal.GetLastPInvokeError() == LibcProcess.ErrorNotPermitted)
                 _outOfReach.Add(process);
         return living.Count > 0;
     }
@@ -53,7 +53,7 @@ internal sealed class Descendants
     /// </summary>
     public static bool GroupIsShared()
     {
-        var group = ProcessCalls.OwnGroup();
+        var group = LibcProcess.OwnGroup();
         return Read().Any(process => process.Value.Group == group && process.Key != Environment.ProcessId);
     }
 

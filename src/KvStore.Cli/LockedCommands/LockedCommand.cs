@@ -47,7 +47,7 @@ internal sealed class LockedCommand(
         {
             watchdog.Dismiss();
             console.Error.WriteLine($"kvctl: {command[0]}: {Marshal.GetPInvokeErrorMessage(error)}");
-            return new LockedCommandOutcome(error == ProcessCalls.ErrorNoEntry
+            return new LockedCommandOutcome(error == LibcProcess.ErrorNoEntry
                 ? NotFound : CannotRun, CommandEndReason.ByItself);
         }
         watchdog.Watch(child.Id, group);

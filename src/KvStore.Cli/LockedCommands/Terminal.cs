@@ -31,10 +31,10 @@ internal sealed class Terminal : IDisposable
         {
             return null;
         }
-        if (ProcessCalls.ForegroundGroup(handle) == ProcessCalls.OwnGroup() && !Descendants.GroupIsShared())
+        if (LibcProcess.ForegroundGroup(handle) == LibcProcess.OwnGroup() && !Descendants.GroupIsShared())
         {
             // Ignore SIGTTOU, which would stop this process when it takes the terminal back from the background.
-            _ = ProcessCalls.SetHandler(BackgroundWrite, Ignore);
+            _ = LibcProcess.SetHandler(BackgroundWrite, Ignore);
             return new Terminal(handle);
         }
         handle.Dispose();
@@ -46,15 +46,15 @@ internal sealed class Terminal : IDisposable
     /// reaches kvctl. Returns false if the system does not support this.
     /// </summary>
     public bool GiveAtStart(nint spawnActions) =>
-        ProcessCalls.CanSpawnInForeground && ProcessCalls.SpawnInForeground(spawnActions, _handle) == 0;
+        LibcProcess.CanSpawnInForeground && LibcProcess.SpawnInForeground(spawnActions, _handle) == 0;
 
     /// <summary>
     /// Makes the group the foreground group, and resumes any process that was stopped for using the terminal too early.
     /// </summary>
     public void GiveTo(int group)
     {
-        if (ProcessCalls.ForegroundGroup(_handle) == ProcessCalls.OwnGroup())
-            _ = ProcessCalls.SetForegroundGroup(_handle, group);
+        if (LibcProcess.ForegroundGroup(_handle) == LibcProcess.OwnGroup())
+            _ = LibcProcess.SetForegroundGroup(_handle, group);
         _ = Signals.Send(-group, Signals.Continue);
     }
 
@@ -69,14 +69,14 @@ internal sealed class Terminal : IDisposable
     public void Stopped(int group, int signal, Func<bool> mayGoOn)
     {
         // The command may have accessed the terminal just before it was handed over.
-        var foreground = ProcessCalls.ForegroundGroup(_handle);
+        var foreground = LibcProcess.ForegroundGroup(_handle);
         var hadNoneYet = signal is BackgroundRead or BackgroundWrite
-            && (foreground == group || foreground == ProcessCalls.OwnGroup());
+            && (foreground == group || foreground == LibcProcess.OwnGroup());
         // If the terminal is gone, no shell would resume this process. It must keep running to terminate the command.
         if (!hadNoneYet && foreground > 0)
         {
             TakeBack(group);
-            _ = ProcessCalls.SignalSelf(Signals.TerminalStop);
+            _ = LibcProcess.SignalSelf(Signals.TerminalStop);
         }
         if (mayGoOn()) GiveTo(group);
     }
@@ -86,9 +86,9 @@ internal sealed class Terminal : IDisposable
     /// </summary>
     public void TakeBack(int group)
     {
-        var foreground = ProcessCalls.ForegroundGroup(_handle);
+        var foreground = LibcProcess.ForegroundGroup(_handle);
         if (foreground > 0 && (foreground == group || Signals.Send(-foreground, 0) != 0))
-            _ = ProcessCalls.SetForegroundGroup(_handle, ProcessCalls.OwnGroup());
+            _ = LibcProcess.SetForegroundGroup(_handle, LibcProcess.OwnGroup());
     }
 
     public void Dispose()

@@ -22,7 +22,7 @@ internal sealed class TerminationSignals : IDisposable
         _interrupted = CancellationTokenSource.CreateLinkedTokenSource(interrupted);
         if (OperatingSystem.IsWindows()) return;
         // The runtime's own handlers for these two would run first and terminate the process.
-        foreach (var signal in (int[])[Trap, Abort]) _ = ProcessCalls.SetHandler(signal, DefaultAction);
+        foreach (var signal in (int[])[Trap, Abort]) _ = LibcProcess.SetHandler(signal, DefaultAction);
         foreach (var signal in Numbers())
             _registrations.Add(PosixSignalRegistration.Create((PosixSignal)signal, Interrupt));
     }

@@ -16,7 +16,7 @@ internal sealed class OutputStream(int descriptor) : WriteOnlyStream, IOutputDev
     {
         while (!buffer.IsEmpty)
         {
-            var written = DescriptorCalls.Write(descriptor, ref MemoryMarshal.GetReference(buffer), buffer.Length);
+            var written = LibcDescriptors.Write(descriptor, ref MemoryMarshal.GetReference(buffer), buffer.Length);
             if (written >= 0) buffer = buffer[(int)written..];
             else Recover(Marshal.GetLastPInvokeError());
         }
@@ -29,10 +29,10 @@ internal sealed class OutputStream(int descriptor) : WriteOnlyStream, IOutputDev
     public void WaitUntilReaderGone(CancellationToken cancellationToken)
     {
         const int LookEveryMilliseconds = 200;
-        var polled = new DescriptorCalls.PollDescriptor { Descriptor = descriptor };
+        var polled = new LibcDescriptors.PollDescriptor { Descriptor = descriptor };
         while (!cancellationToken.IsCancellationRequested)
-            if (DescriptorCalls.Poll(ref polled, 1, LookEveryMilliseconds) > 0
-                && (polled.Returned & DescriptorCalls.ReaderGone) != 0)
+            if (LibcDescriptors.Poll(ref polled, 1, LookEveryMilliseconds) > 0
+                && (polled.Returned & LibcDescriptors.ReaderGone) != 0)
                 return;
     }
 
@@ -41,13 +41,13 @@ internal sealed class OutputStream(int descriptor) : WriteOnlyStream, IOutputDev
 
     private void Recover(int error)
     {
-        const int Interrupted = DescriptorCalls.ErrorInterrupted;
+        const int Interrupted = LibcDescriptors.ErrorInterrupted;
         if (error == Interrupted) return;
-        if (error == DescriptorCalls.ErrorBrokenPipe) throw new OutputClosedException();
+        if (error == LibcDescriptors.ErrorBrokenPipe) throw new OutputClosedException();
         if (error != (OperatingSystem.IsLinux() ? 11 : 35))
             throw new IOException($"the output cannot be written: {Marshal.GetPInvokeErrorMessage(error)}");
         // EAGAIN: another process that shares the descriptor, such as ssh, has made it non-blocking.
-        var polled = new DescriptorCalls.PollDescriptor { Descriptor = descriptor, Events = DescriptorCalls.Writable };
-        _ = DescriptorCalls.Poll(ref polled, 1, Timeout.Infinite);
+        var polled = new LibcDescriptors.PollDescriptor { Descriptor = descriptor, Events = LibcDescriptors.Writable };
+        _ = LibcDescriptors.Poll(ref polled, 1, Timeout.Infinite);
     }
 }

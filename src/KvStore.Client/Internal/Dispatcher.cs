@@ -52,7 +52,7 @@ internal sealed class Dispatcher
         _backoff = backoff;
         Connections = connections;
         Topology = topology;
-        Paths = new NodePaths(connections, topology);
+        Paths = new NodeRouteSelector(connections, topology);
         Nearest = new NearestReplicas(connections, topology, _time);
         Completions = new CompletionQueue(log);
         Log = log;
@@ -69,7 +69,7 @@ internal sealed class Dispatcher
 
     public TopologySource Topology { get; }
 
-    public NodePaths Paths { get; }
+    public NodeRouteSelector Paths { get; }
 
     public NearestReplicas Nearest { get; }
 
@@ -426,7 +426,7 @@ internal sealed class Dispatcher
         return pending || !Completions.IsEmpty;
     }
 
-    private readonly record struct OperationTarget(RangeRoute Route, ulong Node, NodePath Path)
+    private readonly record struct OperationTarget(RangeRoute Route, ulong Node, NodeRoute Path)
     {
         public NodeConnection Connection => Path.Connection;
     }

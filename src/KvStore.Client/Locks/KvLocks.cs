@@ -94,7 +94,7 @@ public sealed class KvLocks : IKvLocks
                     await _calls.AcquireAsync(name, lease.Id, options.Value, left, until.Token).ConfigureAwait(false);
                 if (token == 0) return null;
                 if (options.Renewal == KvLockRenewal.None) lease.StopRenewal();
-                var hold = new ClaimedLock(_client, _calls, lease);
+                var hold = new AcquiredLock(_client, _calls, lease);
                 return held = new KvLock(hold, relativeName, new KvFence(name, token));
             }
             catch (Exception e) when (e is KvLeaseNotFoundException or OperationCanceledException

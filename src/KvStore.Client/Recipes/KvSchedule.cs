@@ -5,7 +5,7 @@ namespace KvStore.Client.Recipes;
 /// <summary>When a job of a <see cref="KvScheduler"/> runs, and how it is retried.</summary>
 public sealed record KvSchedule
 {
-    private KvSchedule(JobTimes times) => Times = times;
+    private KvSchedule(JobSchedule times) => Times = times;
 
     /// <summary>The policy for missed occurrences. The default is <see cref="KvMissedRuns.RunLatest"/>.</summary>
     public KvMissedRuns MissedRuns { get; init; }
@@ -21,10 +21,10 @@ public sealed record KvSchedule
     /// </summary>
     public TimeSpan RetryDelay { get; init; } = TimeSpan.FromSeconds(10);
 
-    internal JobTimes Times { get; }
+    internal JobSchedule Times { get; }
 
     /// <summary>Runs the job once, at or after the given time.</summary>
-    public static KvSchedule Once(DateTimeOffset time) => new(new JobTimes(Once: time.ToUniversalTime()));
+    public static KvSchedule Once(DateTimeOffset time) => new(new JobSchedule(Once: time.ToUniversalTime()));
 
     /// <summary>Runs the job at the times of a cron expression.</summary>
     /// <param name="expression">Five fields, or six with seconds first, or a macro such as <c>@daily</c>.</param>
@@ -33,8 +33,8 @@ public sealed record KvSchedule
     public static KvSchedule Cron(string expression, TimeZoneInfo? timeZone = null)
     {
         ArgumentNullException.ThrowIfNull(expression);
-        JobTimes.Parse(expression);
-        return new(new JobTimes(Cron: expression, TimeZone: timeZone?.Id));
+        JobSchedule.Parse(expression);
+        return new(new JobSchedule(Cron: expression, TimeZone: timeZone?.Id));
     }
 
     internal void Validate()

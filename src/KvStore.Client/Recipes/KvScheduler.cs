@@ -110,7 +110,7 @@ public sealed class KvScheduler
     /// <returns>The claimed occurrence, or null if none is available.</returns>
     public Task<KvJobRun?> TryTakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        JobFeed<KvJobRun>.TakeAsync(_source, options, TimeSpan.Zero, cancellationToken);
+        JobDispatcher<KvJobRun>.TakeAsync(_source, options, TimeSpan.Zero, cancellationToken);
 
     /// <summary>Waits until an occurrence is due, and claims it.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
@@ -119,7 +119,8 @@ public sealed class KvScheduler
     /// <exception cref="KvTimeoutException">Nothing became due within <see cref="KvLockOptions.Wait"/>.</exception>
     public async Task<KvJobRun> TakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        await JobFeed<KvJobRun>.TakeAsync(_source, options, options?.Wait, cancellationToken).ConfigureAwait(false)
+        await JobDispatcher<KvJobRun>.TakeAsync(_source, options, options?.Wait, cancellationToken)
+            .ConfigureAwait(false)
             ?? throw new KvTimeoutException($"take a job from scheduler '{Name}': no job became due within "
                 + Internal.FailureTranslation.Seconds(options?.Wait ?? default));
 }

@@ -85,7 +85,7 @@ public sealed class KvServiceRegistry
     {
         var prefix = PrefixOf(service);
         return Sorted(service, prefix,
-            await PrefixStates.ReadAsync(_client, prefix, cancellationToken).ConfigureAwait(false));
+            await PrefixSnapshots.ReadAsync(_client, prefix, cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>
@@ -100,7 +100,7 @@ public sealed class KvServiceRegistry
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var prefix = PrefixOf(service);
-        await foreach (var state in PrefixStates.FollowAsync(_client, prefix, cancellationToken)
+        await foreach (var state in PrefixSnapshots.FollowAsync(_client, prefix, cancellationToken)
             .ConfigureAwait(false))
             yield return Sorted(service, prefix, state);
     }

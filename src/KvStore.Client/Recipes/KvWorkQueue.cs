@@ -132,7 +132,7 @@ public sealed class KvWorkQueue
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public Task<KvWorkItem?> TryTakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        JobFeed<KvWorkItem>.TakeAsync(_table, options, TimeSpan.Zero, cancellationToken);
+        JobDispatcher<KvWorkItem>.TakeAsync(_table, options, TimeSpan.Zero, cancellationToken);
 
     /// <summary>Waits for a job that no worker holds, and takes it.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
@@ -144,7 +144,8 @@ public sealed class KvWorkQueue
     /// <see cref="KvClientOptions.Timeout"/>.</exception>
     public async Task<KvWorkItem> TakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        await JobFeed<KvWorkItem>.TakeAsync(_table, options, options?.Wait, cancellationToken).ConfigureAwait(false)
+        await JobDispatcher<KvWorkItem>.TakeAsync(_table, options, options?.Wait, cancellationToken)
+            .ConfigureAwait(false)
             ?? throw new KvTimeoutException($"take a job from queue '{Name}': no job became available within "
                 + Internal.FailureTranslation.Seconds(options?.Wait ?? default));
 

@@ -36,7 +36,7 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
     public Action<GroupReplica, WriteBatch, CommandResult[]> Park { get; init; } =
         static (_, batch, results) => batch.Applied(results);
 
-    /// <inheritdoc cref="Routing.MovingWrites.TryRepeat"/>
+    /// <inheritdoc cref="Routing.HandOffWriteRetrier.TryRepeat"/>
     public Func<WriteBatch, bool> TryRepeat { get; init; } = static _ => false;
 
     /// <summary>Called on the apply worker when a hand-off step has changed the ranges that the group serves.</summary>

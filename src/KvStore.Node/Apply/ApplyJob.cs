@@ -14,18 +14,19 @@ internal readonly struct ApplyJob
     private readonly object? _subject;
 
     private ApplyJob(ApplyJobKind kind, ReplicaApplier applier, object? subject = null,
-        int load = QuickEntry.BytesMax + 1) => (Kind, Applier, _subject, Load) = (kind, applier, subject, load);
+        int load = FastEntryClassifier.BytesMax + 1) =>
+        (Kind, Applier, _subject, Load) = (kind, applier, subject, load);
 
     public ApplyJobKind Kind { get; }
     public ReplicaApplier Applier { get; }
 
     /// <summary>
     /// The estimated cost of the job. For entries that are quick to apply, it is their size. For a read, which only
-    /// wakes its caller, it is 0. For all other jobs, it exceeds <see cref="QuickEntry.BytesMax"/>.
+    /// wakes its caller, it is 0. For all other jobs, it exceeds <see cref="FastEntryClassifier.BytesMax"/>.
     /// </summary>
     public int Load { get; }
 
-    public bool IsBrief => Load <= QuickEntry.BytesMax;
+    public bool IsBrief => Load <= FastEntryClassifier.BytesMax;
 
     /// <summary>
     /// Committed entries and, in the same order, the callers that wait for them. Not every entry has callers, so the
@@ -39,10 +40,10 @@ internal readonly struct ApplyJob
     public Committed Entries => (Committed)_subject!;
 
     /// <summary>
-    /// Whether the entries may take so long that other groups should not wait for them (<see cref="SlowEntry"/>).
-    /// Entries that contain only small puts and deletes are not parsed again.
+    /// Whether the entries may take so long that other groups should not wait for them
+    /// (<see cref="SlowEntryClassifier"/>). Entries that contain only small puts and deletes are not parsed again.
     /// </summary>
-    public bool IsLong => !IsBrief && Kind == ApplyJobKind.Apply && Entries.Entries.Any(SlowEntry.Is);
+    public bool IsLong => !IsBrief && Kind == ApplyJobKind.Apply && Entries.Entries.Any(SlowEntryClassifier.Is);
 
     /// <summary>Completes a read once its index has been applied.</summary>
     public static ApplyJob Read(ReplicaApplier applier, ReadWaiter waiter) =>
@@ -90,10 +91,10 @@ internal readonly struct ApplyJob
         foreach (var entry in committed.Entries)
         {
             load += entry.Size;
-            if (load > QuickEntry.BytesMax) return QuickEntry.BytesMax + 1;
+            if (load > FastEntryClassifier.BytesMax) return FastEntryClassifier.BytesMax + 1;
             var waiting = next < committed.Waiting.Count && committed.Waiting[next].Index == entry.Index
                 ? committed.Waiting[next++] : null;
-            if (!(waiting?.AreBrief ?? QuickEntry.Is(entry))) return QuickEntry.BytesMax + 1;
+            if (!(waiting?.AreBrief ?? FastEntryClassifier.Is(entry))) return FastEntryClassifier.BytesMax + 1;
         }
         return load;
     }

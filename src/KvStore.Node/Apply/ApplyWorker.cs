@@ -30,7 +30,7 @@ internal sealed class ApplyWorker : NodeWorker
     public IndexBudget? Index { get; init; }
 
     /// <summary>True if only small entries that need no disk read are queued.</summary>
-    public override bool IsBrief => Volatile.Read(ref _load) is var load && load <= QuickEntry.BytesMax
+    public override bool IsBrief => Volatile.Read(ref _load) is var load && load <= FastEntryClassifier.BytesMax
         && (load == 0 || Index is not { HasPagesOnDisk: true });
 
     /// <summary>The results of quick entries. They are sent after the last queued job, or before a slow job.</summary>

@@ -52,7 +52,7 @@ internal sealed class HashComparison(GroupReplica replica, ILogger logger)
         foreach (var (other, hash) in hashes)
         {
             if (hash == own) continue;
-            NodeLog.HashDiffers(logger, replica.Group, index, other);
+            NodeLogMessages.HashDiffers(logger, replica.Group, index, other);
             Alarm = $"the state hash at index {index} differs from that of replica {other}";
             if (hashes.Values.Count(value => value == hash) > voters / 2)
                 return $"its state hash at index {index} differs from that of the majority";

@@ -291,7 +291,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             batch.ReleaseDeletion();
             Replica.Load.CountWrites(batch.Commands);
             var own = results.Slice(next, batch.Commands.Count);
-            if (MeetsKeyLock(own) && batch is not RepeatedBatch) services.Park(Replica, batch, own.ToArray());
+            if (MeetsKeyLock(own) && batch is not RetriedBatch) services.Park(Replica, batch, own.ToArray());
             else if (!MeetsHandOff(own) || !services.TryRepeat(batch)) responses.Add(batch.BufferResults(own));
             next += batch.Commands.Count;
         }
@@ -396,7 +396,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
 
     private void Stop(string reason)
     {
-        if (TryEnd(reason)) NodeLog.ReplicaStopped(services.Logger, Replica.Group, Replica.Id, reason);
+        if (TryEnd(reason)) NodeLogMessages.ReplicaStopped(services.Logger, Replica.Group, Replica.Id, reason);
     }
 
     /// <summary>

@@ -22,10 +22,10 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
     private bool _isRunning;
 
     /// <summary>The balancer's state during one term as the leader.</summary>
-    private sealed class LeaderTermState(Term term, Surveyor surveyor)
+    private sealed class LeaderTermState(Term term, ClusterSurveyBuilder surveyor)
     {
         public Term Term { get; } = term;
-        public Surveyor Surveyor { get; } = surveyor;
+        public ClusterSurveyBuilder Surveyor { get; } = surveyor;
         public BalanceReport? Report { get; set; }
         public MonotonicTime NextRound { get; set; }
     }
@@ -102,7 +102,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
         List<TaskCompletionSource<BalanceReport?>> readers;
         lock (_lock)
         {
-            if (_termState?.Term != term) _termState = new LeaderTermState(term, new Surveyor(Policy));
+            if (_termState?.Term != term) _termState = new LeaderTermState(term, new ClusterSurveyBuilder(Policy));
             termState = _termState;
             var hasChanged = (map.Balancing == BalancingMode.On || map.Policies.Misplaced.Count > 0)
                 && map.Revision != termState.Report?.Map.Revision;
@@ -136,9 +136,9 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
             services.Worker.Now + CallTimeout, CallRetry.UntilAnswered, (_, result, error) => services.Worker.Post(() =>
             {
                 if (error is null && result.Status == CommandStatus.Ok)
-                    BalancingLog.Begun(
+                    BalancingLogMessages.Begun(
                         services.Logger, (long)result.Id, step.Range.Id, step.Range.Group, step.Target, step.Reason);
-                else BalancingLog.NotBegun(
+                else BalancingLogMessages.NotBegun(
                     services.Logger, step.Range.Id, error?.Message ?? result.DescribeRefusal());
                 BeginSteps(termState, report, index + 1);
             }));

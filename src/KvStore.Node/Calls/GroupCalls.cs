@@ -116,8 +116,8 @@ internal sealed class GroupCalls : NodeWorker
         {
             if (!_calls.TryGetValue(reply.CallId, out var call)) continue;
             if (reply.Error is null && _view().Find(call.Group) is null) _remoteLeaders[call.Group] = from;
-            if (reply.Error is null) Complete(call, new LogIndex(reply.Index), CallRecords.Result(reply), null);
-            else Refused(call, CallRecords.Error(reply.Error));
+            if (reply.Error is null) Complete(call, new LogIndex(reply.Index), CallCodec.Result(reply), null);
+            else Refused(call, CallCodec.Error(reply.Error));
         }
     });
 
@@ -238,7 +238,7 @@ internal sealed class GroupCalls : NodeWorker
         if (call is { Check: null, Command: null or { CommandCase: GroupCommand.CommandOneofCase.None } })
         {
             _frames.To(from).Replies.Add(
-                CallRecords.Reply(call.CallId, LogIndex.None, default,
+                CallCodec.Reply(call.CallId, LogIndex.None, default,
                     new NodeError(NodeErrorCode.InvalidArgument,
                         "this node does not support the command; it may run an earlier release")));
             return;
@@ -246,7 +246,7 @@ internal sealed class GroupCalls : NodeWorker
         var deadline = _time.Now + TimeSpan.FromMilliseconds(call.TimeoutMs);
         ServeHere(new GroupId(call.GroupId), call.Command, call.Check, deadline,
             (index, result, error) =>
-                _inbox.Post(() => _frames.To(from).Replies.Add(CallRecords.Reply(call.CallId, index, result, error))));
+                _inbox.Post(() => _frames.To(from).Replies.Add(CallCodec.Reply(call.CallId, index, result, error))));
     }
 
     private void ServeHere(GroupId group, GroupCommand? command, RangeCheck? check, MonotonicTime deadline,
@@ -257,7 +257,7 @@ internal sealed class GroupCalls : NodeWorker
         else if (_view().Find(group) is not { } replica) Answer(default, NoReplica(group));
         else
             replica.Loop.Post(
-                LoopInput.CountCopies(replica, new CopyCountRequest(new LogIndex(check.CopiesOfEntry), Answer)));
+                LoopInput.CountCopies(replica, new ReplicationCountRequest(new LogIndex(check.CopiesOfEntry), Answer)));
 
         void Answer(CommandResult result, NodeError? error) => completed(LogIndex.None, result, error);
     }

@@ -22,7 +22,7 @@ internal sealed class ReplicaCheckpoints(
     {
         if (registry.View.Find(group) is { StoppedReason: not null } stopped)
         {
-            NodeLog.LogOfStopped(logger, group, stopped.Id);
+            NodeLogMessages.LogOfStopped(logger, group, stopped.Id);
             return false;
         }
         if (registry.View.FindApplier(group) is not { } applier) return true;
@@ -49,7 +49,7 @@ internal sealed class ReplicaCheckpoints(
                 break;
             case DiskFullException:
                 // Nothing was written. The log is kept, and the next checkpoint may find enough space.
-                NodeLog.CheckpointRefused(logger, replica.Group, failure.Message);
+                NodeLogMessages.CheckpointRefused(logger, replica.Group, failure.Message);
                 maintenance.Refused(applier);
                 break;
             case RecordCorruptException corruption:

@@ -31,7 +31,7 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     public required Transport.RoundTrips RoundTrips { get; init; }
 
     /// <summary>Logs leader changes.</summary>
-    public required LeaderLog Leaders { get; init; }
+    public required LeadershipLogger Leaders { get; init; }
 
     public required LedGroupCounter Led { get; init; }
 

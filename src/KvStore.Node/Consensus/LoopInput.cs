@@ -50,17 +50,17 @@ internal readonly struct LoopInput
     /// <summary>The sender of a frame, the unreachable node, or the target of a transfer.</summary>
     public NodeId Node => new(_number);
 
-    public static LoopInput TakeOver(GroupReplica replica, TakeOver order) =>
+    public static LoopInput TakeOver(GroupReplica replica, ForcedReconfiguration order) =>
         new(LoopInputKind.TakeOver, replica, order);
-    public TakeOver Order => (TakeOver)_subject!;
+    public ForcedReconfiguration Order => (ForcedReconfiguration)_subject!;
 
     public static LoopInput CheckReplacement(GroupReplica replica, ReplacementCheck check) =>
         new(LoopInputKind.CheckReplacement, replica, check);
     public ReplacementCheck Check => (ReplacementCheck)_subject!;
 
-    public static LoopInput CountCopies(GroupReplica replica, CopyCountRequest counting) =>
+    public static LoopInput CountCopies(GroupReplica replica, ReplicationCountRequest counting) =>
         new(LoopInputKind.CountCopies, replica, counting);
-    public CopyCountRequest Counting => (CopyCountRequest)_subject!;
+    public ReplicationCountRequest Counting => (ReplicationCountRequest)_subject!;
 
     public static LoopInput Durable(WalSubmission submission) => new(LoopInputKind.Durable, null, submission);
     public WalSubmission Submission => (WalSubmission)_subject!;
@@ -103,8 +103,8 @@ internal readonly struct LoopInput
     public static LoopInput ForgetReplica(GroupReplica replica) => new(LoopInputKind.ForgetReplica, replica);
 
     /// <summary>Starts the loop's part of a graceful shutdown.</summary>
-    public static LoopInput BeginDrain(Drain drain) => new(LoopInputKind.Drain, null, drain);
-    public Drain Drain => (Drain)_subject!;
+    public static LoopInput BeginDrain(GracefulShutdown drain) => new(LoopInputKind.Drain, null, drain);
+    public GracefulShutdown Drain => (GracefulShutdown)_subject!;
 }
 
 internal enum LoopInputKind

@@ -30,7 +30,7 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             times.Tell(message, kind, turn.Now);
             (message.DiskNearlyFull, message.DiskFull) = (disk != DiskLevel.Roomy, disk == DiskLevel.Full);
             (message.MemoryLevel, message.DeletableKeys) =
-                ((uint)services.Memory.Level, LargeDeletions.KeysFor(services.Memory.FreeBytes));
+                ((uint)services.Memory.Level, DeletionAdmission.KeysFor(services.Memory.FreeBytes));
             if (kind == MessageKind.Heartbeat)
             {
                 (message.LeaderCommit, message.FullNode) = (raft.Commit.Value, replica.FullNode.Value);

@@ -76,8 +76,8 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
     private void Request(RaftNode raft, List<ReadWaiter> waiters, MonotonicTime since, MonotonicTime now)
     {
         _rounds.Add(new Round(++_requestId, waiters, since, now));
-        var needsQuorum = waiters.Exists(static waiter => waiter.Proof == ReadProof.Quorum);
-        raft.ReadIndex(_requestId, now, needsQuorum ? ReadProof.Quorum : ReadProof.Lease);
+        var needsQuorum = waiters.Exists(static waiter => waiter.Proof == ReadConfirmationMode.Quorum);
+        raft.ReadIndex(_requestId, now, needsQuorum ? ReadConfirmationMode.Quorum : ReadConfirmationMode.Lease);
     }
 
     private void FailLaggingReads(MonotonicTime now)

@@ -27,7 +27,7 @@ internal sealed class ReplicaDriver
     private readonly FollowerProgress _followers = new();
     private readonly CatchingUpFollowers _returning = new();
     private readonly ReplicaLog _log;
-    private readonly GroupMemory _memory;
+    private readonly GroupMemoryGuard _memory;
     private bool _stopped;
     private MonotonicTime? _transferUntil;
     /// <summary>
@@ -51,7 +51,7 @@ internal sealed class ReplicaDriver
         _leaderTasks = services.CreateLeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica, raft, _times, services);
         _log = new ReplicaLog(this, raft, clock, services);
-        _memory = new GroupMemory(replica, raft, _followers, services);
+        _memory = new GroupMemoryGuard(replica, raft, _followers, services);
     }
 
     public GroupReplica Replica { get; }
@@ -111,7 +111,7 @@ internal sealed class ReplicaDriver
     public void CheckReplacement(ReplacementCheck check, MonotonicTime now) =>
         check.Complete(_stopped ? Replica.StoppedError() : _leaderTasks.CheckReplaceable(check.Node, now));
 
-    public void CountCopies(CopyCountRequest counting, MonotonicTime now)
+    public void CountCopies(ReplicationCountRequest counting, MonotonicTime now)
     {
         if (_stopped) counting.Fail(Replica.StoppedError());
         else counting.Run(Replica, _raft, _followers, NodeOf, now);
@@ -134,7 +134,7 @@ internal sealed class ReplicaDriver
         }
         catch (FormatException refused)
         {
-            NodeLog.MessageRefused(_services.Logger, Replica.Group, from, refused.Message);
+            NodeLogMessages.MessageRefused(_services.Logger, Replica.Group, from, refused.Message);
             return;
         }
         // Only this node reports a snapshot to the core, after it has installed the snapshot.
@@ -159,12 +159,12 @@ internal sealed class ReplicaDriver
             Replica.FullNode = new NodeId(message.FullNode);
         if (_services.Wal.Disk == DiskLevel.Full || _services.Wal.AwaitsCheckpoint || _memory.HasNoRoomFor(decoded))
         {
-            if (FullDisk.Reduce(decoded, _raft) is not { } reduced) return;
+            if (LogGrowthLimiter.Reduce(decoded, _raft) is not { } reduced) return;
             decoded = reduced;
         }
         _raft.Step(decoded, now);
         if (_raft.ClockFault is { } fault && _services.LeaseTrust.GiveUp())
-            NodeLog.ClockWrong(_services.Logger, Replica.Group, fault.Ours.TotalMilliseconds,
+            NodeLogMessages.ClockWrong(_services.Logger, Replica.Group, fault.Ours.TotalMilliseconds,
                 fault.Theirs.TotalMilliseconds, from);
         _times.Learn(message, decoded, now);
         if (decoded.Term == _raft.Term) Replica.RecoveryPoint.Hear(message, now);
@@ -246,7 +246,7 @@ internal sealed class ReplicaDriver
                 _raft.TransferLeadership(voter, now);
     }
 
-    public void TakeOver(TakeOver order, MonotonicTime now)
+    public void TakeOver(ForcedReconfiguration order, MonotonicTime now)
     {
         if (_stopped) order.Refuse(Replica.StoppedError().Message);
         else order.Run(_raft, NodeOf, _services.Map(), _clock.At(now), now);
@@ -336,7 +336,7 @@ internal sealed class ReplicaDriver
         Replica.FullNode = level == DiskLevel.Roomy ? NodeId.None : NodeOf(voter);
         if (level == DiskLevel.Roomy) return;
         if (level == DiskLevel.Full) _renewals.MoveTo(_proposals, now);
-        _proposals.RefuseGrowth(level, FullDisk.Error(Replica.FullNode, level));
+        _proposals.RefuseGrowth(level, LogGrowthLimiter.Error(Replica.FullNode, level));
     }
 
     private void CarryOut(Ready ready, LoopIteration turn)

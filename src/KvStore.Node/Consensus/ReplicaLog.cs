@@ -76,7 +76,7 @@ internal sealed class ReplicaLog(ReplicaDriver driver, RaftNode raft, GroupClock
         if (until > index || until < least || until == LogIndex.None) return;
         turn.Wal.Records.Add(WalRecord.Compacted(Replica.Group, until, raft.TermAt(until)));
         raft.Compact(until);
-        NodeLog.Checkpointed(services.Logger, Replica.Group, index, raft.FirstIndex);
+        NodeLogMessages.Checkpointed(services.Logger, Replica.Group, index, raft.FirstIndex);
     }
 
     /// <summary>Begins to delete the replica once it has been removed from its group.</summary>

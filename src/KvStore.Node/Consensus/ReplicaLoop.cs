@@ -32,7 +32,7 @@ internal sealed class ReplicaLoop : NodeWorker
     private readonly LoopIteration _turn;
     private MonotonicTime _nextTick;
     private int _framesWaiting;
-    private Drain? _drain;
+    private GracefulShutdown? _drain;
 
     public ReplicaLoop(int number, ITimeSource time, ITransport transport, WalWriter wal, TimeSpan heartbeatInterval,
         NodeFailure failure) : base($"loop-{number}", failure)

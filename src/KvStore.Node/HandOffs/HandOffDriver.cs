@@ -70,9 +70,9 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
 
         services.Counts.CountEnd(decided.Phase);
         if (decided.Phase == HandOffPhase.Committed)
-            HandOffLog.Committed(
+            HandOffLogMessages.Committed(
                 services.Logger, Id, begun.Source.Id, begun.SourceGroup, begun.TargetGroup, begun.Moved.Id);
-        else HandOffLog.Aborted(services.Logger, Id, begun.Source.Id, begun.SourceGroup, decided.AbortReason);
+        else HandOffLogMessages.Aborted(services.Logger, Id, begun.Source.Id, begun.SourceGroup, decided.AbortReason);
     }
 
     private async Task<HandOff> DecideAsync()
@@ -149,7 +149,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     {
         RequireMetaLeader();
         var groups = services.View().Map!.Groups.Count;
-        var drainTime = services.Calls.RoundTrips.Stretch(KeyLockTimes.ReservationLifetime, groups) + PauseTimeout;
+        var drainTime = services.Calls.RoundTrips.Stretch(KeyLockTimeouts.ReservationLifetime, groups) + PauseTimeout;
         var (until, backupsUntil) = (_worker.Now + drainTime, _worker.Now + CopyTimeout);
         while (true)
         {
@@ -174,7 +174,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
                 throw new StepFailedException(StepFailure.Refused, result.Status == CommandStatus.KeyLocked
                     ? "a transaction kept keys of the range locked" : $"the source group answered {result.Status}");
             await _worker.DelayAsync(HandOffStepSender.RetryAfter);
-            if (copy is not null) await copy.CopyRoundAsync(CopySpeed.Unlimited);
+            if (copy is not null) await copy.CopyRoundAsync(CopyThrottling.Unlimited);
         }
     }
 
@@ -202,7 +202,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     private void RequireMemoryForMerge()
     {
         var keys = begun.Sources.Sum(source => replica.Machine?.Owned.Find(source.Id)?.Store.Keys ?? 0);
-        if (replica.DeletableKeys is not LargeDeletions.NoLimit and var deletable && 2 * keys > deletable)
+        if (replica.DeletableKeys is not DeletionAdmission.NoLimit and var deletable && 2 * keys > deletable)
             throw new StepFailedException(StepFailure.Refused,
                 $"a node of group {replica.Group} has too little free memory to merge {keys} keys; raise its memory "
                 + "limit, or leave the ranges apart");

@@ -48,7 +48,7 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
             {
                 continue;
             }
-            if (owned.Ranges.Select(RangeRecords.FromRecord).Any(ProvesCommit)) return true;
+            if (owned.Ranges.Select(RangeDescriptorCodec.FromRecord).Any(ProvesCommit)) return true;
             hasEnded |= TakesPart(group) && owned.LastEndedHandOff >= handOff.Id;
         }
         return false;
@@ -83,7 +83,7 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
         if (replica.Machine is not { } machine || machine.HandOffs.LastEnded >= ended.Id) return;
         await _steps.RunAsync(replica.Group, ForcedFinish(ended), _timeLimit);
         if (ended.Phase == HandOffPhase.Committed)
-            HandOffLog.Replayed(services.Logger, replica.Group, ended.Id, ended.Moved.Id);
+            HandOffLogMessages.Replayed(services.Logger, replica.Group, ended.Id, ended.Moved.Id);
     }
 
     public async Task SettleAsync(HandOff orphan, ClusterMap map)
@@ -99,9 +99,10 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
     {
         var newer = RangeAdoption.FindNewer(map, await _steps.ReadOwnedRangesAsync(map));
         if (newer.Count == 0) return;
-        var adopt = new RangeList { Ranges = { newer.Select(RangeRecords.ToRecord) } };
+        var adopt = new RangeList { Ranges = { newer.Select(RangeDescriptorCodec.ToRecord) } };
         var result = await _steps.RunAsync(
             GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { AdoptRanges = adopt } }, _timeLimit);
-        if (result.Count > 0) HandOffLog.Adopted(services.Logger, string.Join(", ", newer.Select(range => range.Id)));
+        if (result.Count > 0)
+            HandOffLogMessages.Adopted(services.Logger, string.Join(", ", newer.Select(range => range.Id)));
     }
 }

@@ -85,7 +85,7 @@ internal sealed class HandOffScheduler(HandOffServices services, NodeFailure fai
         catch (Exception e) when (e is StepFailedException || ReadFailures.Translate(replica, e) is not null
             || e is IOException)
         {
-            HandOffLog.Interrupted(services.Logger, replica.Group, e.Message);
+            HandOffLogMessages.Interrupted(services.Logger, replica.Group, e.Message);
             return false;
         }
     }

@@ -73,7 +73,7 @@ internal sealed class HandOffStepSender(GroupReplica leader, HandOffWorker worke
     }
 
     public async Task<IEnumerable<RangeDescriptor>> ReadOwnedRangesAsync(GroupId group) =>
-        (await ReadRangeListAsync(group)).Ranges.Select(RangeRecords.FromRecord);
+        (await ReadRangeListAsync(group)).Ranges.Select(RangeDescriptorCodec.FromRecord);
 
     public async Task<RangeList> ReadRangeListAsync(GroupId group)
     {

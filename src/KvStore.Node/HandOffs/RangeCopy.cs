@@ -23,7 +23,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
 
     private readonly ChunkReader _reader = new(source);
     private readonly ChunkPipeline _chunks = new(source.HandOff, steps, services.Worker, services.Calls.RoundTrips);
-    private readonly CopyGuard _guard = new(source, steps, services);
+    private readonly RedundancyGuard _guard = new(source, steps, services);
     private readonly HandOffWorker _worker = services.Worker;
     private readonly CopyRateLimiter _pace = services.Pace;
     private HandOffProgress _target = new();
@@ -57,7 +57,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
         var previous = long.MaxValue;
         for (var round = 0; round < RoundsMax; round++)
         {
-            var bytes = await CopyRoundAsync(CopySpeed.Limited);
+            var bytes = await CopyRoundAsync(CopyThrottling.Limited);
             var hadLeases = _target.UnsettledLeases > 0;
             await SettleLeasesAsync();
             // The target's slowest replica catches up here, so that it does not prolong the write pause.
@@ -70,14 +70,14 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
     }
 
     /// <summary>Copies everything that the source has published so far. Returns the number of bytes.</summary>
-    public async Task<long> CopyRoundAsync(CopySpeed speed)
+    public async Task<long> CopyRoundAsync(CopyThrottling speed)
     {
         var (through, before) = (source.Store.Revision.Value, _bytesCopied);
         while (_target.Position.Revision <= through)
         {
             var next = _chunks.End ?? _target.Position;
             if (next.Revision > through || !_chunks.HasRoom) await TakeAnswerAsync();
-            else if (speed == CopySpeed.Limited && !_pace.Allows(_worker.Now))
+            else if (speed == CopyThrottling.Limited && !_pace.Allows(_worker.Now))
                 await _worker.DelayAsync(_pace.Next - _worker.Now);
             else await SendChunkAsync(next, speed);
         }
@@ -91,7 +91,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
         while (!_target.Sealed)
         {
             var before = _target;
-            await CopyRoundAsync(CopySpeed.Unlimited);
+            await CopyRoundAsync(CopyThrottling.Unlimited);
             await SettleLeasesAsync();
             await SendAsync(HandOffSteps.Seal(closed, _target.StateBytes, SourceTime));
             if (!_target.Equals(before)) until = _worker.Now + TimeLimit;
@@ -113,10 +113,10 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
         _reader.Dispose();
     }
 
-    private async Task SendChunkAsync(RecordPosition from, CopySpeed speed)
+    private async Task SendChunkAsync(RecordPosition from, CopyThrottling speed)
     {
         // Each chunk costs a consensus round, so small chunks are used only while no writer is waiting for the copy.
-        var chunk = await ReadChunkAsync(from, speed == CopySpeed.Limited && _slowdown == 0
+        var chunk = await ReadChunkAsync(from, speed == CopyThrottling.Limited && _slowdown == 0
             ? _pace.ChunkBytes(HandOffSteps.ChunkBytes, _worker.Now) : HandOffSteps.ChunkBytes);
         var bytes = chunk.Records.Sum(record => record.Length);
         _pace.Sent(bytes, _worker.Now);

@@ -15,9 +15,9 @@ internal sealed class SpaceAlarms(ReplicaRegistry replicas)
     public bool RefusesGrowth(GroupId group) =>
         IsAnyDiskFull(group) || Find(group) is { GroupMemoryLevel: >= MemoryLevel.NearlyFull };
 
-    /// <inheritdoc cref="LargeDeletions.AreLimited"/>
+    /// <inheritdoc cref="DeletionAdmission.AreLimited"/>
     public bool LimitsDeletions(RangeDescriptor range) =>
-        Find(range.Group) is { } replica && LargeDeletions.AreLimited(replica);
+        Find(range.Group) is { } replica && DeletionAdmission.AreLimited(replica);
 
     /// <summary>Whether the quota has rejected a recent write, or the group's leases use 99 % of their limit.</summary>
     public bool IsAtLimit(RangeDescriptor range) => Find(range.Group)?.Machine is { } machine

@@ -16,7 +16,7 @@ namespace KvStore.Node.Leadership;
 /// Makes a leader's own proposals: the first cluster map in the meta group, the creation of the ranges that the map
 /// assigns to the group, and history compaction. Apply makes each of them idempotent.
 /// </summary>
-internal sealed class LeaderProposals(GroupReplica replica, DriverServices services, KnownVersions versions,
+internal sealed class LeaderProposals(GroupReplica replica, DriverServices services, ClusterVersionGuard versions,
     Func<uint?> foundersVersion)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);

@@ -7,7 +7,7 @@ namespace KvStore.Node.Leadership;
 /// <summary>The services of higher layers that the <see cref="LeaderTasks"/> of all groups share.</summary>
 internal sealed record LeaderServices(GroupCalls Calls, Balancer Balancer)
 {
-    /// <inheritdoc cref="Transactions.NodeTransactions.Sweep"/>
+    /// <inheritdoc cref="Transactions.TransactionDispatcher.Sweep"/>
     public required Action<GroupReplica> SweepTransactions { get; init; }
 
     /// <inheritdoc cref="HandOffs.HandOffScheduler.Look"/>

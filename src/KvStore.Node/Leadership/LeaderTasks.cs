@@ -32,7 +32,7 @@ internal sealed class LeaderTasks : ILeaderTasks
     private readonly ProposalQueue _proposals;
     private readonly DriverServices _services;
     private readonly Action<GroupReplica> _driveHandOffs;
-    private readonly KnownVersions _versions;
+    private readonly ClusterVersionGuard _versions;
     private readonly LeaderProposals _duties;
     private readonly MembershipTasks _members;
     private readonly PlacementTasks _placement;
@@ -50,7 +50,7 @@ internal sealed class LeaderTasks : ILeaderTasks
     {
         (_replica, _raft, _clock, _proposals, _services) = (replica, raft, clock, proposals, services);
         _driveHandOffs = leader.DriveHandOffs;
-        _versions = new KnownVersions(services.Options.Id, services.Options.ElectionTimeoutMax);
+        _versions = new ClusterVersionGuard(services.Options.Id, services.Options.ElectionTimeoutMax);
         _duties = new LeaderProposals(replica, services, _versions, leader.FoundersVersion);
         _members = new MembershipTasks(replica, services, followers, leader.Calls);
         _placement = new PlacementTasks(replica, services, followers, leader.Balancer, leader.Calls);

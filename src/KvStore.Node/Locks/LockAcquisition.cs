@@ -4,7 +4,7 @@ using KvStore.StateMachine.Sessions;
 
 namespace KvStore.Node.Locks;
 
-/// <summary>The parameters of <see cref="NodeLocks.Acquire"/>.</summary>
+/// <summary>The parameters of <see cref="LockOperations.Acquire"/>.</summary>
 public sealed record LockAcquisition(string Lock, LeaseId Lease)
 {
     /// <summary>

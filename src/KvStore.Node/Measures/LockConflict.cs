@@ -16,15 +16,15 @@ internal sealed record LockConflict(KeyspaceId Keyspace, ReadOnlyMemory<byte> Ke
     public CallOrigin? Owner { get; init; }
 
     /// <summary>Returns the conflict for the lowest key on which the part's locks block the wanted locks.</summary>
-    public static LockConflict Of(OpenPart part, KeyLocks wanted) => Of(part,
+    public static LockConflict Of(PreparedPart part, KeyLocks wanted) => Of(part,
         FirstCommon(wanted.Exclusive.Intervals, part.Locks.All.Intervals)
         ?? FirstCommon(wanted.All.Intervals, part.Locks.Exclusive.Intervals) ?? part.Locks.FirstKey);
 
     /// <summary>Returns the conflict for the lowest key in the interval that the part has locked for writing.</summary>
-    public static LockConflict Of(OpenPart part, KeyBounds read) =>
+    public static LockConflict Of(PreparedPart part, KeyBounds read) =>
         Of(part, FirstCommon([read], part.Locks.Exclusive.Intervals) ?? part.Locks.FirstKey);
 
-    public static LockConflict Of(OpenPart part, ReadOnlyMemory<byte> key) =>
+    public static LockConflict Of(PreparedPart part, ReadOnlyMemory<byte> key) =>
         new(part.Locks.Keyspace, key, part.Kind, part.Id);
 
     private static ReadOnlyMemory<byte>? FirstCommon(IReadOnlyList<KeyBounds> first, IReadOnlyList<KeyBounds> second)

@@ -60,7 +60,7 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
     {
         Volatile.Write(ref _isTelling, 0);
         if (error is null && result.Status != CommandStatus.Ok)
-            NodeLog.AddressRefused(logger, result.DescribeRefusal());
+            NodeLogMessages.AddressRefused(logger, result.DescribeRefusal());
         // A map that arrived during the call was not compared.
         else if (newest() is { } map
             && (error is null ? map.Revision != compared.Revision : error.Code != NodeErrorCode.Internal))

@@ -29,7 +29,7 @@ public sealed class NodeMembership
     private volatile bool _acceptsMetaReplica;
     /// <summary>The replica of the meta group is being rebuilt, so its removal does not remove the node.</summary>
     private volatile bool _rebuildsMetaReplica;
-    private volatile NotReady? _refusal;
+    private volatile ReadinessFailure? _refusal;
 
     internal NodeMembership(NodeOptions options, DataDirectory directory, PeerIdentities peers,
         ReplicaRegistry registry, ITransport transport, BackgroundWorker background, NodeFailure failure,
@@ -55,7 +55,7 @@ public sealed class NodeMembership
     public bool AwaitsAdmission => State is MembershipState.Bootstrapping or MembershipState.AwaitingReplacement;
 
     /// <summary>Why the state keeps the node from serving, or null if it does not.</summary>
-    internal NotReady? NotReady => State switch
+    internal ReadinessFailure? NotReady => State switch
     {
         MembershipState.Bootstrapping =>
             _refusal ?? (_greetings.Awaited is { } awaited ? new(NodeErrorReason.Other, awaited) : null),
@@ -79,7 +79,7 @@ public sealed class NodeMembership
     });
 
     /// <summary>Records why the cluster has not admitted this node yet, for the readiness probe.</summary>
-    public void AdmissionRefused(NotReady refusal) => _refusal = refusal;
+    public void AdmissionRefused(ReadinessFailure refusal) => _refusal = refusal;
 
     /// <summary>
     /// Asks whether another node is down and may be replaced. Only the leader of the meta group can tell.

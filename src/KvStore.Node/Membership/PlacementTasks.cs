@@ -22,7 +22,7 @@ internal sealed class PlacementTasks(GroupReplica replica, DriverServices servic
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
 
     private readonly BalancingTasks _balancing = new(replica, services, followers, balancer);
-    private readonly LeaseOwners _leaseOwners = new(calls);
+    private readonly LeaseOwnershipCheck _leaseOwners = new(calls);
     private MonotonicTime _next;
     private ulong _proposedAt;
 

@@ -121,11 +121,11 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
         var (used, limit) = (report.UsedBytes >> 20, report.LimitBytes >> 20);
         if (level == MemoryLevel.Normal)
         {
-            MemoryLog.Recovered(logger, used, limit);
+            MemoryLogMessages.Recovered(logger, used, limit);
             return;
         }
         var uses = string.Join(", ", report.Uses.Select(use => $"{use.Name} {use.Bytes >> 20}"));
-        MemoryLog.Short(logger, used, limit, uses, level switch
+        MemoryLogMessages.Short(logger, used, limit, uses, level switch
         {
             MemoryLevel.Tight => "compacts history early",
             MemoryLevel.NearlyFull => "refuses writes that store data",

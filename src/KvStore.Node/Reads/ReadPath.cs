@@ -19,7 +19,7 @@ namespace KvStore.Node.Reads;
 /// was committed when it arrived. Other reads wait for a ReadIndex round on the replica's loop. A read that this node
 /// cannot serve now throws <see cref="NodeException"/>.
 /// </summary>
-internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTrust, LockedReads lockedReads,
+internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTrust, BlockedReads lockedReads,
     HandOffWaits handOffWaits, NodeFailure nodeFailure, TimeSpan lockTimeout, ITimeSource time)
 {
     /// <summary>Returns the keys whose write locks a query must wait for, or null if it need not wait.</summary>
@@ -49,7 +49,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
         while (true)
         {
             if (!IsSettled() && !await handOffWaits.WaitAsync(IsSettled, until))
-                throw new NodeException(MovingRoutes.StillMoving(route));
+                throw new NodeException(HandOffRouting.StillMoving(route));
             try
             {
                 return await ReadAsync(
@@ -61,7 +61,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
             }
         }
 
-        bool IsSettled() => !MovingRoutes.IsInTransit(replicas.View, route);
+        bool IsSettled() => !HandOffRouting.IsInTransit(replicas.View, route);
     }
 
     /// <summary>
@@ -164,7 +164,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
     {
         if (replica.StoppedReason is not null) return (null, replica.StoppedError());
         var acceptsLease = leaseTrust.Holds && consistency is ReadConsistency.Follower or ReadConsistency.Bounded;
-        var waiter = new ReadWaiter { Index = waitFor, Proof = acceptsLease ? ReadProof.Lease : ReadProof.Quorum };
+        var waiter = new ReadWaiter { Index = waitFor, Proof = acceptsLease
+            ? ReadConfirmationMode.Lease : ReadConfirmationMode.Quorum };
         if (leaseUntil is not null && replicas.View.FindApplier(replica.Group) is { } applier)
             replica.ApplyWorker.Post(ApplyJob.Read(applier, waiter));
         else if (consistency is ReadConsistency.Linearizable or ReadConsistency.Quorum && !replica.View.IsLeader)
@@ -351,9 +352,9 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
     private GroupReplica Find(RangeRoute route)
     {
         var map = replicas.View.Map ?? throw new NodeException(Unready());
-        var range = map.Find(route.Range) ?? throw new NodeException(Ownership.Unknown(map, route));
-        return Ownership.HasMoved(range, route)
-            ? throw new NodeException(Ownership.Replaced(map, route, range)) : Find(range.Group);
+        var range = map.Find(route.Range) ?? throw new NodeException(RangeOwnershipErrors.Unknown(map, route));
+        return RangeOwnershipErrors.HasMoved(range, route)
+            ? throw new NodeException(RangeOwnershipErrors.Replaced(map, route, range)) : Find(range.Group);
     }
 
     private static OwnedRanges Owned(GroupReplica replica) =>
@@ -369,9 +370,9 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
             throw new NodeException(replica.ReconcilingError());
         var owned = Owned(replica).Find(route.Range);
         if (owned is { IsClosed: true } && consistency != ReadConsistency.Stale)
-            throw new NodeException(MovingRoutes.StillMoving(route));
+            throw new NodeException(HandOffRouting.StillMoving(route));
         if (owned is not null && owned.Descriptor.Epoch == route.Epoch) return owned;
-        throw new NodeException(Ownership.Refusal(replica, owned, route, replicas.View.Map));
+        throw new NodeException(RangeOwnershipErrors.Refusal(replica, owned, route, replicas.View.Map));
     }
 
     private static NodeError Switching(GroupReplica replica) =>

@@ -8,7 +8,7 @@ internal static class ScanPage
     public static async ValueTask<ScanAnswer> ReadAsync(RangeReader store, RangeSnapshot snapshot, ScanQuery query)
     {
         var selected =
-            query.Selection == default ? null : new SelectedScan(snapshot, query.Start, query.End, query.Selection);
+            query.Selection == default ? null : new FilteredScan(snapshot, query.Start, query.End, query.Selection);
         (List<KeyValue> values, var more) = query.Kind == ScanResultKind.Count ? ([], false)
             : selected is null
                 ? await snapshot.ReadPageAsync(

@@ -17,7 +17,7 @@ namespace KvStore.Node.Reads;
 /// a revision at which its interval has no write lock. If new transactions keep arriving, a scan on the leader delays
 /// them until it has found such a revision, and a scan on a follower takes a shared lock.
 /// </remarks>
-internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTransactions transactions,
+internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, TransactionDispatcher transactions,
     TimeSpan timeLimit, ITimeSource time)
 {
     /// <exception cref="NodeException">This node cannot serve the scan now.</exception>
@@ -35,7 +35,8 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
     private async Task<ScanAnswer> ScanBusyIntervalAsync(ScanQuery query, CancellationToken cancellationToken)
     {
         var map = replicas.View.Map!;
-        var range = map.Find(query.Route.Range) ?? throw new NodeException(Ownership.Unknown(map, query.Route));
+        var range = map.Find(query.Route.Range)
+            ?? throw new NodeException(RangeOwnershipErrors.Unknown(map, query.Route));
         var keys = KeysOf(query).Within(range);
         var deadline = time.Now + timeLimit;
         using var barrier = replicas.View.Find(range.Group) is { View.IsLeader: true } leader
@@ -90,7 +91,7 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
             var snapshot = owned.Store.Snapshot();
             var machine = replicas.View.Find(owned.Descriptor.Group)?.Machine;
             var hasWriters = machine is null || (machine.Parts.Open is { } open
-                && LockedReads.FindWriters(open, owned.Descriptor, keys) is not null);
+                && BlockedReads.FindWriters(open, owned.Descriptor, keys) is not null);
             // The locks belong to the snapshot's revision only if nothing was published in between.
             if (!hasWriters && owned.Store.Revision <= snapshot.Revision) return snapshot;
             snapshot.Dispose();

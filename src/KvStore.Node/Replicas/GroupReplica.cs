@@ -48,8 +48,8 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     public ReplicaLoop Loop { get; } = loop;
     public ApplyWorker ApplyWorker { get; } = applyWorker;
     public RecoveryPointTracker RecoveryPoint { get; } = new();
-    public RangeLoads Load { get; } = new();
-    public LargeDeletions Deletions { get; } = new();
+    public RangeLoadTracker Load { get; } = new();
+    public DeletionAdmission Deletions { get; } = new();
 
     public ReplicaView View { get => Volatile.Read(ref _view); set => Volatile.Write(ref _view, value); }
 
@@ -79,7 +79,7 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// <summary>
     /// Describes a corrupt record that a reader has found, or is null. The replica still votes and applies entries, but
     /// gives up its leadership (<see cref="Membership.MembershipTasks"/>) and is rebuilt
-    /// (<see cref="Membership.CorruptReplicas"/>).
+    /// (<see cref="Membership.CorruptReplicaReplacer"/>).
     /// </summary>
     public string? Corruption { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
@@ -93,7 +93,7 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// <summary>The memory level that the group's leader follows, as last reported.</summary>
     public MemoryLevel GroupMemoryLevel { get => _groupMemoryLevel; set => _groupMemoryLevel = value; }
 
-    /// <summary>On a leader, the lowest limit of <see cref="LargeDeletions"/> among the voters.</summary>
+    /// <summary>On a leader, the lowest limit of <see cref="DeletionAdmission"/> among the voters.</summary>
     public int DeletableKeys { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The size of the batches that wait to be proposed.</summary>

@@ -10,7 +10,7 @@ namespace KvStore.Node.Replicas;
 internal interface IReplicaObserver
 {
     /// <summary>Called when a replica starts with this durable state.</summary>
-    void Started(GroupReplica replica, RaftStart start);
+    void Started(GroupReplica replica, RaftInitialState start);
 
     /// <summary>
     /// Called when entries are submitted to the WAL. They replace all logged entries from the first entry's index on.

@@ -85,7 +85,7 @@ internal sealed class OutdatedReplicas
             if (Stop(last, $"the data directory was rolled back to an older copy ({evidence})"))
             {
                 Interlocked.Increment(ref _rollbacks);
-                IdentityLog.RolledBack(_logger, _directory, evidence);
+                IdentityLogMessages.RolledBack(_logger, _directory, evidence);
             }
             Store();
         }

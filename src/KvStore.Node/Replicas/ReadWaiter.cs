@@ -28,7 +28,7 @@ internal sealed class ReadWaiter
     public MonotonicTime? RoundBegan { get; set; }
 
     /// <summary>Whether the read index may rely on the leader lease, or must be confirmed by a quorum.</summary>
-    public ReadProof Proof { get; init; }
+    public ReadConfirmationMode Proof { get; init; }
 
     /// <summary>The first key lock that blocked the read, if any.</summary>
     public LockConflict? Conflict { get; set; }

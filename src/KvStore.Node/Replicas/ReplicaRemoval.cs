@@ -27,7 +27,7 @@ internal sealed class ReplicaRemoval(
         // A restart that cannot read the replica's state needs its id to find the tombstone.
         if (replica.StoppedReason is not null) directory.Name(replica.Group, replica.Id);
         directory.Removed.Add(replica.Group, replica.Id);
-        NodeLog.ReplicaRemoved(logger, replica.Group, replica.Id);
+        NodeLogMessages.ReplicaRemoved(logger, replica.Group, replica.Id);
         if (applierOf(replica.Group) is not { } applier)
         {
             ForgetUnreadable(replica);

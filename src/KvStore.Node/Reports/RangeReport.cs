@@ -26,5 +26,5 @@ public sealed record RangeReport(long Keys, long Bytes, double? OperationsPerSec
     /// <summary>The name of a continuous backup that cannot follow the range to another group, or null.</summary>
     internal string? BlockingBackup { get; init; }
 
-    internal RangeProfile Profile { get; init; } = RangeProfile.Empty;
+    internal RangeDistribution Profile { get; init; } = RangeDistribution.Empty;
 }

@@ -18,10 +18,10 @@ public sealed class RangeReports
 {
     private readonly Func<NodeView> _view;
     private readonly GroupCalls _calls;
-    private readonly NodeHandOffs _handOffs;
-    private readonly ConcurrentDictionary<GroupId, RangeProfiles> _profiles = [];
+    private readonly HandOffOperations _handOffs;
+    private readonly ConcurrentDictionary<GroupId, RangeHistogramCache> _profiles = [];
 
-    internal RangeReports(Func<NodeView> view, GroupCalls calls, NodeHandOffs handOffs) =>
+    internal RangeReports(Func<NodeView> view, GroupCalls calls, HandOffOperations handOffs) =>
         (_view, _calls, _handOffs) = (view, calls, handOffs);
 
     /// <summary>
@@ -60,7 +60,7 @@ public sealed class RangeReports
             foreach (var group in answers)
                 foreach (var range in group.Ranges)
                     if (map.Find(new RangeId(range.RangeId))?.Epoch == range.Epoch)
-                        reports[new RangeId(range.RangeId)] = RangeStatisticsRecords.ToReport(range, group);
+                        reports[new RangeId(range.RangeId)] = RangeStatisticsCodec.ToReport(range, group);
             completed(reports);
         }
     }
@@ -98,7 +98,7 @@ public sealed class RangeReports
                 BlockingBackup =
                     owned.Held.Holds.FirstOrDefault(hold => !hold.IsLost && !hold.FollowsMoves)?.Name ?? "",
             };
-            if (profile is not null) RangeStatisticsRecords.Add(range, profile);
+            if (profile is not null) RangeStatisticsCodec.Add(range, profile);
             if (role.IsLeader && replica.Load.RateOf(id) is { } rate) range.OperationsPerSecond = rate;
             if (moving?.Sources.Any(source => source.Id == id) == true && _handOffs.ProgressOf(moving.Id) is { } copy)
                 range.Copy = new()

@@ -16,7 +16,7 @@ namespace KvStore.Node.Runtime;
 /// <summary>Delivers each part of a received frame to the worker that handles it. Runs on transport threads.</summary>
 internal sealed class FrameRouter(
     PeerIdentities peers, NodeMembership membership, ReplicaRegistry registry, ReplicaWorkers workers,
-    CorruptReplicas corrupt, GroupCalls calls, SnapshotSender sender, SnapshotReceiver receiver,
+    CorruptReplicaReplacer corrupt, GroupCalls calls, SnapshotSender sender, SnapshotReceiver receiver,
     BackgroundWorker background, RoundTripMeter roundTrips, ITimeSource time) : IFrameReceiver
 {
     public void Received(NodeId from, PeerFrame frame)

@@ -17,7 +17,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Runtime;
 
 /// <summary>Answers the <see cref="GroupQueries"/>, except for copy counts, which the replica's loop answers.</summary>
-internal sealed class QueryServer(ReadPath reads, RangeReports reports, NodeKeyspaces keyspaces, TimeSpan lockTimeout)
+internal sealed class QueryServer(ReadPath reads, RangeReports reports, KeyspaceOperations keyspaces,
+    TimeSpan lockTimeout)
     : IQueryServer
 {
     public void Serve(RangeCheck query, Action<CommandResult, NodeError?> completed) =>

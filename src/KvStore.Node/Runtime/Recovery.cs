@@ -163,7 +163,7 @@ internal static class Recovery
         foreach (var replica in recovered.Where(replica => replica.LogIsDiscarded))
         {
             var applied = new LogIndex(replica.State!.AppliedIndex);
-            NodeLog.LogDiscarded(logger, replica.Group, replica.Log.Last, applied);
+            NodeLogMessages.LogDiscarded(logger, replica.Group, replica.Log.Last, applied);
             batch.Records.Add(WalRecord.Reset(replica.Group, applied, new Term(replica.State.AppliedTerm)));
         }
         wal.Write(batch);
@@ -174,12 +174,12 @@ internal static class Recovery
     /// followers need no snapshot. If there are configuration changes between that entry and the applied index, the log
     /// begins at the applied index instead. Only unapplied entries are read.
     /// </summary>
-    public static RaftStart Start(RecoveredReplica replica, Configuration configuration)
+    public static RaftInitialState Start(RecoveredReplica replica, Configuration configuration)
     {
         var (state, log) = (replica.State!, replica.Log);
         var applied = new LogIndex(state.AppliedIndex);
         var startsAtApplied = replica.LogIsDiscarded || log.ConfigurationChanges.Any(index => index <= applied);
-        return new RaftStart
+        return new RaftInitialState
         {
             HardState = log.HardState, SnapshotIndex = startsAtApplied ? applied : log.CompactedIndex,
             SnapshotTerm = startsAtApplied ? new Term(state.AppliedTerm) : log.CompactedTerm,

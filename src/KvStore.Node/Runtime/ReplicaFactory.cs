@@ -32,7 +32,7 @@ internal sealed class ReplicaFactory(
     {
         if (recovered.Corruption is { } cause)
         {
-            NodeLog.ReplicaStopped(logger, recovered.Group, recovered.Id, cause);
+            NodeLogMessages.ReplicaStopped(logger, recovered.Group, recovered.Id, cause);
             AddCorrupt(recovered.Group, recovered.Id, cause);
             return;
         }
@@ -90,11 +90,11 @@ internal sealed class ReplicaFactory(
         !own.Joins && outdated.Last != ReplicaId.None && own.Id > outdated.Last
         && own.Id < registry.View.Find(GroupId.Meta)?.Id;
 
-    /// <summary>The tombstone makes <see cref="CorruptReplicas"/> request a replica with a new id.</summary>
+    /// <summary>The tombstone makes <see cref="CorruptReplicaReplacer"/> request a replica with a new id.</summary>
     private void Abandon(GroupId group, ReplicaId id)
     {
         directory.Removed.Add(group, id);
-        NodeLog.ReplicaRemoved(logger, group, id);
+        NodeLogMessages.ReplicaRemoved(logger, group, id);
         registry.Remove(group);
     }
 
@@ -118,7 +118,7 @@ internal sealed class ReplicaFactory(
         var state = new GroupState
         {
             GroupId = group.Id.Value, ReplicaId = id.Value,
-            Configuration = ConfigurationRecords.ToRecord(configuration),
+            Configuration = ConfigurationCodec.ToRecord(configuration),
         };
         if (own.Joins) directory.Name(group.Id, id);
         services.FileSystem.CreateDirectory(path);
@@ -132,8 +132,8 @@ internal sealed class ReplicaFactory(
         void Created(Exception? failure)
         {
             if (failure is not null) throw new IOException($"{path}: the first checkpoint failed", failure);
-            NodeLog.ReplicaCreated(logger, group.Id, id, path);
-            var start = new RaftStart
+            NodeLogMessages.ReplicaCreated(logger, group.Id, id, path);
+            var start = new RaftInitialState
             {
                 HardState = default, SnapshotIndex = LogIndex.None, SnapshotTerm = Term.None,
                 Configuration = configuration, Applied = LogIndex.None, Entries = [], Log = wal.LogOf(group.Id),
@@ -142,7 +142,7 @@ internal sealed class ReplicaFactory(
         }
     }
 
-    private void Run(GroupId group, ReplicaId id, GroupStore store, GroupStateMachine machine, RaftStart start)
+    private void Run(GroupId group, ReplicaId id, GroupStore store, GroupStateMachine machine, RaftInitialState start)
     {
         var now = services.Time.Now;
         var isNew = start.HardState.Term == Term.None && start.SnapshotTerm == Term.None;

@@ -144,7 +144,7 @@ internal sealed class Scrubber : NodeWorker
         {
             if (++_failedAttempts < AttemptsMax)
             {
-                ScrubLog.Postponed(_logger, item.Name, failure.Message);
+                ScrubLogMessages.Postponed(_logger, item.Name, failure.Message);
                 return RetryDelay;
             }
 
@@ -172,14 +172,14 @@ internal sealed class Scrubber : NodeWorker
         _limit = default;
         Progress = Progress with { Completed = UnixTime, Item = null, Position = 0 };
         Save(Progress);
-        ScrubLog.Completed(_logger, _status.PassBytes, _status.PassFindings.Count);
+        ScrubLogMessages.Completed(_logger, _status.PassBytes, _status.PassFindings.Count);
         Volatile.Write(ref _served, _serving);
     }
 
     private void Report(ScrubItem item, long position, CorruptFileException corruption, MonotonicTime now)
     {
         var finding = new ScrubFinding(corruption.Path, corruption.Problem, item.Repair());
-        ScrubLog.Found(_logger, finding.Path, finding.Problem, finding.Remedy);
+        ScrubLogMessages.Found(_logger, finding.Path, finding.Problem, finding.Remedy);
         var isNew = _unrepaired.RemoveAll(known => known.Item.Target == item.Target) == 0;
         _unrepaired.Add((item, position, corruption.Path));
         _nextRepair = now + RetryDelay;
@@ -203,7 +203,7 @@ internal sealed class Scrubber : NodeWorker
             }
 
             _unrepaired.Remove(known);
-            ScrubLog.Repaired(_logger, known.Path);
+            ScrubLogMessages.Repaired(_logger, known.Path);
         }
 
         _status = _status with { Unrepaired = _unrepaired.Count };
@@ -231,7 +231,7 @@ internal sealed class Scrubber : NodeWorker
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            ScrubLog.Postponed(_logger, "its progress file", failure.Message);
+            ScrubLogMessages.Postponed(_logger, "its progress file", failure.Message);
         }
     }
 }

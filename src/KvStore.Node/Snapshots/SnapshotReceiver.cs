@@ -95,7 +95,7 @@ internal sealed class SnapshotReceiver
         if (ChunkChecksum.Of(chunk) != chunk.Crc)
         {
             // The sender repeats every chunk that is not acknowledged.
-            NodeLog.SnapshotRefused(_logger, group,
+            NodeLogMessages.SnapshotRefused(_logger, group,
                 $"chunk {chunk.Number} of stream {chunk.StreamId} fails its checksum");
             return;
         }
@@ -136,7 +136,8 @@ internal sealed class SnapshotReceiver
         {
             var isWhole = chunk.Number == stream.Expected && stream.Add(chunk, _time.Now);
             applier.Replica.Receiving = stream.Progress;
-            if (stream.IsLogDue(_time.Now)) NodeLog.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
+            if (stream.IsLogDue(_time.Now))
+                NodeLogMessages.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
             if ((isWhole || chunk.State is not null)
                 && !HasMemory(applier.Replica, stream.InstallBytes(applier.Replica.Machine)))
             {
@@ -148,7 +149,7 @@ internal sealed class SnapshotReceiver
         }
         catch (Exception refused) when (refused is InvalidDataException or RecordCorruptException)
         {
-            NodeLog.SnapshotRefused(_logger, group, refused.Message);
+            NodeLogMessages.SnapshotRefused(_logger, group, refused.Message);
             Drop(stream, applier.Replica);
             Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Refused);
         }
@@ -162,7 +163,7 @@ internal sealed class SnapshotReceiver
         if (!HasRoom(applier.Replica, (long)chunk.RecordBytes)) return null;
         var stream = new IncomingSnapshot(chunk, from, _beginInstall(applier), _time.Now);
         _streams.Add(group, (stream, applier.Replica));
-        NodeLog.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
+        NodeLogMessages.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
         return stream;
     }
 
@@ -186,7 +187,7 @@ internal sealed class SnapshotReceiver
     {
         if (!HasMemory(replica, bytes: 0)) return false;
         if (_room.TryFit(bytes)) return true;
-        NodeLog.SnapshotRefused(_logger, replica.Group,
+        NodeLogMessages.SnapshotRefused(_logger, replica.Group,
             $"the snapshot needs {(bytes >> 20) + 1} MiB of free disk space in addition to DiskReserveMebibytes");
         return false;
     }
@@ -195,7 +196,7 @@ internal sealed class SnapshotReceiver
     {
         var group = replica.Group;
         if (group == GroupId.Meta || (Memory.Level < MemoryLevel.NearlyFull && Memory.HasRoomFor(bytes))) return true;
-        NodeLog.SnapshotRefused(_logger, group, "the node is short of memory; raise its memory limit");
+        NodeLogMessages.SnapshotRefused(_logger, group, "the node is short of memory; raise its memory limit");
         var pause = TimeSpan.FromTicks(
             Math.Clamp(2 * _pauses.GetValueOrDefault(group).Length.Ticks, PauseMin.Ticks, PauseMax.Ticks));
         _pauses[group] = (_time.Now + pause, pause);
@@ -250,7 +251,7 @@ internal sealed class SnapshotReceiver
         var state = stream.State;
         var metadata =
             new SnapshotMetadata(stream.Index, new Term(state.AppliedTerm),
-                ConfigurationRecords.FromRecord(state.Configuration));
+                ConfigurationCodec.FromRecord(state.Configuration));
         var installed = new InstalledSnapshot(metadata, stream.From, stream.Term, state.GroupTimeUs);
         applier.Replica.ApplyWorker.Post(ApplyJob.Attach(applier, detached =>
         {
@@ -259,7 +260,7 @@ internal sealed class SnapshotReceiver
             Replaced?.Invoke(detached.Replica.Group);
             detached.Replica.Loop.Post(LoopInput.SnapshotInstalled(detached.Replica, installed));
         }));
-        NodeLog.SnapshotInstalled(_logger, applier.Replica.Group, stream.Index);
+        NodeLogMessages.SnapshotInstalled(_logger, applier.Replica.Group, stream.Index);
         End(stream, applier, ChunkOutcome.Taken);
     }
 

@@ -143,7 +143,7 @@ internal sealed class SnapshotSender
     {
         var key = (applier.Replica.Group, stream.To);
         _beginning.Remove(key);
-        NodeLog.SnapshotStarted(_logger, applier.Replica.Group, stream.Index, stream.To, stream.Node);
+        NodeLogMessages.SnapshotStarted(_logger, applier.Replica.Group, stream.Index, stream.To, stream.Node);
         _streams.Add(key, (stream, applier));
         SendMore(key, stream);
     }
@@ -182,7 +182,7 @@ internal sealed class SnapshotSender
         {
             var replica = _streams[key].Applier.Replica;
             End(key, SnapshotOutcome.Failed, "it cannot be sent");
-            NodeLog.SnapshotNotSent(_logger, replica.Group, stream.To, failure.Message);
+            NodeLogMessages.SnapshotNotSent(_logger, replica.Group, stream.To, failure.Message);
             if (failure is RecordCorruptException corruption) replica.ReportCorruption(corruption);
             _pausedUntil[key] = _time.Now + PauseAfterFailure;
         }
@@ -265,7 +265,7 @@ internal sealed class SnapshotSender
         _streams.Remove(key, out var ended);
         ended.Stream.Dispose();
         var replica = ended.Applier.Replica;
-        NodeLog.SnapshotEnded(_logger, replica.Group, ended.Stream.To, why);
+        NodeLogMessages.SnapshotEnded(_logger, replica.Group, ended.Stream.To, why);
         Report(replica, ended.Stream.To, outcome, ended.Stream.Index);
     }
 

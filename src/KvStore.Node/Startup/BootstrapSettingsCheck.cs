@@ -23,7 +23,7 @@ internal static class BootstrapSettingsCheck
     {
         var map = FindMap(recovered);
         // Reading the log is needed only for a copy or a changed token.
-        var logged = new Lazy<IReadOnlyList<ClusterMap>>(() => LoggedMaps.Read(recovered));
+        var logged = new Lazy<IReadOnlyList<ClusterMap>>(() => UnappliedClusterMaps.Read(recovered));
         options = options with
         {
             Relocations = ClusterSeparation.Run(options, directory, map, logged, fileSystem, logger),
@@ -65,14 +65,15 @@ internal static class BootstrapSettingsCheck
             var now = options.Founders.First(each => each.Id == founder.Id);
             Compare($"Zone of node {founder.Id}", founder.Zone, now.Zone);
             if (now.PeerAddress != founder.PeerAddress)
-                NodeLog.PeerMoved(logger, founder.Id, founder.PeerAddress, now.PeerAddress);
+                NodeLogMessages.PeerMoved(logger, founder.Id, founder.PeerAddress, now.PeerAddress);
             return now with { Zone = founder.Zone };
         });
         return options with { Founders = founders, DataGroups = dataGroups.Count };
 
         void Compare<T>(string setting, T stored, T configured) where T : notnull
         {
-            if (!stored.Equals(configured)) NodeLog.SettingIsFixed(logger, setting, $"{stored}", $"{configured}");
+            if (!stored.Equals(configured))
+                NodeLogMessages.SettingIsFixed(logger, setting, $"{stored}", $"{configured}");
         }
     }
 
@@ -102,7 +103,7 @@ internal static class BootstrapSettingsCheck
     {
         if (recovered.FirstOrDefault(replica => replica.Group == GroupId.Meta) is not { State: { } state } meta)
             return null;
-        if (state.ClusterMap is { } record) return ClusterMapRecords.FromRecord(record);
+        if (state.ClusterMap is { } record) return ClusterMapCodec.FromRecord(record);
         return meta.Log.EntriesAfter(new LogIndex(state.AppliedIndex)).Select(MapIn).FirstOrDefault(
             map => map is not null);
     }
@@ -113,7 +114,7 @@ internal static class BootstrapSettingsCheck
         foreach (var bytes in EntryPayloadView.Read(entry.Payload.Span).GroupCommands)
         {
             if (GroupCommand.Parser.ParseFrom(bytes) is { InitializeCluster: { } command })
-                return ClusterMapRecords.TryBuild(command);
+                return ClusterMapCodec.TryBuild(command);
         }
 
         return null;

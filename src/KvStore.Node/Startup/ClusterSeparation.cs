@@ -29,7 +29,7 @@ internal static class ClusterSeparation
         if (cluster.Equals(options.SeparateFromCluster, StringComparison.OrdinalIgnoreCase))
         {
             Separate(options, directory, logged.Value, fileSystem);
-            IdentityLog.Separated(
+            IdentityLogMessages.Separated(
                 logger, directory.Path, cluster, Convert.ToHexStringLower(directory.Identity.ClusterId.Span));
         }
         else if (options.SeparateFromCluster.Length > 0 && map is not null

@@ -16,12 +16,12 @@ internal sealed class DataDirectory : IDisposable
 
     private DataDirectory(IFileSystem fileSystem, string path, IDisposable @lock, NodeIdentity identity) =>
         (_fileSystem, Path, _lock, Identity, Removed) =
-        (fileSystem, path, @lock, identity, new Tombstones(fileSystem, path));
+        (fileSystem, path, @lock, identity, new ReplicaTombstones(fileSystem, path));
 
     public string Path { get; }
     public NodeIdentity Identity { get; private set; }
     public string Wal => $"{Path}/wal";
-    public Tombstones Removed { get; }
+    public ReplicaTombstones Removed { get; }
 
     /// <summary>Whether the node is an initial member that still has its original replica of the meta group.</summary>
     public bool HasInitialMetaReplica =>

@@ -94,7 +94,7 @@ public sealed class PeerIdentities
                     _known.Select(
                         pair => $"{pair.Key} {Convert.ToHexStringLower(pair.Value.Incarnation)} {pair.Value.Lost}")));
         }
-        NodeLog.PeerRecorded(_logger, peer);
+        NodeLogMessages.PeerRecorded(_logger, peer);
         return null;
     }
 

@@ -50,14 +50,14 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
         if (token == Token.Changed)
         {
             if (moved > 0 && stored?.Addresses != Current.Addresses) throw Refusal();
-            IdentityLog.TokenChanged(logger, Cluster);
+            IdentityLogMessages.TokenChanged(logger, Cluster);
             return;
         }
         if (token == Token.Unknown && IsFounder)
         {
             // An earlier release wrote the directory. Nodes move one at a time, but a copy has moved as a whole.
             if (moved > 1 && moved == known.Count) throw Refusal();
-            IdentityLog.TokenAdopted(logger, Cluster);
+            IdentityLogMessages.TokenAdopted(logger, Cluster);
         }
         if (stored != Current) Store(logger);
     }
@@ -107,7 +107,7 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
         catch (DiskFullException full)
         {
             // A node with a full disk still serves reads. The next start writes the file.
-            IdentityLog.NotStored(logger, FileName, full.Message);
+            IdentityLogMessages.NotStored(logger, FileName, full.Message);
         }
     }
 

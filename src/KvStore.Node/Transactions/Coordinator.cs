@@ -26,7 +26,8 @@ namespace KvStore.Node.Transactions;
 /// </list>
 /// </remarks>
 internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Participants participants,
-    LeaseAdmissions leases, AttemptIds ids, CommitDelivery delivery, TransactionCounts counts, MovingWrites moving,
+    LeaseRegistrations leases, AttemptIds ids, CommitDelivery delivery, TransactionCounts counts,
+    HandOffWriteRetrier moving,
     LockOwners owners, ITimeSource time, Action<GroupReplica, AttemptId> releasing)
 {
     private readonly HashSet<AttemptId> _running = [];

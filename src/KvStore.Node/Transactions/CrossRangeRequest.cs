@@ -24,8 +24,10 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
             throw Invalid("across_ranges: the transaction must be the only command of its batch");
         var transaction = Transaction.Parser.ParseFrom(commands.Current.Transaction);
         // The map may be newer than the one that the route was checked with.
-        var range = map.Find(view.Route.Range) ?? throw new NodeException(Ownership.Unknown(map, view.Route));
-        if (range.Epoch != view.Route.Epoch) throw new NodeException(Ownership.Replaced(map, view.Route, range));
+        var range = map.Find(view.Route.Range)
+            ?? throw new NodeException(RangeOwnershipErrors.Unknown(map, view.Route));
+        if (range.Epoch != view.Route.Epoch)
+            throw new NodeException(RangeOwnershipErrors.Replaced(map, view.Route, range));
         TransactionPlan plan;
         try
         {

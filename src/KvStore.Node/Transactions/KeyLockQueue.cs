@@ -66,7 +66,7 @@ internal sealed class KeyLockQueue
 
     public bool IsEmpty => _waiters.Count == 0 && _prepares.Count == 0;
 
-    private OpenParts? Open => _replica.Machine?.Parts.Open;
+    private PreparedPartSet? Open => _replica.Machine?.Parts.Open;
 
     public void Add(GroupProposal proposal)
     {
@@ -198,7 +198,7 @@ internal sealed class KeyLockQueue
 
     private static ByteString TakenOver(WaitingPrepare prepare) => prepare.Proposal.Command.PreparePart.TakesOver;
 
-    private void Block(LockWaiter waiter, OpenPart part)
+    private void Block(LockWaiter waiter, PreparedPart part)
     {
         (waiter.BlockingPart, waiter.BlockedSince) = (part, _time.Now);
         waiter.Conflict ??= LockConflict.Of(part, waiter.Locks);
@@ -215,7 +215,7 @@ internal sealed class KeyLockQueue
         (waiter.BlockingPart, waiter.BlockingWaiter) = (null, null);
     }
 
-    private void Closed(OpenPart part, List<LockWaiter> waiters)
+    private void Closed(PreparedPart part, List<LockWaiter> waiters)
     {
         foreach (var waiter in waiters.OrderBy(waiter => waiter is not ParkedWrite).ThenBy(waiter => waiter.Number))
         {
@@ -248,7 +248,7 @@ internal sealed class KeyLockQueue
     private void Propose(ParkedWrite write)
     {
         Unblock(write);
-        _propose(new RepeatedBatch(
+        _propose(new RetriedBatch(
             (batch, results) => _calls.Post(() => Applied(write, batch, results)),
             error => _calls.Post(() => Fail(write, error)),
             () => _calls.Post(() => Withdraw(write)))

@@ -18,7 +18,7 @@ internal abstract class LockWaiter(MonotonicTime arrived)
     public LinkedListNode<LockWaiter>? Place { get; set; }
 
     /// <summary>The open transaction part that this request waits for, if any.</summary>
-    public OpenPart? BlockingPart { get; set; }
+    public PreparedPart? BlockingPart { get; set; }
 
     /// <summary>The earlier waiter that this request waits for, if any.</summary>
     public LockWaiter? BlockingWaiter { get; set; }

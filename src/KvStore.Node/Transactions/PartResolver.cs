@@ -30,7 +30,7 @@ internal sealed class PartResolver(GroupReplica replica, Participants participan
 
     public GroupReplica Replica => replica;
 
-    public void Sweep(OpenParts? open)
+    public void Sweep(PreparedPartSet? open)
     {
         foreach (var id in _notBefore.Keys)
             if (open?.Find(id) is null) _notBefore.Remove(id);
@@ -47,29 +47,29 @@ internal sealed class PartResolver(GroupReplica replica, Participants participan
         foreach (var part in open.All)
         {
             var age = AgeOf(part, groupTime);
-            if (age < KeyLockTimes.AskAfter) break;
+            if (age < KeyLockTimeouts.AskAfter) break;
             if (part.Kind != PartKind.Transaction) continue;
             if (age >= WarnAfter && now >= _nextWarning) Warn(part, age, now);
             if (!_notBefore.TryGetValue(part.Id, out var notBefore) || now >= notBefore) Ask(part);
         }
     }
 
-    public static TimeSpan AgeOf(OpenPart part, ulong groupTime) =>
+    public static TimeSpan AgeOf(PreparedPart part, ulong groupTime) =>
         TimeSpan.FromMicroseconds(groupTime > part.PreparedAt ? (long)(groupTime - part.PreparedAt) : 0);
 
-    private void Ask(OpenPart part)
+    private void Ask(PreparedPart part)
     {
         _notBefore[part.Id] = Never;
         participants.Call(part.Id.Coordinator, part.Resolve(replica.Group), (answer, error) =>
         {
             if (error is not null) _notBefore.Remove(part.Id);
-            else if (answer.Status == StillRunning.Status) _notBefore[part.Id] = time.Now + KeyLockTimes.AskAfter;
+            else if (answer.Status == StillRunning.Status) _notBefore[part.Id] = time.Now + KeyLockTimeouts.AskAfter;
             else Finish(part, answer);
         });
     }
 
-    private void Finish(OpenPart part, CommandResult outcome) =>
-        participants.Call(replica.Group, OpenPart.FinishFor(outcome), (finished, error) =>
+    private void Finish(PreparedPart part, CommandResult outcome) =>
+        participants.Call(replica.Group, PreparedPart.FinishFor(outcome), (finished, error) =>
         {
             _notBefore.Remove(part.Id);
             var isCommitted = outcome.IsCommitted;
@@ -77,10 +77,10 @@ internal sealed class PartResolver(GroupReplica replica, Participants participan
             if (!isCommitted && (error is not null || finished.HasChanged)) torn.PartAborted(replica, part);
         });
 
-    private void Warn(OpenPart part, TimeSpan age, MonotonicTime now)
+    private void Warn(PreparedPart part, TimeSpan age, MonotonicTime now)
     {
         _nextWarning = now + TimeSpan.FromMinutes(1);
-        TransactionLog.Stuck(logger, replica.Group, part.Id, KeyText.Of(part.Locks.FirstKey.Span),
+        TransactionLogMessages.Stuck(logger, replica.Group, part.Id, KeyText.Of(part.Locks.FirstKey.Span),
             (long)age.TotalSeconds, part.Id.Coordinator);
     }
 }

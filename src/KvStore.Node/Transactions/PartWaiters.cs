@@ -10,11 +10,11 @@ namespace KvStore.Node.Transactions;
 /// </summary>
 /// <param name="calls">Runs <paramref name="closed"/>.</param>
 /// <param name="closed">Receives a part that has closed and its waiters, in order of arrival.</param>
-internal sealed class PartWaiters<TWaiter>(GroupCalls calls, Action<OpenPart, List<TWaiter>> closed)
+internal sealed class PartWaiters<TWaiter>(GroupCalls calls, Action<PreparedPart, List<TWaiter>> closed)
 {
-    private readonly Dictionary<OpenPart, List<TWaiter>> _waiters = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<PreparedPart, List<TWaiter>> _waiters = new(ReferenceEqualityComparer.Instance);
 
-    public void Add(OpenPart part, TWaiter waiter)
+    public void Add(PreparedPart part, TWaiter waiter)
     {
         if (_waiters.TryGetValue(part, out var others))
         {
@@ -28,5 +28,5 @@ internal sealed class PartWaiters<TWaiter>(GroupCalls calls, Action<OpenPart, Li
         }));
     }
 
-    public void Remove(OpenPart part, TWaiter waiter) => _waiters.GetValueOrDefault(part)?.Remove(waiter);
+    public void Remove(PreparedPart part, TWaiter waiter) => _waiters.GetValueOrDefault(part)?.Remove(waiter);
 }

@@ -24,7 +24,7 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
     /// effect.
     /// </summary>
     public void Call(GroupId group, GroupCommand command, Action<CommandResult, NodeError?>? completed = null) =>
-        Call(group, command, time.Now + KeyLockTimes.CallTimeout, completed ?? (static (_, _) => { }));
+        Call(group, command, time.Now + KeyLockTimeouts.CallTimeout, completed ?? (static (_, _) => { }));
 
     /// <summary>Divides the time of a Prepare that has just returned into lock wait and replication.</summary>
     public CallStages StagesOf(GroupId group, PreparePart prepare, MonotonicTime sent, in CommandResult result,
@@ -35,7 +35,7 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
         if (error is { Code: NodeErrorCode.DeadlineExceeded } && FindConflict(group, prepare) is { } conflict)
             return new CallStages { LockWait = elapsed, Conflict = conflict };
         var stages = error is null && result.Status == CommandStatus.Ok
-            ? PrepareWaits.Read(result, new KeyspaceId(prepare.KeyspaceId)) : default;
+            ? PrepareWaitReporter.Read(result, new KeyspaceId(prepare.KeyspaceId)) : default;
         if (stages.LockWait > elapsed) stages.LockWait = elapsed;
         stages.Replication = elapsed - stages.LockWait;
         return stages;

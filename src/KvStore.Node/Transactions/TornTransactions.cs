@@ -18,7 +18,7 @@ namespace KvStore.Node.Transactions;
 /// </summary>
 /// <remarks>
 /// Every group records a recovery at the log index <see cref="PendingReconciliation.Round"/>. A recovered group gives
-/// neither answer to a group that has not confirmed that record (<see cref="NodeTransactions"/>), so the receiver
+/// neither answer to a group that has not confirmed that record (<see cref="TransactionDispatcher"/>), so the receiver
 /// always knows of the recovery. Only the <c>GroupCalls</c> worker reports transactions.
 /// </remarks>
 internal sealed class TornTransactions(Func<DateTimeOffset> wallClock, ILogger logger)
@@ -42,7 +42,7 @@ internal sealed class TornTransactions(Func<DateTimeOffset> wallClock, ILogger l
         return count == 0 ? null : $"is settling {count} open {(count == 1 ? "transaction" : "transactions")}";
     }
 
-    public void PartAborted(GroupReplica replica, OpenPart part)
+    public void PartAborted(GroupReplica replica, PreparedPart part)
     {
         if (replica.Machine is { } machine && Precedes(part, machine.Reconciliation.Round))
             Report(replica.Group, part.Id, $"group {replica.Group} has discarded its part, which starts at key "
@@ -57,7 +57,7 @@ internal sealed class TornTransactions(Func<DateTimeOffset> wallClock, ILogger l
                 + $"{KeyText.Of(found.FirstKey.Span)}, but group {participant} may have lost its part");
     }
 
-    private static bool Precedes(OpenPart part, ulong recovery) =>
+    private static bool Precedes(PreparedPart part, ulong recovery) =>
         part.Kind == PartKind.Transaction && part.Ticket.Index < recovery;
 
     private static bool Precedes(CommitRecord record, ulong recovery) => record.Index.Value < recovery;
@@ -66,7 +66,7 @@ internal sealed class TornTransactions(Func<DateTimeOffset> wallClock, ILogger l
     {
         var finding = $"transaction {id} may be torn: {reason}";
         if (_listed.Exists(each => each.Description.StartsWith(finding, StringComparison.Ordinal))) return;
-        TransactionLog.Torn(logger, finding);
+        TransactionLogMessages.Torn(logger, finding);
         var listed = _listed.Add((group, $"{finding} ({wallClock().ToString("u", CultureInfo.InvariantCulture)})"));
         Volatile.Write(ref _listed, listed.Count > ListedMax ? listed.RemoveAt(0) : listed);
     }

@@ -31,7 +31,7 @@ internal sealed class WaitingPrepare(GroupProposal proposal, MonotonicTime arriv
 
     public void Answer(LogIndex index, in CommandResult result) => Proposal.Completed(index,
         result.Status == CommandStatus.Ok && Waited > TimeSpan.Zero
-            ? PrepareWaits.Append(result, Waited, Conflict) : result, null);
+            ? PrepareWaitReporter.Append(result, Waited, Conflict) : result, null);
 
     /// <summary>
     /// Fails the Prepare. An overload is reported as a result and not as an error, because

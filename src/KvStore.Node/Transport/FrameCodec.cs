@@ -28,10 +28,10 @@ internal static class FrameCodec
             Round = message.Round,
             Transfer = message.Transfer,
             ClockUs = message.ClockMicroseconds,
-            AcceptsLease = message.Proof == ReadProof.Lease,
+            AcceptsLease = message.Proof == ReadConfirmationMode.Lease,
         };
         if (message.Configuration is { } configuration)
-            encoded.Configuration = ConfigurationRecords.ToRecord(configuration);
+            encoded.Configuration = ConfigurationCodec.ToRecord(configuration);
         for (var i = 0; i < message.Entries.Count; i++) encoded.Entries.Add(Encode(message.Entries[i]));
         return encoded;
     }
@@ -56,9 +56,9 @@ internal static class FrameCodec
             Round = message.Round,
             Transfer = message.Transfer,
             ClockMicroseconds = message.ClockUs,
-            Proof = message.AcceptsLease ? ReadProof.Lease : ReadProof.Quorum,
+            Proof = message.AcceptsLease ? ReadConfirmationMode.Lease : ReadConfirmationMode.Quorum,
             Configuration = message.Configuration is { } configuration
-                ? ConfigurationRecords.FromRecord(configuration) : null,
+                ? ConfigurationCodec.FromRecord(configuration) : null,
             Entries = DecodeEntries(message),
         };
     }

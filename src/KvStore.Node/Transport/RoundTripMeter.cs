@@ -97,7 +97,7 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
         var needed = peer.Least * RoundTripsPerElectionTimeout;
         if (_hasWarned || options.ElectionTimeoutMin >= needed) return;
         _hasWarned = true;
-        NodeLog.ElectionTimeoutShort(logger, peer.Node, (long)peer.Least.TotalMilliseconds,
+        NodeLogMessages.ElectionTimeoutShort(logger, peer.Node, (long)peer.Least.TotalMilliseconds,
             (long)options.ElectionTimeoutMin.TotalMilliseconds, (long)Math.Ceiling(needed.TotalMilliseconds));
     }
 

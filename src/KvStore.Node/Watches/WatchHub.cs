@@ -243,11 +243,12 @@ internal sealed class WatchHub : NodeWorker
         var owned = machine.Owned.Find(feed.Range.Id);
         if (owned is null || owned.Descriptor.Epoch != feed.Range.Epoch)
         {
-            EndAll(feed, Ownership.Refusal(replica, owned, new RangeRoute(feed.Range.Id, feed.Range.Epoch), view.Map));
+            EndAll(feed, RangeOwnershipErrors.Refusal(replica, owned, new RangeRoute(feed.Range.Id, feed.Range.Epoch),
+                view.Map));
             return null;
         }
         if (!owned.IsMigrating) return owned.Store;
-        EndAll(feed, Reads.ClientAccess.Migrating());
+        EndAll(feed, Reads.MigrationAccessGuard.Migrating());
         return null;
     }
 

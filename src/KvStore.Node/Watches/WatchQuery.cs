@@ -13,7 +13,7 @@ namespace KvStore.Node.Watches;
 /// <param name="Kinds">The kinds of writes to deliver.</param>
 /// <param name="Previous">Whether events include the key's previous state.</param>
 public sealed record WatchQuery(RangeRoute Route, ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, Revision? From,
-    WatchKinds Kinds = WatchKinds.All, WatchPrevious Previous = WatchPrevious.Omitted)
+    WatchKinds Kinds = WatchKinds.All, PreviousValueMode Previous = PreviousValueMode.Omitted)
 {
     /// <summary>Whether <see cref="From"/> may be a revision that the range has not reached.</summary>
     public bool AllowsFuture { get; init; }
@@ -35,4 +35,4 @@ public sealed record WatchQuery(RangeRoute Route, ReadOnlyMemory<byte> Start, Re
 public enum WatchKinds { None = 0, Puts = 1, Deletes = 2, All = Puts | Deletes }
 
 /// <summary>Whether a watch's events include the key's previous state.</summary>
-public enum WatchPrevious { Omitted, Included }
+public enum PreviousValueMode { Omitted, Included }

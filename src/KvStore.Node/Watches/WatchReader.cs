@@ -122,7 +122,7 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
         {
             var watcher = _found[i];
             if (value.Modified < watcher.Watch.First) continue;
-            var happened = watcher.Watch.Query.Previous == WatchPrevious.Included
+            var happened = watcher.Watch.Query.Previous == PreviousValueMode.Included
                 ? full ??= new WatchEvent(value, Cursor.TryReadPrevious(write, out var previous) ? previous : null)
                 : plain ??= new WatchEvent(value, null);
             if (!watcher.HasGathered) _touched.Add(watcher);

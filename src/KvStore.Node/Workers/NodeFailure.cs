@@ -19,12 +19,12 @@ internal sealed class NodeFailure(ILogger logger)
     {
         if (Interlocked.CompareExchange(ref _exception, exception, null) is not null)
         {
-            NodeLog.FailedAgain(logger, exception, worker);
+            NodeLogMessages.FailedAgain(logger, exception, worker);
             return;
         }
         try
         {
-            NodeLog.Failed(logger, exception, worker);
+            NodeLogMessages.Failed(logger, exception, worker);
         }
         finally
         {

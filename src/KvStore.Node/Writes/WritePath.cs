@@ -39,7 +39,8 @@ namespace KvStore.Node.Writes;
 /// A transaction that spans groups goes to the <see cref="Coordinator"/> instead of the queue.
 /// </summary>
 internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, ReplicaRegistry replicas, WalWriter wal,
-    GroupCalls calls, LeaseAdmissions leaseAdmissions, NodeTransactions transactions, MovingWrites moving,
+    GroupCalls calls, LeaseRegistrations leaseAdmissions, TransactionDispatcher transactions,
+    HandOffWriteRetrier moving,
     NodeFailure failure, ITimeSource time, Func<bool> isStopping)
 {
     private readonly FenceRegistrations _fences = new(() => replicas.View, calls, time);
@@ -48,7 +49,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     public void Propose(WriteBatch batch)
     {
         Invariant.That(batch.Commands.Count > 0, "only validated commands are proposed");
-        if (batch.Commands is { UsesTurn: true, Count: 1 } && batch is not (TurnCommit or RepeatedBatch))
+        if (batch.Commands is { UsesTurn: true, Count: 1 } && batch is not (TurnCommit or RetriedBatch))
             transactions.Turns.Commit(batch, Propose);
         else if (batch.Commands.Fences is { } fences) RegisterFences(batch, fences, registered: 0);
         else Enqueue(batch);
@@ -166,19 +167,19 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             {
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             };
-        if (map.Find(route.Range) is not { } range) return Ownership.Unknown(map, route);
-        if (Ownership.HasMoved(range, route)) return Ownership.Replaced(map, route, range);
+        if (map.Find(route.Range) is not { } range) return RangeOwnershipErrors.Unknown(map, route);
+        if (RangeOwnershipErrors.HasMoved(range, route)) return RangeOwnershipErrors.Replaced(map, route, range);
         if (NewestFeatureOf(batch.Commands) is { } feature
             && map.Check(feature, FeatureChecks.OutdatedMapDelay) is { } tooOld)
             return tooOld;
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
         if (wal.Disk is var disk && !DiskReserveRules.Permits(disk, batch.Commands))
-            return FullDisk.Error(options.Id, disk);
+            return LogGrowthLimiter.Error(options.Id, disk);
         if (replica!.Machine is not { } machine) return replica.NotLeaderError();
         if (machine.Reconciliation.BlocksRequests) return replica.ReconcilingError();
         var owned = machine.Owned.Find(route.Range);
         if (owned is null || owned.Descriptor.Epoch != route.Epoch)
-            return Ownership.Refusal(replica, owned, route, map);
+            return RangeOwnershipErrors.Refusal(replica, owned, route, map);
         if (batch.Deadline < time.Now)
             return new NodeError(NodeErrorCode.DeadlineExceeded, "the deadline passed before the write was proposed");
         if (replica.Deletions.Admit(replica, owned, batch, time) is { } tooLarge) return tooLarge;

@@ -5,4 +5,4 @@ namespace KvStore.Protocol.Surveys;
 /// <param name="Address">The node's client address.</param>
 /// <param name="Cause">The kind of failure.</param>
 /// <param name="Detail">A clause that completes "node 3 is missing: ".</param>
-internal sealed record MissingNode(ulong Node, string Address, MissingCause Cause, string Detail);
+internal sealed record MissingNode(ulong Node, string Address, NoAnswerCause Cause, string Detail);

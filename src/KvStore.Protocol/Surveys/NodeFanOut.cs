@@ -36,7 +36,7 @@ internal abstract class NodeFanOut
             catch (RpcException e)
             {
                 missing.Add(node.Explain(e));
-                if (missing[^1].Cause == MissingCause.Denied) denial ??= e;
+                if (missing[^1].Cause == NoAnswerCause.Denied) denial ??= e;
             }
         }
         return answers.Count == 0 && denial is not null ? throw denial : new NodeAnswers<T>(answers, missing);

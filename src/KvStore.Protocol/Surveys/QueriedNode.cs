@@ -37,12 +37,12 @@ internal sealed class QueriedNode(NodeFanOut nodes, ulong id, string address, Ca
         var status = nodes.StatusOf(error, this);
         var (cause, detail) = status.StatusCode switch
         {
-            StatusCode.Unavailable => (MissingCause.Unreachable, $"it cannot be reached: {status.Detail}"),
-            StatusCode.DeadlineExceeded => (MissingCause.TimedOut, "it did not respond in time"),
+            StatusCode.Unavailable => (NoAnswerCause.Unreachable, $"it cannot be reached: {status.Detail}"),
+            StatusCode.DeadlineExceeded => (NoAnswerCause.TimedOut, "it did not respond in time"),
             StatusCode.Unimplemented =>
-                (MissingCause.OlderRelease, "it runs an earlier release, which does not support this call"),
-            StatusCode.PermissionDenied or StatusCode.Unauthenticated => (MissingCause.Denied, status.Detail),
-            _ => (MissingCause.Failed, $"the call failed: {status.Detail}"),
+                (NoAnswerCause.OlderRelease, "it runs an earlier release, which does not support this call"),
+            StatusCode.PermissionDenied or StatusCode.Unauthenticated => (NoAnswerCause.Denied, status.Detail),
+            _ => (NoAnswerCause.Failed, $"the call failed: {status.Detail}"),
         };
         return new MissingNode(id, address, cause, detail);
     }

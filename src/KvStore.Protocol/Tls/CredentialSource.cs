@@ -68,16 +68,16 @@ internal sealed class CredentialSource : IDisposable
                 var texts = _files.Read();
                 if (!HasStabilized(texts.Digest())) return;
                 _current = Load(texts);
-                TlsLog.Taken(_logger, _current.Certificate?.Subject ?? _files.Authority, _current.Ends);
+                CredentialLogMessages.Taken(_logger, _current.Certificate?.Subject ?? _files.Authority, _current.Ends);
                 Changed?.Invoke();
             }
             catch (UnreadableCredentialException e)
             {
-                if (HasStabilized(e.Message)) TlsLog.Refused(_logger, e.Message);
+                if (HasStabilized(e.Message)) CredentialLogMessages.Refused(_logger, e.Message);
             }
             catch (CredentialException e)
             {
-                TlsLog.Refused(_logger, e.Message);
+                CredentialLogMessages.Refused(_logger, e.Message);
             }
         }
     }
@@ -113,7 +113,8 @@ internal sealed class CredentialSource : IDisposable
         if (now < certificate.NotAfter - (part < WarningMax ? part : WarningMax)) return;
         _warnedAt = now;
         var ends = certificate.NotAfter.ToUniversalTime();
-        if (certificate.Equals(credentials.Certificate)) TlsLog.Ends(_logger, _files.CertificateName, ends);
-        else TlsLog.AuthorityEnds(_logger, certificate.Subject, _files.Certificate, ends);
+        if (certificate.Equals(credentials.Certificate))
+            CredentialLogMessages.Ends(_logger, _files.CertificateName, ends);
+        else CredentialLogMessages.AuthorityEnds(_logger, certificate.Subject, _files.Certificate, ends);
     }
 }

@@ -123,7 +123,7 @@ internal sealed class Leader(Replica replica) : Role(replica)
         return new ProposeResult(ProposeStatus.Accepted, entry.Index, entry.Term);
     }
 
-    public override void ReadIndex(ulong requestId, ReadProof proof)
+    public override void ReadIndex(ulong requestId, ReadConfirmationMode proof)
     {
         var read = new PendingReads.Read(Replica.Self, requestId);
         if (!_reads.TryAdd(read)) Answer(read, LogIndex.None, failed: true);
@@ -132,7 +132,7 @@ internal sealed class Leader(Replica replica) : Role(replica)
     protected override void OnReadIndex(RaftMessage message)
     {
         var read = new PendingReads.Read(message.From, message.Round);
-        if (message.Proof == ReadProof.Lease && TryAnswerUnderLease(read)) return;
+        if (message.Proof == ReadConfirmationMode.Lease && TryAnswerUnderLease(read)) return;
         if (!_reads.TryAdd(read)) Answer(read, LogIndex.None, failed: true);
     }
 

@@ -46,7 +46,7 @@ internal abstract class Role(Replica replica)
         new(ProposeStatus.NotLeader, LogIndex.None, Replica.Term);
     public virtual ProposeResult ProposeConfigurationChange(ConfigurationChange change) =>
         new(ProposeStatus.NotLeader, LogIndex.None, Replica.Term);
-    public virtual void ReadIndex(ulong requestId, ReadProof proof) => Replica.Reads.Add(requestId, proof);
+    public virtual void ReadIndex(ulong requestId, ReadConfirmationMode proof) => Replica.Reads.Add(requestId, proof);
     public virtual bool TransferLeadership(ReplicaId target) => false;
     public virtual LeaderLease? Lease(MonotonicTime now) => null;
 

@@ -12,7 +12,7 @@ namespace KvStore.Server.Access;
 /// Applies the <see cref="Authorizer"/> to this node's current state, and audits and rate-limits its decisions.
 /// Thread-safe.
 /// </summary>
-internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options, Func<ClusterMap?> map,
+internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions options, Func<ClusterMap?> map,
     UserRateLimiter rateLimiter, AuditLog? audit)
 {
     /// <summary>False if calls need neither authorization nor auditing, so that they can bypass the gate.</summary>

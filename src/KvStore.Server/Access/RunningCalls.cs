@@ -12,11 +12,11 @@ internal sealed class RunningCalls : IDisposable
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly ConcurrentDictionary<Entry, bool> _calls = [];
-    private readonly KnownUsers _users;
+    private readonly UserTableCache _users;
     private readonly Timer _timer;
     private int _started;
 
-    public RunningCalls(KnownUsers users)
+    public RunningCalls(UserTableCache users)
     {
         _users = users;
         _timer = new Timer(_ => CheckAll());

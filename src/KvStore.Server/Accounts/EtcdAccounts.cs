@@ -34,7 +34,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
         {
             auth.Users.Clear();
             auth.Roles.Clear();
-            auth.MergeFrom(EtcdAuthRecords.Exported(saved));
+            auth.MergeFrom(EtcdAuthConverter.Exported(saved));
             auth.Enabled = saved.Enabled;
         });
 
@@ -58,7 +58,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
             if (after.Equals(before)) break;
             if (after.Enabled && !before.Enabled)
                 after.TokenKey = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tokens.KeyBytes));
-            EtcdAuthRecords.Complete(after, before);
+            EtcdAuthConverter.Complete(after, before);
             EtcdAuthRules.Check(after, users);
             if (after.Enabled && !before.Enabled) await RequireGuardingNodesAsync(context).ConfigureAwait(false);
             var change = new ChangeUsers

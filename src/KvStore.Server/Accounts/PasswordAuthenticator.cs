@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 namespace KvStore.Server.Accounts;
 
 /// <summary>Verifies a user name and password on the node that received the call.</summary>
-internal sealed class PasswordAuthenticator(AccessGate gate, KnownUsers users, Passwords passwords)
+internal sealed class PasswordAuthenticator(AccessGate gate, UserTableCache users, Passwords passwords)
 {
     private const string Method = "/kvstore.v1.Users/SignIn";
     private static readonly NodeError

@@ -60,7 +60,8 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     public Task<bool> TryProposeAsync(ChangeUsers change, ServerCallContext context)
     {
         var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change }, CallTime.Deadline(context, time),
+        node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change },
+            CallTimeLimit.Deadline(context, time),
             CallRetry.WhenRefused, (_, result, error) =>
             {
                 if ((error ?? CommandResponses.ErrorOf(result)) is { } refusal)

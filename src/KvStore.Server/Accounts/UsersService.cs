@@ -49,7 +49,7 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
             Content = new UsersState
             {
                 Users = { users.State.Users }, Roles = { users.State.Roles },
-                EtcdAuth = { users.State.EtcdAuth.Select(EtcdAuthRecords.Exported) },
+                EtcdAuth = { users.State.EtcdAuth.Select(EtcdAuthConverter.Exported) },
             }.ToByteString(),
         });
 
@@ -68,7 +68,7 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
     public override Task<UsersChanged> ImportEtcdAuth(EtcdAuth request, ServerCallContext context) =>
         AnswerAsync(async () =>
         {
-            await etcd.ImportAsync(EtcdAuthRecords.Of(request), context).ConfigureAwait(false);
+            await etcd.ImportAsync(EtcdAuthConverter.Of(request), context).ConfigureAwait(false);
             return new UsersChanged();
         });
 

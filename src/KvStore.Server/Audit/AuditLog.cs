@@ -118,7 +118,7 @@ internal sealed class AuditLog : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             Interlocked.Increment(ref _lost);
-            ServerLog.AuditLineLost(_logger, e.Message);
+            ServerLogMessages.AuditLineLost(_logger, e.Message);
         }
     }
 }

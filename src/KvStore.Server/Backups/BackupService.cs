@@ -29,7 +29,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     /// </summary>
     private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly NodeBackups _backups = node.Backups;
+    private readonly BackupOperations _backups = node.Backups;
     private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.BackupHoldsMax);
 
     public override Task<SnapshotResponse> Snapshot(SnapshotRequest request, ServerCallContext context) =>
@@ -68,7 +68,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     public override Task<StartAboveResponse> StartAbove(StartAboveRequest request, ServerCallContext context) =>
         AnswerAsync(async () =>
     {
-        await _backups.StartAboveAsync(request.Number, request.LeaseNumber, CallTime.Deadline(context, time))
+        await _backups.StartAboveAsync(request.Number, request.LeaseNumber, CallTimeLimit.Deadline(context, time))
             .ConfigureAwait(false);
         return new StartAboveResponse();
     });
@@ -94,7 +94,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             SavedSecond = request.SavedSecond, FollowsMoves = canMove && request.FollowsMoves,
             FollowsKeyspaces = canMove && request.FollowsKeyspaces,
         };
-        var held = await _backups.HoldAsync(range.Group, hold, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        var held = await _backups.HoldAsync(range.Group, hold, CallTimeLimit.Deadline(context, time))
+            .ConfigureAwait(false);
         return new HoldHistoryResponse
         {
             Revision = held.Revision.Value, Second = held.Second, LatestSecond = held.LatestSecond,
@@ -112,7 +113,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         var page =
             await _backups.ReadChangesAsync(new RangeRoute(range.Id, range.Epoch), new Revision(request.After),
                 request.Skip, new Revision(request.Through), context.CancellationToken,
-                PageBytes.For(request.PageBytes)).ConfigureAwait(false);
+                PageSizeLimits.For(request.PageBytes)).ConfigureAwait(false);
         var response = new ReadChangesResponse { More = page.More };
         var clock = new TtlClock(node, range.Group);
         foreach (var ((write, second), earliest) in page.Changes.Zip(page.EarliestSeconds))
@@ -130,14 +131,14 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     public override Task<ReleaseHistoryResponse> ReleaseHistory(ReleaseHistoryRequest request,
         ServerCallContext context) => AnswerAsync(async () => new ReleaseHistoryResponse
     {
-        Released = await _backups.ReleaseAsync(request.Name, CallTime.Deadline(context, time), request.Keyspaces)
+        Released = await _backups.ReleaseAsync(request.Name, CallTimeLimit.Deadline(context, time), request.Keyspaces)
             .ConfigureAwait(false),
     });
 
     public override Task<RecordBackupResponse> RecordBackup(RecordBackupRequest request, ServerCallContext context) =>
         AnswerAsync(async () =>
     {
-        await _backups.RecordAsync(DateTimeOffset.UtcNow, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        await _backups.RecordAsync(DateTimeOffset.UtcNow, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new RecordBackupResponse();
     });
 

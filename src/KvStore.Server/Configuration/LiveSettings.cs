@@ -51,7 +51,7 @@ internal sealed class LiveSettings
         catch (ConfigurationException e)
         {
             // An unreadable file fails on every call, but is logged once.
-            if (e.Message != _lastRefusal) ServerLog.SettingsRefused(logger, e.Message);
+            if (e.Message != _lastRefusal) ServerLogMessages.SettingsRefused(logger, e.Message);
             _lastRefusal = e.Message;
             return false;
         }
@@ -65,13 +65,14 @@ internal sealed class LiveSettings
             if (Equals(value, setting.Get(before))) continue;
             if (Changing.Contains(setting.Key))
             {
-                ServerLog.SettingChanged(logger, setting.Key, $"{value}");
+                ServerLogMessages.SettingChanged(logger, setting.Key, $"{value}");
                 changes = true;
             }
-            else ServerLog.SettingWaits(logger, setting.Key);
+            else ServerLogMessages.SettingWaits(logger, setting.Key);
         }
 
-        if (!next.Founders.SequenceEqual(before.Founders)) ServerLog.SettingWaits(logger, nameof(next.Founders));
+        if (!next.Founders.SequenceEqual(before.Founders))
+            ServerLogMessages.SettingWaits(logger, nameof(next.Founders));
         return changes;
     }
 }

@@ -40,7 +40,7 @@ internal sealed class EventJournal(TimeProvider wallClock, ITimeSource time) : I
         }
         catch (IOException e)
         {
-            ServerLog.JournalFailed(logger, file.Path, e.Message);
+            ServerLogMessages.JournalFailed(logger, file.Path, e.Message);
         }
         lock (_lock)
         {
@@ -125,7 +125,7 @@ internal sealed class EventJournal(TimeProvider wallClock, ITimeSource time) : I
             catch (IOException e)
             {
                 Postpone(added);
-                ServerLog.JournalFailed(logger, file.Path, e.Message);
+                ServerLogMessages.JournalFailed(logger, file.Path, e.Message);
                 return;
             }
         }

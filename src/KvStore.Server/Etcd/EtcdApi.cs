@@ -54,7 +54,8 @@ internal sealed class EtcdApi
         ServerServiceDefinition[] services =
         [
             inner.Add(relay.Wrap(KV.BindService(
-                new EtcdKvService(native, keyspaces, headers, new LeasedPuts(access.Leases), options.ValueBytesMax)))),
+                new EtcdKvService(native, keyspaces, headers, new LeasedPutAuthorizer(access.Leases),
+                options.ValueBytesMax)))),
             inner.Add(relay.Wrap(Lease.BindService(new EtcdLeaseService(native, keyspaces, revisions, headers)))),
             Watch.BindService(new WatchSignIn(inner, access.Gate, keyspaces, headers)),
             access.Calls.Wrap(relay.WrapStreams(Maintenance.BindService(maintenance))),

@@ -20,7 +20,7 @@ internal sealed class EtcdClusterService(EtcdKeyspaces keyspaces, EtcdHeaders he
     }
 
     public override Task<MemberAddResponse> MemberAdd(MemberAddRequest request, ServerCallContext context) =>
-        throw Unsupported.Use("node add", context);
+        throw UnsupportedCallErrors.Use("node add", context);
 
     public override async Task<MemberRemoveResponse> MemberRemove(MemberRemoveRequest request,
         ServerCallContext context)
@@ -35,9 +35,10 @@ internal sealed class EtcdClusterService(EtcdKeyspaces keyspaces, EtcdHeaders he
     }
 
     public override Task<MemberUpdateResponse> MemberUpdate(MemberUpdateRequest request, ServerCallContext context) =>
-        throw Unsupported.Because("restart the node with its new addresses, and check 'kvctl node list'", context);
+        throw UnsupportedCallErrors.Because("restart the node with its new addresses, and check 'kvctl node list'",
+            context);
 
     public override Task<MemberPromoteResponse> MemberPromote(MemberPromoteRequest request,
         ServerCallContext context) =>
-        throw Unsupported.Because("learners are promoted automatically; see 'kvctl group list'", context);
+        throw UnsupportedCallErrors.Because("learners are promoted automatically; see 'kvctl group list'", context);
 }

@@ -52,5 +52,6 @@ internal sealed class EtcdMaintenanceService(EtcdKeyspaces keyspaces, EtcdHeader
         ServerCallContext context) => snapshots.SendAsync(responseStream, context);
 
     public override Task<DowngradeResponse> Downgrade(DowngradeRequest request, ServerCallContext context) =>
-        throw Unsupported.Because("nodes can be downgraded until 'kvctl cluster upgrade' has been run", context);
+        throw UnsupportedCallErrors.Because("nodes can be downgraded until 'kvctl cluster upgrade' has been run",
+            context);
 }

@@ -17,7 +17,7 @@ namespace KvStore.Server.Etcd;
 /// </summary>
 internal sealed class ManualAlarms(KvNode node, AccessGate gate, ITimeSource time)
 {
-    private readonly NodeKeyspaces _keyspaces = node.Keyspaces;
+    private readonly KeyspaceOperations _keyspaces = node.Keyspaces;
 
     /// <summary>Returns the alarm that the request has raised or disarmed, or all alarms for a Get request.</summary>
     public async Task<IEnumerable<AlarmMember>> ServeAsync(AlarmRequest request, EtcdKeyspace keyspace,
@@ -28,7 +28,8 @@ internal sealed class ManualAlarms(KvNode node, AccessGate gate, ITimeSource tim
         if (request.Action == AlarmAction.Get) return keyspace.RaisedAlarms.Select(AlarmOf);
         var raises = request.Action == AlarmAction.Activate;
         if (raises && request.Alarm == AlarmType.Corrupt)
-            throw Unsupported.Because("only NOSPACE can be raised; 'kvctl replica verify' finds corruption", context);
+            throw UnsupportedCallErrors.Because("only NOSPACE can be raised; 'kvctl replica verify' finds corruption",
+                context);
         var disarms = request.Action == AlarmAction.Deactivate && keyspace.RaisedAlarms.Contains(request.MemberID);
         if (request.Alarm != AlarmType.Nospace || !(raises || disarms)) return [];
         var access = new AccessRequest(context.Method, Scope.Cluster)
@@ -43,7 +44,7 @@ internal sealed class ManualAlarms(KvNode node, AccessGate gate, ITimeSource tim
         {
             KeyspaceId = keyspace.Range.Keyspace.Value, MemberId = request.MemberID, Raised = raises,
         };
-        await _keyspaces.SetAlarmAsync(alarm, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        await _keyspaces.SetAlarmAsync(alarm, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return [AlarmOf(request.MemberID)];
     }
 

@@ -28,7 +28,7 @@ internal sealed class MemberRemoval(KvNode node, LocalServices native)
     {
         if (node.Map?.Find(id) is null) throw EtcdError.MemberNotFound.ToException();
         await _remove(new() { NodeId = id.Value, Drain = true }, context).ConfigureAwait(false);
-        var timeLimit = CallTime.Left(context) - AnswerTime;
+        var timeLimit = CallTimeLimit.Left(context) - AnswerTime;
         for (var waited = Stopwatch.StartNew(); node.Map is not { } map || !HasLeft(map, id);)
         {
             if (waited.Elapsed >= timeLimit)

@@ -32,7 +32,7 @@ internal sealed class OpenStreams
     private async Task RunAsync(ServerCallContext context, Func<Task> handler)
     {
         var http = context.GetHttpContext();
-        ConnectionStreams.Admit(http);
+        ConnectionStreamLimiter.Admit(http);
         Interlocked.Increment(ref _open);
         // When the handler returns, its last bytes have not been written yet.
         http.Response.OnCompleted(static streams => ((OpenStreams)streams).Leave(), this);

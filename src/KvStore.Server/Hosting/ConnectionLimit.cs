@@ -69,7 +69,7 @@ internal sealed class ConnectionLimit(string port, int max, ITimeSource time, IL
             _refused++;
             var now = time.Now;
             if (_toldAt is { } before && now - before < PauseBetweenMessages) return;
-            ServerLog.ConnectionsRefused(logger, port, max, _refused);
+            ServerLogMessages.ConnectionsRefused(logger, port, max, _refused);
             _toldAt = now;
             _refused = 0;
         }

@@ -20,7 +20,7 @@ namespace KvStore.Server.Hosting;
 internal sealed class WebHostFactory(
     KvStoreServerOptions options, ConnectionLimits limits, NodeTls? tls, PlainConnections plain)
 {
-    public int StreamsPerConnectionMax { get; init; } = ConnectionStreams.DefaultMax;
+    public int StreamsPerConnectionMax { get; init; } = ConnectionStreamLimiter.DefaultMax;
 
     public WebApplication BuildForClients(KvNode node, BoundPorts ports, ILoggerFactory loggers,
         TimeSpan shutdownTimeout)
@@ -59,7 +59,7 @@ internal sealed class WebHostFactory(
                 Configure(listen, tls is null ? HttpProtocols.Http1 : HttpProtocols.Http1AndHttp2, limit,
                     PlainConnections.Clients,
                     () => node.Users.MayExist ? CallerCertificate.Optional : CallerCertificate.Needed);
-                listen.Use(ConnectionStreams.Limit(StreamsPerConnectionMax));
+                listen.Use(ConnectionStreamLimiter.Limit(StreamsPerConnectionMax));
                 listen.Use(versions.Select);
             });
         }

@@ -86,7 +86,7 @@ internal sealed class PeerRuns : IDisposable
         }
         catch (Exception corruption) when (corruption is InvalidDataException or FormatException or OverflowException)
         {
-            IdentityLog.Ignored(_logger, FileName, corruption.Message);
+            IdentityLogMessages.Ignored(_logger, FileName, corruption.Message);
         }
     }
 
@@ -104,7 +104,7 @@ internal sealed class PeerRuns : IDisposable
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
                 // The evidence stays in memory, and the next interval writes the whole file again.
-                IdentityLog.NotStored(_logger, FileName, failure.Message);
+                IdentityLogMessages.NotStored(_logger, FileName, failure.Message);
             }
         }
     }

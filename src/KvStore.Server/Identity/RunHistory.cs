@@ -48,7 +48,7 @@ internal sealed class RunHistory
         catch (DiskFullException full)
         {
             // A node with a full disk still serves reads. The other nodes keep their record of the previous run.
-            IdentityLog.NotStored(logger, FileName, full.Message);
+            IdentityLogMessages.NotStored(logger, FileName, full.Message);
             return new RunHistory(runs, 0);
         }
     }
@@ -94,7 +94,7 @@ internal sealed class RunHistory
         }
         catch (Exception corruption) when (corruption is InvalidDataException or FormatException or OverflowException)
         {
-            IdentityLog.Ignored(logger, FileName, corruption.Message);
+            IdentityLogMessages.Ignored(logger, FileName, corruption.Message);
             return [];
         }
     }

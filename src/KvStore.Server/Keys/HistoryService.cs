@@ -30,7 +30,7 @@ internal sealed class HistoryService(KvNode node, RangeResolver ranges, ITimeSou
                 RangeId = range.Id.Value, Epoch = range.Epoch, Revision = request.Revision, Requested = true,
             };
             var result = await node.ProposeOnceAsync(range.Group, new GroupCommand { CompactRange = command },
-                CallTime.Deadline(context, time), context).ConfigureAwait(false);
+                CallTimeLimit.Deadline(context, time), context).ConfigureAwait(false);
             if (result.Status == CommandStatus.EpochNotMatch)
                 throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
                     $"range {range.Id} is being created or moved, so it was not compacted; try again"));

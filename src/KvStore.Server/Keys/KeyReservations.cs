@@ -25,7 +25,8 @@ internal static class KeyReservations
                 new ServedCall("reserve_keys", CallOrigins.Of(context), range, time.Now) { MaySpanGroups = true },
                 first);
             var reservation = await node.KeyLocks
-                .ReserveAsync(range.Keyspace, keys, CallTime.Deadline(context, time), recorded).ConfigureAwait(false);
+                .ReserveAsync(range.Keyspace, keys, CallTimeLimit.Deadline(context, time), recorded)
+                .ConfigureAwait(false);
             if (context.CancellationToken.IsCancellationRequested) node.KeyLocks.Release(reservation);
             return new ReserveKeysResponse
             {

@@ -38,7 +38,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     private readonly ScanService _scans = new(node, ranges);
     private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.ClientHoldsMax);
     private readonly HistoryService _history = new(node, ranges, time);
-    private readonly TurnService _turns = new(node, ranges, router, limits, calls, time);
+    private readonly HotKeyTurnService _turns = new(node, ranges, router, limits, calls, time);
     private readonly WriteCompletions _completions = new(calls);
     private readonly WriteProposals _proposals =
         new(node.Writes.Propose, TimeProvider.System) { RoundTrips = node.RoundTrips };
@@ -160,7 +160,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         Serve(context, Consistency.Linearizable, request.Route,
             () => request.Route is { } route
                 ? ranges.Find(route.RangeId, route.Epoch) : ranges.Resolve(request.Keyspace, request.Key.Span, null),
-            range => OpenSessionAsync(range, Caller.Of(context), CallTime.Deadline(context, time)),
+            range => OpenSessionAsync(range, Caller.Of(context), CallTimeLimit.Deadline(context, time)),
             (channel, options) => new Kv.KvClient(channel).OpenSessionAsync(request, options).ResponseAsync);
 
     internal Task<OpenSessionResponse> OpenSessionAsync(RangeDescriptor range, Caller caller,
@@ -198,7 +198,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             {
                 Kind = (OperationKind)operation.OperationCase, Begin = now, Origin = CallOrigins.Of(context),
                 Commands = CommandsOf(range, head, operation),
-                Deadline = now + CallTime.Left(context), IsRouted = head.Route is not null,
+                Deadline = now + CallTimeLimit.Left(context), IsRouted = head.Route is not null,
             };
             // Cancellation or the deadline fails the call, but does not stop the write.
             AtDeadline(context, MayBeProposed);

@@ -58,7 +58,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         var at = revision == 0 ? (Revision?)null : new Revision(revision);
         var query = new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
             request.Limit == 0 ? PageKeysMax : (int)Math.Min(request.Limit, PageKeysMax),
-            PageBytes.For(request.PageBytes),
+            PageSizeLimits.For(request.PageBytes),
             request.KeysOnly ? ScanContent.KeysOnly : ScanContent.KeysAndValues,
             request.Descending ? ScanOrder.Descending : ScanOrder.Ascending,
             request.CountOnly ? ScanResultKind.Count : ScanResultKind.Records,

@@ -26,7 +26,7 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
     private const int IntervalsMax = 1000;
     private const int KeyspacesMax = StateMachine.Placement.KeyspaceRules.KeyspacesMax;
 
-    private readonly NodeSnapshots _snapshots = node.Snapshots;
+    private readonly SnapshotOperations _snapshots = node.Snapshots;
 
     /// <summary>Returns the names of the request's keyspaces.</summary>
     /// <exception cref="NodeException">The request exceeds a limit.</exception>
@@ -43,7 +43,7 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
     {
         try
         {
-            var taken = await _snapshots.TakeAsync(ScopeOf(request), CallTime.Deadline(context, time))
+            var taken = await _snapshots.TakeAsync(ScopeOf(request), CallTimeLimit.Deadline(context, time))
                 .ConfigureAwait(false);
             var response = new SnapshotResponse();
             foreach (var (range, revision) in taken)
@@ -63,7 +63,7 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
         try
         {
             await _snapshots.HoldAsync(ScopeOf(request.Snapshot ?? new()), request.Id,
-                TimeSpan.FromMilliseconds(request.TimeToLiveMs), holdsMax, CallTime.Deadline(context, time))
+                TimeSpan.FromMilliseconds(request.TimeToLiveMs), holdsMax, CallTimeLimit.Deadline(context, time))
                 .ConfigureAwait(false);
             return new HoldSnapshotResponse();
         }

@@ -26,12 +26,12 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
     /// <summary>How long a call waits for the end of a drop, or for the statistics of a group.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
 
-    private readonly NodeKeyspaces _keyspaces = node.Keyspaces;
+    private readonly KeyspaceOperations _keyspaces = node.Keyspaces;
 
     public override Task<V1.KeyspaceDescriptor> Create(CreateKeyspaceRequest request, ServerCallContext context) =>
         ServeAsync(context, request.RequestId != 0 ? CallEffect.Reads : CallEffect.Writes,
             (leader, options) => leader.CreateAsync(request, options),
-            async _ => KeyspaceMessages.ToProto(await CreateAsync(request, CallTime.Deadline(context, time))
+            async _ => KeyspaceMessages.ToProto(await CreateAsync(request, CallTimeLimit.Deadline(context, time))
                 .ConfigureAwait(false)));
 
     public override async Task<ListKeyspacesResponse> List(ListKeyspacesRequest request, ServerCallContext context)
@@ -53,14 +53,14 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
         ServeAsync(context, CallEffect.Reads, (leader, options) => leader.SetQuotaAsync(request, options), async map =>
             KeyspaceMessages.ToProto(await _keyspaces
                 .SetQuotaAsync(Find(map, request.Name).Id, Checked(request.QuotaBytes),
-                    CallTime.Deadline(context, time))
+                    CallTimeLimit.Deadline(context, time))
                 .ConfigureAwait(false)));
 
     public override Task<V1.KeyspaceDescriptor> Place(PlaceKeyspaceRequest request, ServerCallContext context) =>
         ServeAsync(context, CallEffect.Reads, (leader, options) => leader.PlaceAsync(request, options), async map =>
             KeyspaceMessages.ToProto(await _keyspaces
                 .PlaceAsync(Find(map, request.Name).Id, KeyspaceMessages.FromProto(request.Placement),
-                    CallTime.Deadline(context, time))
+                    CallTimeLimit.Deadline(context, time))
                 .ConfigureAwait(false)));
 
     public override Task<DropKeyspaceResponse> Drop(DropKeyspaceRequest request, ServerCallContext context) =>
@@ -71,7 +71,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
                 {
                     KeyspaceId = FindDropped(map, request), RequestId = request.RequestId, UnixTimeMs = Now,
                 };
-                var isDone = await _keyspaces.DropAsync(drop, WaitUntil(context), CallTime.Deadline(context, time))
+                var isDone = await _keyspaces.DropAsync(drop, WaitUntil(context), CallTimeLimit.Deadline(context, time))
                     .ConfigureAwait(false);
                 if (!isDone) await RequireProgressAsync(new KeyspaceId(drop.KeyspaceId), context).ConfigureAwait(false);
                 return new DropKeyspaceResponse { KeyspaceId = drop.KeyspaceId, Done = isDone };
@@ -173,7 +173,7 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
             (channel, options) => forward(new V1.Keyspaces.KeyspacesClient(channel), options).ResponseAsync);
 
     private MonotonicTime WaitUntil(ServerCallContext context) =>
-        time.Now + (CallTime.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax);
+        time.Now + (CallTimeLimit.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax);
 
     private static ulong Checked(ulong quotaBytes) => quotaBytes <= long.MaxValue ? quotaBytes
         : throw Error(NodeErrorCode.InvalidArgument, $"quota_bytes: the limit is {long.MaxValue}");

@@ -208,7 +208,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     /// </summary>
     private async Task<CommandResult> CallAsync(GroupId group, GroupCommand command, ServerCallContext context)
     {
-        var deadline = CallTime.Deadline(context, time);
+        var deadline = CallTimeLimit.Deadline(context, time);
         while (true)
         {
             var applied = await node.ProposeOnceAsync(group, command, deadline, context).ConfigureAwait(false);

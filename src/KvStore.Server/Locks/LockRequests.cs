@@ -25,7 +25,7 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
     /// </summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(200);
 
-    public NodeLocks Locks => node.Locks;
+    public LockOperations Locks => node.Locks;
 
     public MonotonicTime Now => time.Now;
 
@@ -50,7 +50,7 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
     public async Task<T> AnswerAsync<T>(ServerCallContext context, Action<MonotonicTime, Action<T, NodeError?>> begin)
     {
         var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
-        begin(CallTime.Deadline(context, time), Completing(completion));
+        begin(CallTimeLimit.Deadline(context, time), Completing(completion));
         try
         {
             return await completion.Task.WaitAsync(context.CancellationToken).ConfigureAwait(false);
@@ -79,7 +79,7 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
         await claims.AdmitClaimAsync(context, new LeaseId(request.Lease), request.Name).ConfigureAwait(false);
         var completion = new TaskCompletionSource<LockClaimResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var claim =
-            node.Locks.Acquire(AcquisitionOf(request), CallTime.Deadline(context, time), Completing(completion));
+            node.Locks.Acquire(AcquisitionOf(request), CallTimeLimit.Deadline(context, time), Completing(completion));
         try
         {
             // However short the wait is, only a claim that has been applied can be reported as waiting.
@@ -114,10 +114,10 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
     /// </summary>
     private static TimeSpan WaitOf(AcquireLockRequest request, ServerCallContext context)
     {
-        if (request.WaitMs == 0) return CallTime.Left(context);
+        if (request.WaitMs == 0) return CallTimeLimit.Left(context);
         var wait = TimeSpan.FromMilliseconds(request.WaitMs);
         if (context.Deadline == DateTime.MaxValue) return wait;
-        var left = CallTime.Left(context) - AnswerTime;
+        var left = CallTimeLimit.Left(context) - AnswerTime;
         return left < TimeSpan.Zero ? TimeSpan.Zero : left < wait ? left : wait;
     }
 

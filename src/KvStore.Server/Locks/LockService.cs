@@ -47,7 +47,7 @@ internal sealed class LockService(LockRequests requests, AccessGate gate) : Lock
             (channel, options) => new Lock.LockClient(channel).DescribeAsync(request, options).ResponseAsync);
 
     public override Task<ListLocksResponse> List(ListLocksRequest request, ServerCallContext context) =>
-        requests.ServeAsync(context, NodeLocks.AnyName, CallEffect.Reads, () => ListAsync(request, context),
+        requests.ServeAsync(context, LockOperations.AnyName, CallEffect.Reads, () => ListAsync(request, context),
             (channel, options) => new Lock.LockClient(channel).ListAsync(request, options).ResponseAsync);
 
     private async Task<ListLocksResponse> ListAsync(ListLocksRequest request, ServerCallContext context)

@@ -77,7 +77,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
                 case { Outcome: AdmissionOutcome.Admitted, Identity: { } given }:
                     directory.Admit(
                         given.ClusterId.Memory, new NodeId(given.NodeId), new ReplicaId(given.LostReplicaId));
-                    JoinLog.Joined(logger, given.NodeId, Convert.ToHexStringLower(given.ClusterId.Span));
+                    JoinLogMessages.Joined(logger, given.NodeId, Convert.ToHexStringLower(given.ClusterId.Span));
                     return;
                 case { Outcome: AdmissionOutcome.AwaitingOperator } when options.ReplaceLostNode:
                     // The next request receives the identity, even if the response to this call is lost.
@@ -99,7 +99,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
                     throw new NodeStartException(
                         $"cannot join through {url}: it is not a KvStore node of a release that supports joining");
             }
-            JoinLog.Waits(logger, url, response.Reason);
+            JoinLogMessages.Waits(logger, url, response.Reason);
             await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
         }
     }
@@ -132,8 +132,8 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
             {
                 var cause = response.Outcome == AdmissionOutcome.AwaitingOperator
                     ? NodeErrorReason.NodeWiped : NodeErrorReason.Other;
-                node.Membership.AdmissionRefused(new NotReady(cause, response.Reason));
-                JoinLog.Waits(logger, url, response.Reason);
+                node.Membership.AdmissionRefused(new ReadinessFailure(cause, response.Reason));
+                JoinLogMessages.Waits(logger, url, response.Reason);
             }
             await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
         }

@@ -194,7 +194,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
     private async Task<CommandResult> ChangeAsync(ChangeClusterMap change, ServerCallContext context)
     {
         var completion = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Writes.ChangeMap(change, CallTime.Deadline(context, time), (result, error) =>
+        node.Writes.ChangeMap(change, CallTimeLimit.Deadline(context, time), (result, error) =>
         {
             if ((error ?? CommandResponses.ErrorOf(result)) is { } refusal)
                 completion.SetException(new NodeException(refusal));

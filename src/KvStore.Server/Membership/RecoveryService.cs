@@ -63,7 +63,8 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
     private Task<NodeError?> MarkAsync(QuorumRecovery recovery, ServerCallContext context)
     {
         var done = new TaskCompletionSource<NodeError?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Writes.Propose(GroupId.Meta, Node.Consensus.TakeOver.MarkOf(recovery), CallTime.Deadline(context, time),
+        node.Writes.Propose(GroupId.Meta, Node.Consensus.ForcedReconfiguration.MarkOf(recovery),
+            CallTimeLimit.Deadline(context, time),
             CallRetry.UntilAnswered, (_, _, error) => done.SetResult(error));
         return done.Task;
     }

@@ -40,7 +40,7 @@ internal sealed class ForwardedMessageStream(Stream body, Reservation memory) : 
         (_headerRead, _messageLeft) = (0, BinaryPrimitives.ReadUInt32BigEndian(_header.AsSpan(1)));
         if (memory.Call.Budget?.ResponseBytesMax / memory.Copies is { } max
             && _messageLeft > Math.Max(max, WriteResultBytesMax))
-            throw GrowingResponse.TooLarge(max);
+            throw ResponseSizeTracker.TooLarge(max);
         // The gRPC client reads the message into a buffer of its own, which is a further copy.
         await memory.HoldAsync(_messageLeft + _messageLeft / memory.Copies, cancellationToken).ConfigureAwait(false);
         return count;

@@ -22,7 +22,7 @@ internal static class HandOffMetrics
             new(count, new KeyValuePair<string, object?>("outcome", outcome));
     }
 
-    public static DurationFamily Pauses(KvNode node) => new("kvstore_hand_off_pause_seconds",
+    public static LatencyHistogramFamily Pauses(KvNode node) => new("kvstore_hand_off_pause_seconds",
         "Time for which a split, move or merge paused the calls to its range. Investigate if it often exceeds 0.1 s.",
         () => [new MetricSeries([], 0, node.HandOffs.Counts.Pauses)]);
 }

@@ -9,13 +9,13 @@ namespace KvStore.Server.Metrics;
 internal sealed class MetricReader : IDisposable
 {
     private readonly MeterListener _listener = new();
-    private readonly DurationFamily[] _durations;
+    private readonly LatencyHistogramFamily[] _durations;
     private readonly Lock _lock = new();
     // Guarded by _lock.
     private readonly SortedDictionary<string, (Instrument Instrument, List<MetricSeries> Series)> _observed =
         new(StringComparer.Ordinal);
 
-    public MetricReader(Meter meter, params DurationFamily[] durations)
+    public MetricReader(Meter meter, params LatencyHistogramFamily[] durations)
     {
         _durations = durations;
         _listener.InstrumentPublished = (instrument, listener) =>

@@ -92,15 +92,15 @@ internal sealed class NodeMetrics : IDisposable
             "Failed operations, by operation and code. Investigate if any fail with `INTERNAL`, or more than a few "
             + "with `UNAVAILABLE`.");
         Reader = new MetricReader(_meter,
-            new DurationFamily("kvstore_operation_seconds",
+            new LatencyHistogramFamily("kvstore_operation_seconds",
                 "Latency of operations on this node, including failed ones, by operation. Investigate if the 99th "
                 + "percentile exceeds 0.25 s.",
                 () => operations.Durations.Select(
                     each => new MetricSeries([new("operation", each.Operation)], 0, each.Durations))),
-            new DurationFamily("kvstore_log_sync_seconds",
+            new LatencyHistogramFamily("kvstore_log_sync_seconds",
                 "Time to write and sync a batch of the WAL. Investigate if the 99th percentile exceeds 0.1 s.",
                 () => [new MetricSeries([], 0, measures.LogSyncs)]),
-            new DurationFamily("kvstore_apply_seconds",
+            new LatencyHistogramFamily("kvstore_apply_seconds",
                 "Time from the commit of a client's log entry until it is applied. Investigate if the 99th percentile "
                 + "exceeds 0.1 s.",
                 () => [new MetricSeries([], 0, measures.Applies)]),

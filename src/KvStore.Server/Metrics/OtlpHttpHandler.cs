@@ -21,13 +21,14 @@ internal sealed class OtlpHttpHandler(ILogger logger, CancellationToken stopping
         {
             var response = await base.SendAsync(request, either.Token).ConfigureAwait(false);
             if (!response.IsSuccessStatusCode)
-                ServerLog.MetricsNotSent(logger, request.RequestUri!, $"HTTP status {(int)response.StatusCode}");
+                ServerLogMessages.MetricsNotSent(logger, request.RequestUri!,
+                    $"HTTP status {(int)response.StatusCode}");
             return response;
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException
             && !stopping.IsCancellationRequested)
         {
-            ServerLog.MetricsNotSent(logger, request.RequestUri!,
+            ServerLogMessages.MetricsNotSent(logger, request.RequestUri!,
                 e is HttpRequestException ? e.Message : "the request timed out");
             throw;
         }

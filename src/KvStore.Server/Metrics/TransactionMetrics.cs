@@ -38,10 +38,10 @@ internal static class TransactionMetrics
                 description: description);
     }
 
-    public static DurationFamily LockWaits(KvNode node)
+    public static LatencyHistogramFamily LockWaits(KvNode node)
     {
         var counts = node.TransactionCounts;
-        return new DurationFamily("kvstore_key_lock_wait_seconds",
+        return new LatencyHistogramFamily("kvstore_key_lock_wait_seconds",
             "Time spent waiting for key locks, by waiter (`transaction`, `write` or `read`). Investigate if the 99th "
             + "percentile exceeds 0.25 s, which indicates hot keys.",
             () =>

@@ -97,7 +97,8 @@ internal sealed class MigrationService(KvNode node, RangeResolver ranges, Reques
             var command = build();
             (command.RangeId, command.Epoch) = (range.Id.Value, range.Epoch);
             var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-            node.Writes.Propose(range.Group, new GroupCommand { Migrate = command }, CallTime.Deadline(context, time),
+            node.Writes.Propose(range.Group, new GroupCommand { Migrate = command },
+                CallTimeLimit.Deadline(context, time),
                 CallRetry.UntilAnswered, (_, result, error) =>
                 {
                     if (error is null) done.SetResult(result);

@@ -70,7 +70,7 @@ internal sealed class BalanceCalls(KvNode node, RangeResolver ranges, Router rou
         var mode = action == V1.BalancingAction.Pause ? BalancingMode.Paused : BalancingMode.On;
         if (action == V1.BalancingAction.Enable) map.Require(ClusterFeature.Balancing);
         if (map.Supports(ClusterFeature.Balancing))
-            await node.Balancer.SetModeAsync(mode, CallTime.Deadline(context, time)).ConfigureAwait(false);
+            await node.Balancer.SetModeAsync(mode, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new V1.SetBalancingResponse();
     }
 

@@ -23,7 +23,7 @@ internal sealed class RangeStatuses(KvNode node, RangeResolver ranges, ITimeSour
         {
             var map = ranges.Map;
             var first = request.Keyspace.Length == 0 ? null : ranges.Resolve(request.Keyspace, default, null);
-            var wait = CallTime.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax;
+            var wait = CallTimeLimit.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax;
             var reports = await node.RangeReports.ReadAsync(time.Now + wait).ConfigureAwait(false);
             var advice = RangeAdvisor.Advise(map, reports, node.Balancer.Policy);
             var listed = map.Ranges.Where(range => first is null || range.Keyspace == first.Keyspace)

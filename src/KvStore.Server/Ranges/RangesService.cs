@@ -92,13 +92,13 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
 
     private async Task<SpreadPrefixResponse> SpreadAsync(SpreadPrefixRequest request, ServerCallContext context)
     {
-        if (SpreadChanges.FormatProblem(request.Prefix.Span) is { } problem)
+        if (SpreadPrefixChanges.FormatProblem(request.Prefix.Span) is { } problem)
             throw Error(NodeErrorCode.InvalidArgument, problem.Message);
         var keyspace = ranges.Resolve(request.Keyspace, request.Prefix.Span, null).Keyspace;
         var spread = new Commands.SpreadPrefix { KeyspaceId = keyspace.Value, Prefix = request.Prefix };
         // Nodes of an earlier release must not receive the command, so the version is checked before the proposal.
         ranges.Map.Require(ClusterFeature.SpreadPrefixes);
-        await node.HandOffs.SpreadAsync(spread, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        await node.HandOffs.SpreadAsync(spread, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return new SpreadPrefixResponse();
     }
 
@@ -119,13 +119,13 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
 
     private async Task<HandOffResponse> BeginAsync(ServerCallContext context, Commands.ChangeClusterMap begin)
     {
-        var id = await node.HandOffs.BeginAsync(begin, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        var id = await node.HandOffs.BeginAsync(begin, CallTimeLimit.Deadline(context, time)).ConfigureAwait(false);
         return await AwaitAsync(context, id).ConfigureAwait(false);
     }
 
     private async Task<HandOffResponse> AwaitAsync(ServerCallContext context, ulong id)
     {
-        var wait = CallTime.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax;
+        var wait = CallTimeLimit.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax;
         await node.HandOffs.WaitAsync(id, time.Now + wait).ConfigureAwait(false);
         var map = ranges.Map;
         var response = new HandOffResponse { HandOffId = id };

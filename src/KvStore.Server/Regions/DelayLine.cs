@@ -13,7 +13,7 @@ namespace KvStore.Server.Regions;
 /// <param name="to">The socket that is written.</param>
 /// <param name="clock">The clock that releases the bytes.</param>
 /// <param name="nextDelay">Returns the delay of the bytes that have just been read.</param>
-internal sealed class DelayLine(Socket from, Socket to, DelayClock clock, Func<TimeSpan> nextDelay)
+internal sealed class DelayLine(Socket from, Socket to, PreciseTimer clock, Func<TimeSpan> nextDelay)
 {
     /// <summary>Allows about 1 GB per second at a round trip of 60 ms.</summary>
     private const int InFlightBytesMax = 32 << 20;

@@ -16,7 +16,7 @@ internal sealed class RegionRelay(string region, TimeSpan roundTrip, TimeSpan ji
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
     private readonly CancellationTokenSource _stop = new();
-    private readonly DelayClock _clock = new();
+    private readonly PreciseTimer _clock = new();
     private readonly List<Socket> _listeners = [];
 
     /// <summary>The address from which this node connects to other nodes.</summary>
@@ -59,7 +59,7 @@ internal sealed class RegionRelay(string region, TimeSpan roundTrip, TimeSpan ji
             }
             catch (SocketException e)
             {
-                PeerLog.AcceptFailed(logger, e.Message);
+                PeerLogMessages.AcceptFailed(logger, e.Message);
                 // Pause, because an immediate retry would also fail if the process is out of file descriptors.
                 await Task.Delay(AcceptPause, CancellationToken.None).ConfigureAwait(false);
             }

@@ -20,7 +20,7 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
 
     private readonly bool _staysHere = forwarding == Forwarding.Once && Router.IsForwarded(context);
     private readonly MonotonicTime _until = time.Now
-        + (CallTime.Left(context) is var left && left < node.LeaderTimeout ? left : node.LeaderTimeout);
+        + (CallTimeLimit.Left(context) is var left && left < node.LeaderTimeout ? left : node.LeaderTimeout);
     private NodeId _hint;
     private int _refusals;
     private bool _hasMoved;

@@ -58,14 +58,14 @@ internal sealed class RangeResolver(KvNode node)
         var found = map.Find(new RangeId(range));
         if (found is not null && found.Epoch == epoch) return found;
         // The caller may have learned of a hand-off before this node. Its request then waits for the map.
-        return MovingRoutes.FindPromised(map, new RangeRoute(new RangeId(range), epoch))
+        return HandOffRouting.FindPromised(map, new RangeRoute(new RangeId(range), epoch))
             ?? throw new NodeException(Stale(map, found, range, epoch, key));
     }
 
     private static NodeError Stale(ClusterMap map, RangeDescriptor? found, ulong range, ulong epoch,
         ReadOnlySpan<byte> key)
     {
-        var owner = found is null ? MovingRoutes.FindSuccessor(map, new RangeId(range), key)
+        var owner = found is null ? HandOffRouting.FindSuccessor(map, new RangeId(range), key)
             : key.IsEmpty ? found : map.Resolve(found.Keyspace, key);
         return new NodeError(NodeErrorCode.EpochNotMatch,
             owner is null

@@ -118,7 +118,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
 
     /// <summary>A locked key must not hold up the other gets of its batch for long.</summary>
     private TimeSpan LockPatience(int gets) =>
-        gets > 1 ? node.RoundTrips.Stretch(KeyLockTimes.BatchTimeout) : node.LeaderTimeout;
+        gets > 1 ? node.RoundTrips.Stretch(KeyLockTimeouts.BatchTimeout) : node.LeaderTimeout;
 
     // Whether the batch can use the fast path: it contains only linearizable gets of the newest value, with no other
     // request fields.
@@ -206,7 +206,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 break;
             case Operation.OperationOneofCase.OpenSession:
                 result.OpenSession =
-                    await service.OpenSessionAsync(range, caller, time.Now + CallTime.Of(timeoutMilliseconds))
+                    await service.OpenSessionAsync(range, caller, time.Now + CallTimeLimit.Of(timeoutMilliseconds))
                         .ConfigureAwait(false);
                 break;
             default:

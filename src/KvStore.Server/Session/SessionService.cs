@@ -154,7 +154,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     {
         if (node.Map is not { } map) return true;
         var route = new RangeRoute(new RangeId(header.Range), header.Epoch);
-        if ((map.Find(route.Range) ?? MovingRoutes.FindPromised(map, route)) is { } range)
+        if ((map.Find(route.Range) ?? HandOffRouting.FindPromised(map, route)) is { } range)
             batch = CrossRangeMarker.Mark(batch, range);
         else if (header.Range > map.LastRange.Value)
         {
@@ -208,7 +208,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
             Commands = validated,
             IsBulk = output.IsBulk,
             Origin = output.Origin,
-            Deadline = now + CallTime.Of(header.TimeoutMilliseconds),
+            Deadline = now + CallTimeLimit.Of(header.TimeoutMilliseconds),
         });
     }
 }

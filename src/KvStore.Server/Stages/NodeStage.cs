@@ -94,7 +94,7 @@ internal sealed class NodeStage : IDisposable
         var limit = _options.MemoryMebibytesMax > 0
             ? Math.Min((long)_options.MemoryMebibytesMax << 20, processBytes) : processBytes;
         var plan = MemoryPlan.For(limit, (long)_options.RecordMemoryMebibytes << 20);
-        ServerLog.MemoryLimit(_environment.Logger, limit >> 20, plan.RecordBytes >> 20);
+        ServerLogMessages.MemoryLimit(_environment.Logger, limit >> 20, plan.RecordBytes >> 20);
         return plan with { IsPartOfProcess = limit < processBytes };
     }
 

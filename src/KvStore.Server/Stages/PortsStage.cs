@@ -121,9 +121,9 @@ internal sealed class PortsStage : IAsyncDisposable
     private void WarnOfAddresses(ILogger logger)
     {
         if (!AddressText.CanBeDialled(_options.ClientAddress))
-            ServerLog.NoClientAddress(logger, _options.ClientAddress, _options.ClientEndPoint);
+            ServerLogMessages.NoClientAddress(logger, _options.ClientAddress, _options.ClientEndPoint);
         if (_options.Founders.Count > 1 && !AddressText.CanBeDialled(_options.PeerAddress))
-            ServerLog.NoPeerAddress(logger, _options.PeerAddress, _options.PeerEndPoint);
+            ServerLogMessages.NoPeerAddress(logger, _options.PeerAddress, _options.PeerEndPoint);
     }
 
     private RegionRelay? BindRelay(ILoggerFactory loggers)

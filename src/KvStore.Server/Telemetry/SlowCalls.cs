@@ -47,9 +47,9 @@ internal sealed class SlowCalls(ILogger logger)
         if (duration > HistoryLimit) History.Add(call, key, stages, measured.Conflict, error, now);
         if (duration.Ticks <= Volatile.Read(ref _logLimit) || !MayWrite(now, out var withheld)) return;
         if (rest != CallStage.Queue || (error is not null && measured.Apply == TimeSpan.Zero))
-            ServerLog.SlowCall(logger, call.Operation, Milliseconds(duration), call.BatchSize, error, withheld);
+            ServerLogMessages.SlowCall(logger, call.Operation, Milliseconds(duration), call.BatchSize, error, withheld);
         else
-            ServerLog.SlowWrite(logger, call.Operation, Milliseconds(duration),
+            ServerLogMessages.SlowWrite(logger, call.Operation, Milliseconds(duration),
                 Milliseconds(stages[(int)CallStage.Queue]), Milliseconds(stages[(int)CallStage.Sync]),
                 Milliseconds(stages[(int)CallStage.Replication]), Milliseconds(stages[(int)CallStage.Apply]),
                 Milliseconds(stages[(int)CallStage.Other]), Milliseconds(stages[(int)CallStage.LockWait]),

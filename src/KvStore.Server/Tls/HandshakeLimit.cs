@@ -22,7 +22,7 @@ internal sealed class HandshakeLimit(string port, int computingMax, int idleMax,
 
     /// <param name="transport">The connection's unencrypted side.</param>
     /// <param name="abort">Closes the connection. It may be called on any thread.</param>
-    public Handshake Begin(IDuplexPipe transport, Action abort) => new(this, transport, abort);
+    public ThrottledHandshakePipe Begin(IDuplexPipe transport, Action abort) => new(this, transport, abort);
 
     public Task TakeTurnAsync(CancellationToken cancellationToken) => _turns.WaitAsync(cancellationToken);
 
@@ -48,7 +48,7 @@ internal sealed class HandshakeLimit(string port, int computingMax, int idleMax,
         {
             if (abortOldest is not null)
             {
-                TlsLog.IdleHandshakeClosed(logger, port, idleMax);
+                TlsLogMessages.IdleHandshakeClosed(logger, port, idleMax);
                 abortOldest();
             }
 

@@ -97,7 +97,7 @@ internal sealed class NodeTls : IDisposable
                 ?? RefuseCluster(CertificateIdentity.Of((X509Certificate2)certificate!))) is not { } refusal)
                 return true;
             if (certificate is null) refusal += "; clients can sign in with only a password after kvctl user init";
-            TlsLog.CallerRefused(_logger, RemoteHost.Of((remote as IPEndPoint)?.Address) ?? "?", refusal);
+            TlsLogMessages.CallerRefused(_logger, RemoteHost.Of((remote as IPEndPoint)?.Address) ?? "?", refusal);
             return false;
         };
         return options;

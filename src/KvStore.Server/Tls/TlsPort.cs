@@ -35,7 +35,7 @@ internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> 
         });
         listen.Use(next => behind = connection =>
         {
-            connection.Features.GetRequiredFeature<Handshake>().End();
+            connection.Features.GetRequiredFeature<ThrottledHandshakePipe>().End();
             return next(connection);
         });
     }

@@ -133,7 +133,7 @@ internal sealed class PeerLink
         catch (Exception e) when (e is InvalidOperationException or OutOfMemoryException)
         {
             Traffic.CountDropped();
-            PeerLog.NotSent(_logger, _node.Value, e.Message);
+            PeerLogMessages.NotSent(_logger, _node.Value, e.Message);
             return null;
         }
     }
@@ -152,7 +152,7 @@ internal sealed class PeerLink
         {
             // TLS cannot continue after a missing record. The exception may also come from a socket that Stop closed.
             _socket = null;
-            if (!_stopping) PeerLog.LinkBroken(_logger, _node.Value, e.Message);
+            if (!_stopping) PeerLogMessages.LinkBroken(_logger, _node.Value, e.Message);
             return false;
         }
     }
@@ -180,7 +180,7 @@ internal sealed class PeerLink
             socket.Dispose();
             if (_stopping) return;
             _transport.ReportUnreachable(_node);
-            PeerLog.LinkDown(_logger, _node.Value);
+            PeerLogMessages.LinkDown(_logger, _node.Value);
         }
     }
 
@@ -222,7 +222,7 @@ internal sealed class PeerLink
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            if (!_stopping) PeerLog.LinkBroken(_logger, _node.Value, e.Message);
+            if (!_stopping) PeerLogMessages.LinkBroken(_logger, _node.Value, e.Message);
         }
     }
 
@@ -298,7 +298,7 @@ internal sealed class PeerLink
             if (tls is not null) secure = PeerTls.Call(socket, tls, _node);
             Greet(socket, secure);
             socket.Blocking = false;
-            PeerLog.LinkUp(_logger, _node.Value, address);
+            PeerLogMessages.LinkUp(_logger, _node.Value, address);
             return (socket, secure);
         }
         catch (Exception e) when (e is SocketException or IOException or InvalidDataException
@@ -307,7 +307,7 @@ internal sealed class PeerLink
             socket?.Dispose();
             secure?.Dispose();
             addresses.Failed();
-            if (!_stopping) PeerLog.DialFailed(_logger, _node.Value, address, e.Message);
+            if (!_stopping) PeerLogMessages.DialFailed(_logger, _node.Value, address, e.Message);
             return default;
         }
     }

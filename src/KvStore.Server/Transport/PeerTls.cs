@@ -17,14 +17,14 @@ internal sealed class PeerTls : IDisposable
     /// A TLS record holds at most 16 KiB, and adds less than <see cref="RecordOverhead"/> bytes (RFC 8446, 5.2).
     /// </summary>
     private const int RecordBytes = 16 << 10, RecordOverhead = 64;
-    private readonly RecordStream _records;
+    private readonly TlsWriteBufferStream _records;
     private readonly SslStream _stream;
     private readonly TrustedConnections.Connection _trusted;
 
     private PeerTls(Socket socket, ReadOnlyMemory<byte> ahead, NodeTls tls)
     {
         _trusted = tls.Connections.Open(() => End(socket));
-        _records = new RecordStream(socket, ahead);
+        _records = new TlsWriteBufferStream(socket, ahead);
         _stream = new SslStream(_records);
     }
 

@@ -271,7 +271,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
                 if (_stopping) return;
-                PeerLog.AcceptFailed(logger, e.Message);
+                PeerLogMessages.AcceptFailed(logger, e.Message);
                 // Pause, because an immediate retry would also fail if the process is out of file descriptors.
                 Thread.Sleep(RedialPause);
                 continue;
@@ -349,7 +349,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             refusal ??= duplicate;
             if (refusal is not null)
             {
-                PeerLog.Refused(logger, RemoteHost.Of((socket.RemoteEndPoint as IPEndPoint)?.Address) ?? "?", refusal);
+                PeerLogMessages.Refused(logger, RemoteHost.Of((socket.RemoteEndPoint as IPEndPoint)?.Address)
+                    ?? "?", refusal);
                 var other = HelloTo(new NodeId(hello.NodeId));
                 (other.Refusal, other.IsDuplicate) = (refusal, duplicate is not null);
                 // Earlier releases ignore the refusal text and only check whether the reply is compatible. Reporting
@@ -392,7 +393,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException
             or InvalidDataException or InvalidProtocolBufferException or OutOfMemoryException)
         {
-            if (!_stopping) PeerLog.ReceiveEnded(logger, e.Message);
+            if (!_stopping) PeerLogMessages.ReceiveEnded(logger, e.Message);
         }
         finally
         {
@@ -436,7 +437,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         }
         catch (InvalidDataException) when (Advice is not null && WrongPortResponse.IsHttp(frames.Unread))
         {
-            PeerLog.SpeaksHttp(logger, socket.RemoteEndPoint?.ToString() ?? "?", Advice.ClientPort);
+            PeerLogMessages.SpeaksHttp(logger, socket.RemoteEndPoint?.ToString() ?? "?", Advice.ClientPort);
             socket.Send(Advice.ToHttp());
             socket.Shutdown(SocketShutdown.Send);
             // Closing a socket with unread bytes would reset the connection, and the response would be lost.

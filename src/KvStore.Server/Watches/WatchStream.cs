@@ -325,7 +325,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
                 + "Cluster.GetMap");
         return new WatchQuery(new RangeRoute(range.Id, range.Epoch), start, end,
             create.FromRevision == 0 ? null : new Revision(create.FromRevision), kinds,
-            create.Previous ? WatchPrevious.Included : WatchPrevious.Omitted)
+            create.Previous ? PreviousValueMode.Included : PreviousValueMode.Omitted)
         {
             AllowsFuture = create.AllowFuture, AllowsNoEvents = create.AllowNoEvents,
         };

@@ -107,7 +107,7 @@ internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions ses
         request.Query.Key, request.Query.From, await request.ReadableAsync().ConfigureAwait(false))
         .ConfigureAwait(false);
 
-    private static async Task FollowAsync(ConsoleRequest request) => await PrefixFollower.RunAsync(request.Http,
+    private static async Task FollowAsync(ConsoleRequest request) => await PrefixWatchStreamer.RunAsync(request.Http,
         request.Calls, request.Query.Keyspace, request.Query.Key, await request.ReadableAsync().ConfigureAwait(false))
         .ConfigureAwait(false);
 

@@ -89,7 +89,8 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
             return _answerBytes >= AnswerBytesMax && earlier.ContentBytes > 0
                 && ClusterFeature.BoundedRetries.IsEnabledAt(entry.ClusterVersion) ? ResultsTooLarge(range) : earlier;
         var result = Execute(range, command);
-        if (result.IsFinal) sessions.Keep(session!, new StoredAnswer(command.Sequence, range.Descriptor.Id, result));
+        if (result.IsFinal)
+            sessions.Keep(session!, new StoredCommandResult(command.Sequence, range.Descriptor.Id, result));
         return result;
     }
 

@@ -37,7 +37,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         return commits.Find(id) is { } record ? result with { CommitSecond = record.Second } : result;
     }
 
-    private CommandResult DecideOnce(DecideTransaction command, OpenPart? own)
+    private CommandResult DecideOnce(DecideTransaction command, PreparedPart? own)
     {
         if (writes.IsBlocked
             || ranges.Find(new RangeRoute(new RangeId(command.Route.RangeId), command.Route.Epoch)) is not { } range)
@@ -48,11 +48,12 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         if (command.Sequence == 0) return Execute(command, range, own);
         if (RangeCommandsApplier.FindAnswer(range, session, command.Sequence) is { } earlier) return earlier;
         var result = Execute(command, range, own);
-        if (result.IsFinal) sessions.Keep(session!, new StoredAnswer(command.Sequence, range.Descriptor.Id, result));
+        if (result.IsFinal)
+            sessions.Keep(session!, new StoredCommandResult(command.Sequence, range.Descriptor.Id, result));
         return result;
     }
 
-    private CommandResult Execute(DecideTransaction command, HostedRange range, OpenPart? own)
+    private CommandResult Execute(DecideTransaction command, HostedRange range, PreparedPart? own)
     {
         if (command.Fence is { } fence && fences.Check(range, fence.Lock, fence.Token) is { } refused) return refused;
         if (own is null || !own.Ticket.Equals(command.Ticket) || !HoldsAllLocks(own.Id)) return Aborted;
@@ -72,7 +73,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
     private bool HoldsAllLocks(AttemptId id) => id.CompareTo(commits.Floor) > 0 && id.Term == entry.Term.Value;
 
     /// <returns>The response, with the revisions of this group's writes filled in.</returns>
-    private byte[] Commit(DecideTransaction command, OpenPart own)
+    private byte[] Commit(DecideTransaction command, PreparedPart own)
     {
         var second = ranges.RaiseTimestamp(command.UnixSecond);
         var shares = runner.Locate(own);

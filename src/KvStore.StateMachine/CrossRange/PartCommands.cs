@@ -66,7 +66,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
         return Report(part, command, shares);
     }
 
-    private CommandResult Report(OpenPart part, PreparePart command, List<PartExecutor.RangeOperations> shares)
+    private CommandResult Report(PreparedPart part, PreparePart command, List<PartExecutor.RangeOperations> shares)
     {
         var result = new PartResult { Ticket = part.Ticket, UnixSecond = part.Second };
         if (part.Kind != PartKind.Transaction)

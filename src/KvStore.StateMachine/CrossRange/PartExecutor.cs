@@ -37,7 +37,7 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
         return shares;
     }
 
-    public List<RangeOperations> Locate(OpenPart part) =>
+    public List<RangeOperations> Locate(PreparedPart part) =>
         Locate(part.Command) ?? throw new InvariantViolationException("a range stays while it has a prepared part");
 
     /// <summary>
@@ -73,7 +73,7 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
     /// <param name="shares">The part's shares.</param>
     /// <param name="path">The branches to run.</param>
     /// <param name="holder">The prepared part, or null if the shares are written by the same command.</param>
-    public DryRun Try(List<RangeOperations> shares, TransactionPath path, OpenPart? holder)
+    public DryRun Try(List<RangeOperations> shares, TransactionPath path, PreparedPart? holder)
     {
         var result = new DryRun { Path = PathEncoding.Encode(path) };
         var named = new List<ulong>();

@@ -16,18 +16,19 @@ namespace KvStore.StateMachine.CrossRange;
 internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContext entry)
 {
     /// <summary>
-    /// The limit on the total <see cref="OpenPart.Bytes"/> of a group. It must never change, because apply checks it.
+    /// The limit on the total <see cref="PreparedPart.Bytes"/> of a group. It must never change, because apply checks
+    /// it.
     /// </summary>
     public const long BytesMax = 64L << 20;
 
     /// <summary>The prepared parts, oldest first.</summary>
-    private readonly List<OpenPart> _parts = [];
-    private readonly Dictionary<AttemptId, OpenPart> _byId = [];
+    private readonly List<PreparedPart> _parts = [];
+    private readonly Dictionary<AttemptId, PreparedPart> _byId = [];
     /// <summary>
     /// The parts that the current entry has released. Their waiters are woken after the entry is applied.
     /// </summary>
-    private readonly List<OpenPart> _released = [];
-    private OpenParts? _open;
+    private readonly List<PreparedPart> _released = [];
+    private PreparedPartSet? _open;
     private bool _hasChanged;
     private ulong _nextDeadline = ulong.MaxValue;
     private ulong _lastNumber;
@@ -37,16 +38,16 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
     public event Action? Unlocked;
 
     /// <summary>A snapshot of the prepared parts, or null if there are none. Safe to read from any thread.</summary>
-    public OpenParts? Open => Volatile.Read(ref _open);
+    public PreparedPartSet? Open => Volatile.Read(ref _open);
 
     public bool IsEmpty => _parts.Count == 0;
 
-    public IReadOnlyList<OpenPart> All => _parts;
+    public IReadOnlyList<PreparedPart> All => _parts;
 
-    public OpenPart? Find(AttemptId id) => _byId.GetValueOrDefault(id);
+    public PreparedPart? Find(AttemptId id) => _byId.GetValueOrDefault(id);
 
     /// <summary>The oldest part that has a lock of any mode on the key.</summary>
-    public OpenPart? FindHolder(KeyspaceId keyspace, ReadOnlySpan<byte> key)
+    public PreparedPart? FindHolder(KeyspaceId keyspace, ReadOnlySpan<byte> key)
     {
         if (IsEmpty) return null;
         var filter = KeyIntervalSet.FilterOf(key);
@@ -57,26 +58,26 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
 
     public bool IsLocked(KeyspaceId keyspace, ReadOnlySpan<byte> key) => FindHolder(keyspace, key) is not null;
 
-    public OpenPart? FindBlockerOfPrepare(KeyLocks wanted, ByteString takesOver) =>
+    public PreparedPart? FindBlockerOfPrepare(KeyLocks wanted, ByteString takesOver) =>
         _parts.Find(part => part.BlocksPrepare(wanted, takesOver));
 
-    public OpenPart? FindBlockerOfTransaction(KeyLocks wanted, ByteString takesOver) =>
+    public PreparedPart? FindBlockerOfTransaction(KeyLocks wanted, ByteString takesOver) =>
         _parts.Find(part => part.BlocksTransaction(wanted, takesOver));
 
     /// <summary>Creates a part for the current entry. The part holds no locks until it is added to the table.</summary>
-    public OpenPart Describe(PreparePart command, KeyLocks locks, ulong second) => new(new PartState
+    public PreparedPart Describe(PreparePart command, KeyLocks locks, ulong second) => new(new PartState
     {
         Number = _lastNumber + 1, Command = command, PreparedAtUs = entry.Now, UnixSecond = second,
         Ticket = new TicketRecord { Term = entry.Term.Value, Index = entry.Index.Value },
     }, locks);
 
     /// <summary>An empty table admits any part, so that every valid request can succeed.</summary>
-    public bool HasRoomFor(OpenPart part) => IsEmpty || _bytes + part.Bytes <= BytesMax;
+    public bool HasRoomFor(PreparedPart part) => IsEmpty || _bytes + part.Bytes <= BytesMax;
 
     /// <summary>The size of the open parts. Other threads may read it as an estimate.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
-    public void Add(OpenPart part)
+    public void Add(PreparedPart part)
     {
         _lastNumber = (ulong)part.Number;
         Insert(part);
@@ -87,7 +88,7 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
     /// Pins the leases and reserves the space in the lease table that a dry run of the part needs. Nothing is freed
     /// before the part is released, so a delayed duplicate of a command cannot remove anything that Finish relies on.
     /// </summary>
-    public void Reserve(OpenPart part, IEnumerable<ulong> leaseIds, long leaseBytes)
+    public void Reserve(PreparedPart part, IEnumerable<ulong> leaseIds, long leaseBytes)
     {
         foreach (var lease in leaseIds)
             if ((part.PinnedLeases ??= []).Add(lease)) leases.Pin(new LeaseId(lease));
@@ -97,7 +98,7 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
     }
 
     /// <summary>The parts that have a share in one of the ranges, oldest first.</summary>
-    public IEnumerable<OpenPart> In(IReadOnlyList<RangeDescriptor> ranges) => All.Where(part =>
+    public IEnumerable<PreparedPart> In(IReadOnlyList<RangeDescriptor> ranges) => All.Where(part =>
         part.Command.Shares.Any(share => ranges.Any(range => range.Id.Value == share.Route.RangeId)));
 
     public void ReleaseAllIn(IReadOnlyList<RangeDescriptor> ranges)
@@ -105,7 +106,7 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
         foreach (var part in In(ranges).ToList()) Release(part);
     }
 
-    public void Release(OpenPart part)
+    public void Release(PreparedPart part)
     {
         _parts.Remove(part);
         _byId.Remove(part.Id);
@@ -138,7 +139,7 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
     {
         if (!_hasChanged) return;
         _hasChanged = false;
-        Volatile.Write(ref _open, IsEmpty ? null : new OpenParts([.. _parts], _nextDeadline));
+        Volatile.Write(ref _open, IsEmpty ? null : new PreparedPartSet([.. _parts], _nextDeadline));
     }
 
     /// <summary>Wakes the waiters of the parts that the last entry released.</summary>
@@ -167,14 +168,14 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
         _lastNumber = state.LastPartNumber;
         foreach (var record in state.Parts)
         {
-            var part = new OpenPart(record, KeyLocks.Of(record.Command));
+            var part = new PreparedPart(record, KeyLocks.Of(record.Command));
             Insert(part);
             Reserve(part, record.PinnedLeases, (long)record.ReservedLeaseBytes);
         }
         Publish();
     }
 
-    private void Insert(OpenPart part)
+    private void Insert(PreparedPart part)
     {
         _parts.Add(part);
         _byId.Add(part.Id, part);
@@ -183,7 +184,7 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
         _hasChanged = true;
     }
 
-    private bool ReleaseAll(Predicate<OpenPart> condition)
+    private bool ReleaseAll(Predicate<PreparedPart> condition)
     {
         var found = _parts.FindAll(condition);
         foreach (var part in found) Release(part);

@@ -15,7 +15,7 @@ namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>Applies the steps of the group that gives a range away, or that merges two ranges.</summary>
 internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable leases, PartTable parts,
-    SessionTransfer sessions, RangeRelease release, RangeMerge merge, EntryContext entry)
+    SessionTransfer sessions, RangeCleanup release, RangeMerge merge, EntryContext entry)
 {
     public OutgoingHandOff? Current { get; private set; }
 
@@ -155,7 +155,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
             : new(RefusalCode.LeaseCannotMove, chosen[0].Lease.Id, group);
     }
 
-    private IEnumerable<OpenPart> PartsIn(HandOff handOff) => parts.In(handOff.Sources);
+    private IEnumerable<PreparedPart> PartsIn(HandOff handOff) => parts.In(handOff.Sources);
 
     private HostedRange[]? Locate(HandOff handOff)
     {

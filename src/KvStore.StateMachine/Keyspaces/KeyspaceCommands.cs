@@ -18,7 +18,7 @@ namespace KvStore.StateMachine.Keyspaces;
 /// duplicated or delayed (docs/internals/keyspaces.md).
 /// </summary>
 internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, RangeTable ranges, LeaseTable leases,
-    PartTable parts, ExpirySchedule expiries, RangeRelease release, HandOffCommands handOffs, StateHasher hash)
+    PartTable parts, ExpirySchedule expiries, RangeCleanup release, HandOffCommands handOffs, StateHasher hash)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
     private static readonly CommandResult NotYet = new(CommandStatus.ResourceExhausted, default);

@@ -81,7 +81,7 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
                 var result = Acquire(command);
                 // These errors are temporary, so the result is not stored and the client can retry the sequence number.
                 if (result.Status is CommandStatus.ResourceExhausted or CommandStatus.Reconciling) return result;
-                sessions.Keep(session, new StoredAnswer(command.Sequence, range.Descriptor.Id, result));
+                sessions.Keep(session, new StoredCommandResult(command.Sequence, range.Descriptor.Id, result));
                 return result;
         }
     }

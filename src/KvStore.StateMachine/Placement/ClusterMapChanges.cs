@@ -34,7 +34,7 @@ internal static class ClusterMapChanges
             ChangeClusterMap.ChangeOneofCase.PickVoters => ReplicaChanges.PickVoters(map, command.PickVoters),
             ChangeClusterMap.ChangeOneofCase.ReplicasPerGroup => SetReplicas(map, command.ReplicasPerGroup),
             ChangeClusterMap.ChangeOneofCase.GiveUpNodes =>
-                NodeChanges.GiveUp(map, ClusterMapRecords.FromRecord(command.GiveUpNodes)),
+                NodeChanges.GiveUp(map, ClusterMapCodec.FromRecord(command.GiveUpNodes)),
             >= ChangeClusterMap.ChangeOneofCase.BeginHandOff and <= ChangeClusterMap.ChangeOneofCase.EndHandOff =>
                 HandOffChanges.Apply(map, command),
             ChangeClusterMap.ChangeOneofCase.AdoptRanges => RangeAdoption.Apply(map, command.AdoptRanges),
@@ -52,7 +52,7 @@ internal static class ClusterMapChanges
                 PolicyChanges.PlaceGroup(map, command.PlaceGroup),
             ChangeClusterMap.ChangeOneofCase.SetSpaceAlarm when map.Supports(ClusterFeature.SpaceAlarms) =>
                 KeyspaceChanges.SetAlarm(map, command.SetSpaceAlarm),
-            ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadChanges.Apply(map, command.SpreadPrefix),
+            ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadPrefixChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
                 KeyspaceChanges.Apply(map, command),
             _ => MapChange.Refused(new(RefusalCode.UnknownMapChange)),

@@ -38,14 +38,16 @@ public sealed record HandOff(ulong Id, IReadOnlyList<RangeDescriptor> Sources, R
 
     internal HandOffRecord ToRecord() => new()
     {
-        Id = Id, Phase = (uint)Phase, Sources = { Sources.Select(RangeRecords.ToRecord) }, Moved = Moved.ToRecord(),
+        Id = Id, Phase = (uint)Phase, Sources = { Sources.Select(RangeDescriptorCodec.ToRecord) },
+            Moved = Moved.ToRecord(),
         Kept = Kept?.ToRecord(), DropsHistory = DropsHistory, RequestId = RequestId, Reason = Reason,
         AbortReason = AbortReason, UnixTimeMs = UnixTimeMilliseconds,
     };
 
     internal static HandOff FromRecord(HandOffRecord record) =>
-        new(record.Id, [.. record.Sources.Select(RangeRecords.FromRecord)], RangeRecords.FromRecord(record.Moved),
-            record.Kept is null ? null : RangeRecords.FromRecord(record.Kept))
+        new(record.Id, [.. record.Sources.Select(RangeDescriptorCodec.FromRecord)],
+            RangeDescriptorCodec.FromRecord(record.Moved),
+            record.Kept is null ? null : RangeDescriptorCodec.FromRecord(record.Kept))
         {
             Phase = (HandOffPhase)record.Phase, DropsHistory = record.DropsHistory, RequestId = record.RequestId,
             Reason = record.Reason, AbortReason = record.AbortReason, UnixTimeMilliseconds = record.UnixTimeMs,

@@ -44,12 +44,12 @@ public static class InitialClusterMap
             ClusterVersion = ClusterVersions.First,
             Nodes =
             {
-                founding.Founders.OrderBy(f => f.Id).Select(f => ClusterMapRecords.ToRecord(
+                founding.Founders.OrderBy(f => f.Id).Select(f => ClusterMapCodec.ToRecord(
                     new NodeDescriptor(f.Id, f.ClientAddress, f.PeerAddress, f.Zone) { Region = f.Region })),
             },
-            Groups = { groups.Select(ClusterMapRecords.ToRecord) },
-            Ranges = { Ranges(dataGroups).Select(RangeRecords.ToRecord) },
-            Keyspaces = { Keyspaces.Select(ClusterMapRecords.ToRecord) },
+            Groups = { groups.Select(ClusterMapCodec.ToRecord) },
+            Ranges = { Ranges(dataGroups).Select(RangeDescriptorCodec.ToRecord) },
+            Keyspaces = { Keyspaces.Select(ClusterMapCodec.ToRecord) },
         };
     }
 

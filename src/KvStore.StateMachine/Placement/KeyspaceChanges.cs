@@ -74,7 +74,8 @@ internal static class KeyspaceChanges
         var id = KeyspaceRules.IdAt(map.Revision + 1);
         origin.RevisionFloor = RevisionFloor(map, wanted.Name);
         var keyspace =
-            new KeyspaceDescriptor(id, wanted.Name, RangeRecords.ColocationOf(wanted.SplitNever, wanted.SplitAnywhere))
+            new KeyspaceDescriptor(id, wanted.Name,
+                RangeDescriptorCodec.ColocationOf(wanted.SplitNever, wanted.SplitAnywhere))
             {
                 Origin = origin, HasOwnGroup = wanted.Etcd,
                 Quota = wanted.Quota is { Bytes: > 0 and var bytes } ? NextQuota(map, id, bytes, false) : null,

@@ -26,7 +26,7 @@ internal static class RangeAdoption
     public static MapChange Apply(ClusterMap map, RangeList owned)
     {
         if (!map.Supports(ClusterFeature.MovingRanges)) return MapChange.Refused(new(RefusalCode.UnknownMapChange));
-        var newer = FindNewer(map, [.. owned.Ranges.Select(RangeRecords.FromRecord)]);
+        var newer = FindNewer(map, [.. owned.Ranges.Select(RangeDescriptorCodec.FromRecord)]);
         if (newer.Count == 0) return MapChange.None(0);
         List<RangeDescriptor> ranges = [.. map.Ranges.Where(range => !IsReplaced(range)), .. newer];
         // The source of a split may not have applied the outcome yet. The leader then proposes the change again.

@@ -155,7 +155,7 @@ internal sealed class RangeTable
         Remove(replaced);
     }
 
-    /// <summary>Drops ranges with their records. <see cref="RangeRelease"/> must have released them.</summary>
+    /// <summary>Drops ranges with their records. <see cref="RangeCleanup"/> must have released them.</summary>
     public void Remove(params HostedRange[] removed)
     {
         foreach (var range in removed) Retire(range);
@@ -281,7 +281,7 @@ internal sealed class RangeTable
         Invariant.That(data.Revision <= revision);
         if (data.Revision < revision) data.Publish(revision);
         if (data.CompactRevision.Value < state.CompactRevision) data.Compact(new Revision(state.CompactRevision));
-        var range = new HostedRange(RangeRecords.FromRecord(state.Range), data, revision)
+        var range = new HostedRange(RangeDescriptorCodec.FromRecord(state.Range), data, revision)
         {
             Properties = RangeProperties.Restore(state), Expiries = RestoreExpiries(data, state.ExpiringKeys),
         };

@@ -37,7 +37,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     public const long SessionBytes = 256, ResultBytes = 48;
     private const int RingSlotsMin = 16, RingSlotsKept = 1024;
 
-    private StoredAnswer[] _ring = [];
+    private StoredCommandResult[] _ring = [];
     private long _contentBytes;
 
     public SessionId Id { get; } = id;
@@ -76,7 +76,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
 
     private ulong Span => _highest < LowestAwaited ? 0 : _highest - LowestAwaited + 1;
 
-    public SequenceState Find(ulong sequence, out StoredAnswer answer)
+    public SequenceState Find(ulong sequence, out StoredCommandResult answer)
     {
         answer = default;
         if (sequence < LowestAwaited) return SequenceState.Acknowledged;
@@ -87,7 +87,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     }
 
     /// <summary>Stores the result of a sequence number that is <see cref="SequenceState.New"/>.</summary>
-    public void Keep(in StoredAnswer answer)
+    public void Keep(in StoredCommandResult answer)
     {
         var offset = answer.Sequence - LowestAwaited;
         Invariant.That(answer.Sequence >= LowestAwaited && offset < WindowMax);
@@ -119,10 +119,11 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     public void RenameResults(RangeId from, RangeId to)
     {
         foreach (ref var slot in _ring.AsSpan())
-            if (slot.Sequence != 0 && slot.Range == from) slot = new StoredAnswer(slot.Sequence, to, slot.Result);
+            if (slot.Sequence != 0 && slot.Range == from)
+                slot = new StoredCommandResult(slot.Sequence, to, slot.Result);
     }
 
-    public SessionState ToRecord(IEnumerable<StoredAnswer> answers) => new()
+    public SessionState ToRecord(IEnumerable<StoredCommandResult> answers) => new()
     {
         SessionGroup = Id.Group.Value, SessionIndex = Id.Index, TimeToLiveUs = TimeToLive, LastUsedUs = LastUsed,
         LowestAwaited = LowestAwaited, RangeId = Range.Value, Results = { answers.Select(a => a.ToRecord()) },
@@ -134,7 +135,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
         var session =
             new ClientSession(id, record.TimeToLiveUs, record.LastUsedUs) { Range = new RangeId(record.RangeId) };
         if (record.LowestAwaited > session.LowestAwaited) session.Acknowledge(record.LowestAwaited);
-        foreach (var result in record.Results) session.Keep(StoredAnswer.FromRecord(result));
+        foreach (var result in record.Results) session.Keep(StoredCommandResult.FromRecord(result));
         return session;
     }
 
@@ -145,7 +146,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     }
 
     /// <summary>Returns the stored results in order of sequence number.</summary>
-    public IEnumerable<StoredAnswer> Answers()
+    public IEnumerable<StoredCommandResult> Answers()
     {
         // Iterate over offsets to avoid an overflow, because an earlier release may have logged the maximum sequence
         // number.
@@ -162,7 +163,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     private void Grow(int slots)
     {
         var old = Answers().ToList();
-        _ring = new StoredAnswer[Math.Max(RingSlotsMin,
+        _ring = new StoredCommandResult[Math.Max(RingSlotsMin,
             (int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)slots))];
         foreach (var answer in old) _ring[SlotOf(answer.Sequence)] = answer;
     }

@@ -79,7 +79,7 @@ internal sealed class SessionTable(StateHasher hash)
         hash.Change(StateChangeKind.SessionAcknowledged, session.Id.Group.Value, session.Id.Index, lowestAwaited);
     }
 
-    public void Keep(ClientSession session, in StoredAnswer answer)
+    public void Keep(ClientSession session, in StoredCommandResult answer)
     {
         Bytes -= session.Bytes;
         session.Keep(answer);

@@ -66,9 +66,9 @@ public sealed class GroupStore : IDisposable
         // The files must be durable before they are relied on. An earlier process may have renamed CURRENT or MANIFEST
         // into place and then failed to sync the directory.
         fileSystem.SyncDirectory(directory);
-        var current = CurrentStore.Read(fileSystem, directory);
+        var current = CurrentStoreFile.Read(fileSystem, directory);
         if (fileSystem.DirectoryExists($"{directory}/{current}")) fileSystem.SyncDirectory($"{directory}/{current}");
-        CurrentStore.DeleteOthers(fileSystem, directory, current);
+        CurrentStoreFile.DeleteOthers(fileSystem, directory, current);
         return OpenAt($"{directory}/{current}", fileSystem, factory, logger);
     }
 
@@ -163,7 +163,7 @@ public sealed class GroupStore : IDisposable
         ILogger logger)
     {
         fileSystem.CreateDirectory(directory);
-        var name = CurrentStore.NameOfNext(fileSystem, directory);
+        var name = CurrentStoreFile.NameOfNext(fileSystem, directory);
         var store = OpenAt($"{directory}/{name}", fileSystem, factory, logger);
         store._records.BeginLoad();
         return new SnapshotInstall(fileSystem, directory, name, store);
@@ -206,7 +206,7 @@ public sealed class GroupStore : IDisposable
             var indexes = new StoreRecovery(directory, records, space, stored, logger).Run(state?.Catalog ?? default);
             records.CompleteRecovery();
             return new GroupStore(records, space, stored.Select(range => range.Description).Zip(indexes),
-                state?.NodeState, logger, () => CurrentStore.Verify(fileSystem, directory));
+                state?.NodeState, logger, () => CurrentStoreFile.Verify(fileSystem, directory));
         }
         catch
         {

@@ -75,7 +75,7 @@ public sealed class LogSweep
         var until = Math.Min(_end, RoundDown(Volatile.Read(ref _checkpointedEnd), unitBytes));
         var before = _records.LogBytes;
         if (until <= _records.LogStart || Reclaim(until) is not { } step) return SweepOutcome.Blocked;
-        StoreLog.Reclaimed(_logger, before, _records.LogBytes);
+        StoreLogMessages.Reclaimed(_logger, before, _records.LogBytes);
         _slackLeft = Math.Max(0, _slackLeft - step.DroppedBytes);
         // Once all garbage has been found, the rest of the log is live, and copying it would free nothing.
         if (_slackLeft == 0 && _records.LogStart % unitBytes == 0) _end = 0;

@@ -79,14 +79,14 @@ public sealed class RangeStore : RangeReader
     /// <summary>The total size of the keys in an interval and of their newest values. Reads no record.</summary>
     public long NewestBytesIn(KeyBounds keys)
     {
-        var (page, bytes) = (Scratch<IndexPage>.Take(), 0L);
+        var (page, bytes) = (ThreadLocalCache<IndexPage>.Take(), 0L);
         for (byte[]? next = keys.Start.ToArray(); next is not null;)
         {
             next = _index.ReadAscending(next, keys.End.Span, RangeIndex.Newest, page);
             for (int i = 0; i < page.Count; i++) bytes += page.Key(i).Length + page[i].ValueLength;
         }
         page.Clear();
-        Scratch<IndexPage>.Return(page);
+        ThreadLocalCache<IndexPage>.Return(page);
         return bytes;
     }
 

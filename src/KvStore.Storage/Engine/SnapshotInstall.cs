@@ -43,7 +43,7 @@ public sealed class SnapshotInstall : IDisposable
         if (failure is not null)
             throw new IOException($"the received snapshot could not be stored: {failure.Message}", failure);
         _mayBeCurrent = true;
-        CurrentStore.Write(_fileSystem, _directory, _name);
+        CurrentStoreFile.Write(_fileSystem, _directory, _name);
         _committed = true;
         return Store;
     }
@@ -52,7 +52,7 @@ public sealed class SnapshotInstall : IDisposable
     {
         if (_committed)
         {
-            CurrentStore.DeleteOthers(_fileSystem, _directory, _name);
+            CurrentStoreFile.DeleteOthers(_fileSystem, _directory, _name);
             return;
         }
         Store.Dispose();

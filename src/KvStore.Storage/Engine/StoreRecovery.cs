@@ -25,7 +25,7 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
                 $"the checkpoint lists range incarnation {twice.Key.Value} twice");
         var saved = PageCatalog.Decode(space.Budget.PageBytes, catalog);
         space.Open(saved ?? []);
-        if (saved is null) StoreLog.RebuildingPages(logger, directory, "their catalog has an unknown format");
+        if (saved is null) StoreLogMessages.RebuildingPages(logger, directory, "their catalog has an unknown format");
         else if (saved.Count > 0 && TryLoadOrReplace(saved) is { } indexes) return indexes;
         return TryBuildPaged([], kept: []) ?? Build([], Overflow.InMemory);
     }
@@ -42,7 +42,7 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
         // Only a complete rebuild proves that a re-indexed log page has lost no record. However, a full disk also
         // leaves log pages unindexed. The rebuild then fails, and the saved pages are used so that the keys need not
         // all be in memory.
-        StoreLog.RebuildingPages(logger, directory, "a part of the stored index had to be rebuilt");
+        StoreLogMessages.RebuildingPages(logger, directory, "a part of the stored index had to be rebuilt");
         if (TryBuildPaged([], kept: saved) is not { } rebuilt) return TryLoad(saved);
         space.Delete(saved);
         return rebuilt;
@@ -56,7 +56,7 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
         }
         catch (IOException failure)
         {
-            StoreLog.RebuildingPages(logger, directory,
+            StoreLogMessages.RebuildingPages(logger, directory,
                 failure is StoreCorruptException ? "they do not match the records" : failure.Message);
             space.Clear([]);
             return null;

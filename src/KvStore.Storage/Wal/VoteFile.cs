@@ -252,7 +252,7 @@ internal sealed class VoteFile : IDisposable
                 throw Corruption($"group {group} has two slots", OffsetOf(slot, VoteCopy.A, _slots.Length));
             if (a == b) continue;
             if (a is null || b is null)
-                WalLog.VoteCopyDamaged(logger, _file.Path, slot, a is null ? VoteCopy.A : VoteCopy.B);
+                WalLogMessages.VoteCopyDamaged(logger, _file.Path, slot, a is null ? VoteCopy.A : VoteCopy.B);
             if (heal) Heal(slot, a == newest ? VoteCopy.B : VoteCopy.A);
         }
         if (heal) RewriteAll();

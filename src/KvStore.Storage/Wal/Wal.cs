@@ -38,11 +38,11 @@ public sealed class Wal : IDisposable
     private readonly int _partBytes;
     /// <summary>Guards the groups, the segments and their reader counts. It is never held during disk access.</summary>
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<GroupId, GroupLog> _groups;
+    private readonly SortedDictionary<GroupId, GroupLogIndex> _groups;
     private readonly SegmentSet _segments;
     private readonly VoteFile _votes;
     private readonly BatchEncoder _encoder;
-    private readonly FreeSpaceLog _freeSpace;
+    private readonly FreeSpaceLogger _freeSpace;
     private readonly WalBatchPlan _plan = new();
     private readonly List<GroupId> _removed = [];
 
@@ -78,7 +78,7 @@ public sealed class Wal : IDisposable
         _seed = WalFormat.SeedOf(walId);
         _partBytes = Math.Min(PartBytesMax, options.SegmentBytes / 2);
         _encoder = new BatchEncoder(walId);
-        _freeSpace = new FreeSpaceLog(options, logger);
+        _freeSpace = new FreeSpaceLogger(options, logger);
         Integrity = new WalIntegrity(fileSystem, segments, votes, _gate, _seed);
     }
 
@@ -126,8 +126,8 @@ public sealed class Wal : IDisposable
         SortedDictionary<GroupId, RecoveredLogSummary> found = _outlines
             ?? throw new InvalidOperationException("the recovered groups were taken already");
         _outlines = null;
-        SortedDictionary<GroupId, GroupLog> known = new(_groups);
-        foreach ((GroupId group, _, _) in _votes.States) known.TryAdd(group, new GroupLog(group));
+        SortedDictionary<GroupId, GroupLogIndex> known = new(_groups);
+        foreach ((GroupId group, _, _) in _votes.States) known.TryAdd(group, new GroupLogIndex(group));
         return [.. known.Values.Select(
             log => new WalGroupRecovery(log.Group, _votes.StateOf(log.Group), log.CompactedIndex, log.CompactedTerm,
                 log.LastIndex,
@@ -244,7 +244,7 @@ public sealed class Wal : IDisposable
     public LogIndex IndexToForget(GroupId group)
     {
         lock (_gate)
-            return _segments.ForgetBelow is > 0 and var below && _groups.TryGetValue(group, out GroupLog? log)
+            return _segments.ForgetBelow is > 0 and var below && _groups.TryGetValue(group, out GroupLogIndex? log)
                 ? log.LastBelow(below) : LogIndex.None;
     }
 
@@ -288,7 +288,7 @@ public sealed class Wal : IDisposable
     {
         lock (_gate)
         {
-            if (!_groups.TryGetValue(group, out GroupLog? log) || from < log.FirstIndex || from > log.LastIndex)
+            if (!_groups.TryGetValue(group, out GroupLogIndex? log) || from < log.FirstIndex || from > log.LastIndex)
                 throw new ArgumentOutOfRangeException(nameof(from), from,
                     log is null
                         ? $"group {group} has no log here"
@@ -313,7 +313,7 @@ public sealed class Wal : IDisposable
 
     internal LogIndex LastIndexOf(GroupId group)
     {
-        lock (_gate) return _groups.TryGetValue(group, out GroupLog? log) ? log.LastIndex : LogIndex.None;
+        lock (_gate) return _groups.TryGetValue(group, out GroupLogIndex? log) ? log.LastIndex : LogIndex.None;
     }
 
     internal void Leave(SegmentFile file)
@@ -422,7 +422,7 @@ public sealed class Wal : IDisposable
     private void StartSegment(int batchBytes)
     {
         using BatchEncoder head = new(_walId);
-        foreach (GroupLog log in _groups.Values)
+        foreach (GroupLogIndex log in _groups.Values)
             if (log.CompactedIndex > LogIndex.None)
                 head.AddMark(WalRecordKind.Compacted, log.Group, log.CompactedIndex, log.CompactedTerm);
         SegmentFile file = _segments.TakeOrCreate((long)head.TotalBytes + batchBytes);
@@ -456,7 +456,7 @@ public sealed class Wal : IDisposable
     {
         uint lowest = _segments.Current.Segment;
         _pinning = null;
-        foreach (GroupLog log in _groups.Values)
+        foreach (GroupLogIndex log in _groups.Values)
         {
             if (log.IsEmpty || (_pinning is not null && log.FirstSegment >= lowest)) continue;
             lowest = log.FirstSegment;
@@ -485,7 +485,7 @@ public sealed class Wal : IDisposable
 
     private void Fail(Exception reason)
     {
-        if (_failure is null) WalLog.WriteFailed(_logger, reason);
+        if (_failure is null) WalLogMessages.WriteFailed(_logger, reason);
         _failure ??= reason;
     }
 

@@ -22,14 +22,14 @@ internal sealed class WalBatchPlan
 
     /// <exception cref="InvariantViolationException">Entries leave a gap or replace compacted entries, so the caller's
     /// view of the log is wrong.</exception>
-    public void Check(WalBatch batch, SortedDictionary<GroupId, GroupLog> groups)
+    public void Check(WalBatch batch, SortedDictionary<GroupId, GroupLogIndex> groups)
     {
         _bounds.Clear();
         _removed.Clear();
         foreach (WalRecord record in batch.Records)
         {
             if (!_bounds.TryGetValue(record.Group, out Bounds known)
-                && groups.TryGetValue(record.Group, out GroupLog? log))
+                && groups.TryGetValue(record.Group, out GroupLogIndex? log))
                 known = new Bounds(log.CompactedIndex, log.LastIndex);
             _bounds[record.Group] = After(record, known);
             if (record.Kind == WalRecordKind.Removed) _removed.Add(record.Group);
@@ -48,10 +48,10 @@ internal sealed class WalBatchPlan
     /// Updates the groups' entry locations after the part was synced at offset <paramref name="start"/> of the segment.
     /// Returns true if a segment may have become unused.
     /// </summary>
-    public bool ApplyTo(SortedDictionary<GroupId, GroupLog> groups, uint segment, long start)
+    public bool ApplyTo(SortedDictionary<GroupId, GroupLogIndex> groups, uint segment, long start)
     {
         bool mayFree = false;
-        GroupLog? log = null;
+        GroupLogIndex? log = null;
         foreach (Step step in _steps)
         {
             if (step.Kind == WalRecordKind.Removed)
@@ -62,14 +62,14 @@ internal sealed class WalBatchPlan
                 continue;
             }
             if ((log is null || log.Group != step.Group) && !groups.TryGetValue(step.Group, out log))
-                groups.Add(step.Group, log = new GroupLog(step.Group));
+                groups.Add(step.Group, log = new GroupLogIndex(step.Group));
             mayFree |= step.Kind != WalRecordKind.Entries || log.IsEmpty || step.Index <= log.FirstIndex;
             Apply(step, log, segment, start);
         }
         return mayFree;
     }
 
-    private static void Apply(Step step, GroupLog log, uint segment, long start)
+    private static void Apply(Step step, GroupLogIndex log, uint segment, long start)
     {
         if (step.Kind == WalRecordKind.Entries)
             log.Append(step.Index, new EntryLocation(segment, checked((uint)(start + step.Offset)), step.Bytes));

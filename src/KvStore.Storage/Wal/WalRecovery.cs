@@ -28,13 +28,14 @@ internal sealed class WalRecovery(IFileSystem fileSystem, WalOptions options, ul
         ReadSegments();
         _votes = OpenVotes();
         Chain = WalChain.Build(_scans, _votes.SequenceSeen, options.Directory);
-        if (Chain.TornTail() is { } torn) WalLog.TornTail(logger, torn.File, torn.Offset, Chain.LastSequence + 1);
+        if (Chain.TornTail() is { } torn)
+            WalLogMessages.TornTail(logger, torn.File, torn.Offset, Chain.LastSequence + 1);
         foreach (SegmentScan scan in Chain.Live) TakeLive(scan);
         Replay.CheckComplete();
         ForgetRemoved();
         CheckTerms();
         foreach (SegmentScan scan in Chain.Stale) Segments.AddFree(FileOf(scan));
-        WalLog.Recovered(logger, Replay.Groups.Count, Chain.Live.Count, Chain.LastSequence);
+        WalLogMessages.Recovered(logger, Replay.Groups.Count, Chain.Live.Count, Chain.LastSequence);
     }
 
     public void Abandon()
@@ -65,7 +66,7 @@ internal sealed class WalRecovery(IFileSystem fileSystem, WalOptions options, ul
                 $"The votes file '{path}' is missing, although the WAL exists. This replica might vote twice in a "
                 + "term, so the node does not start. To repair the node, start it with an empty data directory and run "
                 + $"{WalFormat.RepairCommand}", path, 0);
-        WalLog.Created(logger, options.Directory, walId);
+        WalLogMessages.Created(logger, options.Directory, walId);
         return VoteFile.Create(fileSystem, options.Directory, walId);
     }
 

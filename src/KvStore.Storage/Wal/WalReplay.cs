@@ -8,7 +8,7 @@ internal sealed class WalReplay(string directory)
 {
     private byte[] _buffer = new byte[WalFormat.BlockBytes];
 
-    public SortedDictionary<GroupId, GroupLog> Groups { get; } = [];
+    public SortedDictionary<GroupId, GroupLogIndex> Groups { get; } = [];
     /// <summary>
     /// For each removed group, the vote generation in its newest Removed record. Vote slots up to that generation are
     /// invalid.
@@ -24,7 +24,7 @@ internal sealed class WalReplay(string directory)
     /// <summary>Throws if a group's log has a gap between its compaction point and its first entry.</summary>
     public void CheckComplete()
     {
-        foreach (GroupLog log in Groups.Values)
+        foreach (GroupLogIndex log in Groups.Values)
         {
             if (log.FirstIndex <= log.CompactedIndex.Next) continue;
             throw new WalCorruptionException(
@@ -79,7 +79,7 @@ internal sealed class WalReplay(string directory)
     {
         if (record.EntryCount == 0 || record.Index == LogIndex.None)
             throw new InvalidDataException("an entries record is empty or has no index");
-        GroupLog log = LogOf(record.Group);
+        GroupLogIndex log = LogOf(record.Group);
         if (!Outlines.TryGetValue(record.Group, out RecoveredLogSummary? outline))
             Outlines.Add(record.Group, outline = new RecoveredLogSummary());
         int at = record.EntriesStart;
@@ -95,9 +95,9 @@ internal sealed class WalReplay(string directory)
         }
     }
 
-    private GroupLog LogOf(GroupId group)
+    private GroupLogIndex LogOf(GroupId group)
     {
-        if (!Groups.TryGetValue(group, out GroupLog? log)) Groups.Add(group, log = new GroupLog(group));
+        if (!Groups.TryGetValue(group, out GroupLogIndex? log)) Groups.Add(group, log = new GroupLogIndex(group));
         return log;
     }
 }

@@ -29,7 +29,7 @@ public sealed class AllNodesTests
         }, Patiently.Limit, CancellationToken.None);
 
         Assert.Equal(1UL, Assert.Single(result.Answers).Node);
-        Assert.Equal([(2UL, MissingCause.OlderRelease), (3UL, MissingCause.Unreachable)],
+        Assert.Equal([(2UL, NoAnswerCause.OlderRelease), (3UL, NoAnswerCause.Unreachable)],
             result.Missing.Select(node => (node.Node, node.Cause)));
     }
 

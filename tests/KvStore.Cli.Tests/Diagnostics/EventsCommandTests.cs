@@ -54,7 +54,7 @@ public sealed class EventsCommandTests
         var forwarded = await EventTimeline.ReadAsync(new ConsoleNodes(channel.CreateCallInvoker()),
             new(new() { Kinds = { ClusterEventKind.Node } }), Patiently.Limit, CancellationToken.None);
         Assert.Equal(2, forwarded.Events.DistinctBy(each => each.ReportedBy).Count());
-        Assert.Equal((leader, MissingCause.Unreachable),
+        Assert.Equal((leader, NoAnswerCause.Unreachable),
             forwarded.Missing.Select(each => (each.Node, each.Cause)).Single());
 
         var filtered = await RunAsync(endpoint, "--kind move,repair --node 3 --group 1 --since 1h");

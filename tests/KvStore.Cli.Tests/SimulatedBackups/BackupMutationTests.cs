@@ -75,7 +75,7 @@ public sealed class BackupMutationTests : IDisposable
             else if (file == BackupFormat.LeasesFile)
                 foreach (var lease in content.ReadLines(key, BackupLease.Read)) lease.RemainingAt(_scene.GetUtcNow());
             else if (name.StartsWith("log/", StringComparison.Ordinal))
-                SegmentLines.Read(content, key, source.Segments[^1], source.Full, _ => RecoveryCut.Everything,
+                SegmentLines.Read(content, key, source.Segments[^1], source.Full, _ => RecoveryPointFilter.Everything,
                     long.MaxValue);
             else _ = content.ReadLines(key, json => BackupEntry.Read(json, "default")).Count();
         }

@@ -56,7 +56,7 @@ public sealed class StoredFormTests
         Assert.False(IsIn(KvWatchEventKind.Put, "k/gone", 3));
 
         bool IsIn(KvWatchEventKind kind, string key, ulong revision) =>
-            PrefixStates.IsIn(state, new KvWatchEvent(kind, Entry(key, "", revision), null));
+            PrefixSnapshots.IsIn(state, new KvWatchEvent(kind, Entry(key, "", revision), null));
     }
 
     [Theory]

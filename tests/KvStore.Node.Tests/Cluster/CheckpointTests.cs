@@ -347,7 +347,7 @@ public class CheckpointTests
             for (var i = 0; i < 2; i++) replica.Loop.Post(LoopInput.Checkpointed(replica, entry.Index));
         }
 
-        public void Started(GroupReplica replica, RaftStart start) { }
+        public void Started(GroupReplica replica, RaftInitialState start) { }
         public void Logged(GroupReplica replica, IReadOnlyList<Entry> entries) { }
         public void Reset(GroupReplica replica, LogIndex index, Term term) { }
         public void Switched(GroupReplica replica, LogIndex applied, ulong hash) { }

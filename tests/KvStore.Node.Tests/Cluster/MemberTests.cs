@@ -422,7 +422,7 @@ public class MemberTests
 
     private sealed class StartedReplicas : List<GroupReplica>, IReplicaObserver
     {
-        void IReplicaObserver.Started(GroupReplica replica, RaftStart start) => Add(replica);
+        void IReplicaObserver.Started(GroupReplica replica, RaftInitialState start) => Add(replica);
         public void Logged(GroupReplica replica, IReadOnlyList<Entry> entries) { }
         public void Reset(GroupReplica replica, LogIndex index, Term term) { }
         public void Applied(GroupReplica replica, Entry entry, ulong hash) { }

@@ -67,7 +67,7 @@ public class ReseedTests
         var node = cluster.Nodes[2];
         var old = cluster.StatusOf(node, Group).Replica;
         node.Kill();
-        new Tombstones(node.Disk, "/data/3").Add(Group, old);
+        new ReplicaTombstones(node.Disk, "/data/3").Add(Group, old);
         node.Start();
         WaitUntilWhole(cluster, without: old);
     }

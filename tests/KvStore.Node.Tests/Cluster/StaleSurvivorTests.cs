@@ -55,7 +55,7 @@ public sealed class StaleSurvivorTests
 
         cluster.Network.Filter = null;
         Assert.Null(cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
-        MemberTests.Change(cluster, TakeOver.MarkOf(recovery).ChangeClusterMap);
+        MemberTests.Change(cluster, ForcedReconfiguration.MarkOf(recovery).ChangeClusterMap);
 
         cluster.RunUntil(
             () => survivor.Node.Map!.Find(Group) is { Replicas.Count: 3, Wanted.Count: 0 } group
@@ -85,7 +85,7 @@ public sealed class StaleSurvivorTests
 
         cluster.Network.Filter = null;
         Assert.Null(cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
-        MemberTests.Change(cluster, TakeOver.MarkOf(recovery).ChangeClusterMap);
+        MemberTests.Change(cluster, ForcedReconfiguration.MarkOf(recovery).ChangeClusterMap);
 
         cluster.RunUntil(
             () => survivor.Node.Map!.Find(Group) is { Replicas.Count: 3, Wanted.Count: 0 } group

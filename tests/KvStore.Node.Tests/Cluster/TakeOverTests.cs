@@ -90,7 +90,7 @@ public class TakeOverTests
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();
         Assert.Equal("1", cluster.Get("k"));
-        var stored = ClusterMapRecords.FromRecord(ClusterMapRecords.ToRecord(cluster.Map));
+        var stored = ClusterMapCodec.FromRecord(ClusterMapCodec.ToRecord(cluster.Map));
         Assert.Equal(Lost.LostNodes, Assert.Single(stored.Recoveries).LostNodes);
     }
 

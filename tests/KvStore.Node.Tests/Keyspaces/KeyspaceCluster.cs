@@ -20,7 +20,7 @@ internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
     /// <summary>The keyspace that was created last.</summary>
     public KeyspaceId Id { get; private set; }
 
-    public NodeKeyspaces Keyspaces => World.Up.First().Node.Keyspaces;
+    public KeyspaceOperations Keyspaces => World.Up.First().Node.Keyspaces;
 
     public KeyspaceDescriptor Create(ulong quota = 0, ulong request = 0)
     {

@@ -7,7 +7,7 @@ namespace KvStore.Node.Tests.Keyspaces;
 
 public sealed class KeyspaceMapTests
 {
-    private ClusterMap _map = ClusterMapRecords
+    private ClusterMap _map = ClusterMapCodec
         .TryBuild(InitialClusterMap.Build(new BootstrapSettings("token", [new(new(1), "host:1", "host:2", "")], 4, 1)))!
         .Next(clusterVersion: ClusterFeature.MovingRanges.Version);
 
@@ -50,7 +50,7 @@ public sealed class KeyspaceMapTests
         CreateAndDrop("first", lastRevision: 500);
         Assert.Equal(0UL, CreateAndDrop("other", lastRevision: 1));
         for (var i = 0; i < 64; i++) CreateAndDrop("other", lastRevision: 1);
-        _map = ClusterMapRecords.FromRecord(ClusterMapRecords.ToRecord(_map));
+        _map = ClusterMapCodec.FromRecord(ClusterMapCodec.ToRecord(_map));
 
         Assert.DoesNotContain(_map.Dropped.Recent, drop => drop.Name == "first");
         Assert.Equal(501UL, CreateAndDrop("first", lastRevision: 501));

@@ -132,9 +132,9 @@ internal sealed class FencingModel
         restored.Restore(
             _home.All.Select(
                 record =>
-                    LockRecords.FromRecord(
+                    LockRecordCodec.FromRecord(
                         LockState.Parser.ParseFrom(
-                            Google.Protobuf.MessageExtensions.ToByteArray(LockRecords.ToRecord(record))))),
+                            Google.Protobuf.MessageExtensions.ToByteArray(LockRecordCodec.ToRecord(record))))),
                             _home.LastToken);
         Assert.Equal(_home.Bytes, restored.Bytes);
         _home = restored;

@@ -12,7 +12,7 @@ public sealed class LargeReplyTests
     {
         var result = default(CommandResult) with { Response = new byte[ITransport.ContentBytesMax + 1] };
 
-        var reply = CallRecords.Reply(call: 1, new LogIndex(7), result, error: null);
+        var reply = CallCodec.Reply(call: 1, new LogIndex(7), result, error: null);
 
         Assert.True(reply.Error.OutcomeUnknown);
         Assert.Empty(reply.Response);

@@ -34,7 +34,7 @@ public sealed class MemoryMonitorTests : ITimeSource
     {
         _gauge.Live = live;
         RunFor(1);
-        Assert.Equal(keys, LargeDeletions.KeysFor(_pressure.FreeBytes));
+        Assert.Equal(keys, DeletionAdmission.KeysFor(_pressure.FreeBytes));
     }
 
     [Fact]

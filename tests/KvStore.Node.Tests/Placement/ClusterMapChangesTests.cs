@@ -204,9 +204,9 @@ public class ClusterMapChangesTests
             Changed(Changed(First, Move(from: 1, to: 4)), Copy(index: 10, voters: [1, 2, 3], learners: [9])),
             Add("10.0.0.9", incarnation: 9));
         map = Changed(Changed(map, new ChangeClusterMap { ReplicasPerGroup = 5 }), Replace(node: 2, incarnation: 7));
-        var record = ClusterMapRecords.ToRecord(map);
-        var read = ClusterMapRecords.FromRecord(record);
-        Assert.Equal(record, ClusterMapRecords.ToRecord(read));
+        var record = ClusterMapCodec.ToRecord(map);
+        var read = ClusterMapCodec.FromRecord(record);
+        Assert.Equal(record, ClusterMapCodec.ToRecord(read));
         Assert.Equal((new NodeId(5), new ReplicaId(9)), (read.LastNode, read.LastReplica));
         Assert.Equal((5, new ReplicaId(9)), (read.ReplicasPerGroup, read.Find(new NodeId(2))!.LostReplica));
     }

@@ -45,8 +45,8 @@ public sealed class ClusterMapTests
     [Fact]
     public void It_survives_being_stored()
     {
-        var record = ClusterMapRecords.ToRecord(_map);
-        Assert.Equal(record, ClusterMapRecords.ToRecord(ClusterMapRecords.FromRecord(record)));
+        var record = ClusterMapCodec.ToRecord(_map);
+        Assert.Equal(record, ClusterMapCodec.ToRecord(ClusterMapCodec.FromRecord(record)));
     }
 
     [Theory]
@@ -54,9 +54,9 @@ public sealed class ClusterMapTests
     public void A_map_that_contradicts_itself_is_refused(string what, Action<InitializeCluster> corruption)
     {
         var command = InitialClusterMap.Build(InitialClusterMapTests.Options(3).Founding);
-        Assert.NotNull(ClusterMapRecords.TryBuild(command));
+        Assert.NotNull(ClusterMapCodec.TryBuild(command));
         corruption(command);
-        Assert.True(ClusterMapRecords.TryBuild(command) is null, what);
+        Assert.True(ClusterMapCodec.TryBuild(command) is null, what);
     }
 
     public static TheoryData<string, Action<InitializeCluster>> Contradictions() => new()

@@ -132,7 +132,7 @@ public sealed class InitialClusterMapTests
         map.Groups.Where(g => g.Id != GroupId.Meta).Select(g => g.Replicas.MinBy(r => r.Id)!.Node.Value);
 
     internal static ClusterMap Map(NodeOptions options) =>
-        ClusterMapRecords.TryBuild(InitialClusterMap.Build(options.Founding))!;
+        ClusterMapCodec.TryBuild(InitialClusterMap.Build(options.Founding))!;
 
     internal static NodeOptions Options(int nodes) => new()
     {

@@ -94,7 +94,7 @@ public sealed class NewGroupPlannerTests
     {
         InitialNode[] founders =
             [.. new ulong[] { 1, 2, 3 }.Select(i => new InitialNode(new NodeId(i), $"n{i}:1", $"n{i}:2", $"{i % 3}"))];
-        return ClusterMapRecords.TryBuild(InitialClusterMap.Build(new BootstrapSettings("token", founders, groups, 3)))!
+        return ClusterMapCodec.TryBuild(InitialClusterMap.Build(new BootstrapSettings("token", founders, groups, 3)))!
             .Next(ClusterFeature.MovingRanges.Version, replicasPerGroup: 3, balancing: BalancingMode.On);
     }
 

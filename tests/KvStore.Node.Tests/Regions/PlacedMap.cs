@@ -16,7 +16,7 @@ internal sealed class PlacedMap
     {
         var founders = regions.Split(' ').Select((region, i) =>
             new InitialNode(new NodeId((ulong)i + 1), $"n{i}:1", $"n{i}:2", $"z{i + 1}") { Region = region });
-        Map = ClusterMapRecords.TryBuild(
+        Map = ClusterMapCodec.TryBuild(
             InitialClusterMap.Build(new BootstrapSettings("token", [.. founders], groups, 3)))!
             .Next(ClusterVersions.Newest, replicasPerGroup: 3);
         Settle();
@@ -85,7 +85,7 @@ internal sealed class PlacedMap
     {
         var result = ClusterMapChanges.Apply(Map, change);
         Assert.True(result.Map is not null, $"{change}: {result.Refusal}");
-        Map = ClusterMapRecords.FromRecord(ClusterMapRecords.ToRecord(result.Map));
+        Map = ClusterMapCodec.FromRecord(ClusterMapCodec.ToRecord(result.Map));
         if (Map.Groups.FirstOrDefault(group => group.Wanted.Count > 0) is not { } changing) return;
         var members = changing.Wanted.ToLookup(replica => replica.Kind, replica => replica.Id.Value);
         Apply(new()

@@ -18,8 +18,8 @@ public sealed class ApplyWorkerTests
     {
         { new EntryPayload { GroupTimeUs = 5 }, true },
         { Commands(Put("a", "1"), Delete("b")), true },
-        { Commands(Put("a", new string('v', QuickEntry.BytesMax - 200))), true },
-        { Commands(Put("a", new string('v', QuickEntry.BytesMax))), false },
+        { Commands(Put("a", new string('v', FastEntryClassifier.BytesMax - 200))), true },
+        { Commands(Put("a", new string('v', FastEntryClassifier.BytesMax))), false },
         { Commands(Put("a", "1"), Swap("a", "1", "2")), false },
         { Commands(Increment("a", 1)), false },
         { Commands(new Command { Transaction = new Transaction() }), false },
@@ -39,7 +39,7 @@ public sealed class ApplyWorkerTests
     [Fact]
     public void Small_entries_that_are_many_are_not_brief()
     {
-        var entry = Entry(Commands(Put("a", new string('v', QuickEntry.BytesMax * 2 / 5))));
+        var entry = Entry(Commands(Put("a", new string('v', FastEntryClassifier.BytesMax * 2 / 5))));
         PostEntries(entry, entry);
         Assert.True(_worker.IsBrief);
         PostEntries(entry);
@@ -62,7 +62,7 @@ public sealed class ApplyWorkerTests
         var seen = 0;
         cluster.TurnEnded =
             (node, _) => seen += node.Workers.Workers.Count(worker => IsApplyWorker(worker) && !worker.IsBrief);
-        cluster.Put("apple", new string('v', QuickEntry.BytesMax));
+        cluster.Put("apple", new string('v', FastEntryClassifier.BytesMax));
         cluster.RunFor(TimeSpan.FromSeconds(1));
         Assert.True(seen > 0);
         Assert.All(cluster.Nodes, node => Assert.True(node.Workers.Workers.Single(IsApplyWorker).IsBrief));

@@ -87,7 +87,7 @@ public sealed class LongApplyTests
     {
         var payload = new EntryPayload { GroupTimeUs = 5, Ranges = { Batch(Put("z", "1"), command) } };
         Assert.Equal(isLong,
-            SlowEntry.Is(
+            SlowEntryClassifier.Is(
                 new Entry(new Term(1), new LogIndex(1), EntryKind.Normal,
                     Google.Protobuf.MessageExtensions.ToByteArray(payload))));
     }

@@ -19,7 +19,7 @@ public sealed class ReplicaLoopTests
         var loop =
             new ReplicaLoop(0, time, null!, null!, TimeSpan.FromMilliseconds(100),
                 new NodeFailure(NullLogger.Instance));
-        var drain = new Drain(1, new MonotonicTime(1_000_000));
+        var drain = new GracefulShutdown(1, new MonotonicTime(1_000_000));
         time.Meanwhile = () => loop.Post(LoopInput.BeginDrain(drain));
         loop.Run();
         Assert.False(drain.Completion.IsCompleted);

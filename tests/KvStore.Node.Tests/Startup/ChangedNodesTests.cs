@@ -26,7 +26,7 @@ public class ChangedNodesTests
         List<GroupDescriptor> groups = [Group(0), Group(1)];
         var map = new ClusterMap(
             ClusterId.Compute("t", founders), 9, ClusterFeature.ChangingMap.Version, nodes, groups, [], []);
-        var state = new GroupState { ClusterMap = ClusterMapRecords.ToRecord(map) };
+        var state = new GroupState { ClusterMap = ClusterMapCodec.ToRecord(map) };
         var meta = new RecoveredReplica(GroupId.Meta, null, state, WalGroupRecovery.Empty(GroupId.Meta, null!), null);
         var identity = new NodeIdentity(map.ClusterId, options.Id, new byte[NodeIdentity.IncarnationBytes]);
 

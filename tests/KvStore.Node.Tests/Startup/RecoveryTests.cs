@@ -23,7 +23,7 @@ public class RecoveryTests
             log);
     }
 
-    private static RaftStart Start(WalGroupRecovery log, ulong applied, ulong term, bool discarded = false) =>
+    private static RaftInitialState Start(WalGroupRecovery log, ulong applied, ulong term, bool discarded = false) =>
         Recovery.Start(
             new RecoveredReplica(log.Group, null, new GroupState { AppliedIndex = applied, AppliedTerm = term }, log,
                 null)

@@ -53,7 +53,7 @@ public sealed class ClientSessionTests
         Assert.Equal(ClientSession.SessionBytes + 10 * ClientSession.ResultBytes, _session.Bytes);
         var current = new KeyValue(new byte[3], new byte[1000], new Revision(1), new Revision(1), 1, 0, false);
         _session.Keep(
-            new StoredAnswer(11, new RangeId(1),
+            new StoredCommandResult(11, new RangeId(1),
                 new CommandResult(CommandStatus.Mismatch, new Revision(1)) { Current = current }));
         Assert.Equal(ClientSession.SessionBytes + 11 * ClientSession.ResultBytes + 1003, _session.Bytes);
         _session.Acknowledge(11);
@@ -94,7 +94,8 @@ public sealed class ClientSessionTests
         Assert.Equal(ClientSession.SessionBytes + span * ClientSession.ResultBytes, _session.Bytes);
     }
 
-    private void Keep(ulong sequence) => _session.Keep(new StoredAnswer(sequence, new RangeId(1), Result(sequence)));
+    private void Keep(ulong sequence) =>
+        _session.Keep(new StoredCommandResult(sequence, new RangeId(1), Result(sequence)));
 
     private static CommandResult Result(ulong sequence) =>
         new(CommandStatus.Ok, new Revision(sequence * 7), Number: (long)sequence);

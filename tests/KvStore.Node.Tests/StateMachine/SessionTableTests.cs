@@ -51,7 +51,7 @@ public sealed class SessionTableTests
         for (ulong i = 1; i <= 4;
              i++)
             Open(i, timeToLive: 1000, now: i, bytesMax: 3 * ClientSession.SessionBytes + 2 * ClientSession.ResultBytes);
-        _table.Keep(_table.Use(Id(1), 9)!, new StoredAnswer(1, new RangeId(1), default));
+        _table.Keep(_table.Use(Id(1), 9)!, new StoredCommandResult(1, new RangeId(1), default));
         _table.Evict();
         Assert.Equal(3, _table.Count);
         Assert.Null(_table.Use(Id(2), 9));
@@ -62,7 +62,7 @@ public sealed class SessionTableTests
     public void A_session_that_alone_is_over_the_limit_goes_too()
     {
         Open(1, timeToLive: 1000, now: 1, bytesMax: 1000);
-        _table.Keep(_table.Use(Id(1), 1)!, new StoredAnswer(100, new RangeId(1), default));
+        _table.Keep(_table.Use(Id(1), 1)!, new StoredCommandResult(100, new RangeId(1), default));
         _table.Evict();
         Assert.Equal((0, 0L), (_table.Count, _table.Bytes));
     }
@@ -98,7 +98,7 @@ public sealed class SessionTableTests
                     each.Acknowledge(used, sequence / 4);
                     if (used.Find(sequence, out _) == SequenceState.New)
                         each.Keep(used,
-                            new StoredAnswer(sequence, new RangeId(1),
+                            new StoredCommandResult(sequence, new RangeId(1),
                                 new CommandResult(CommandStatus.Ok, new Revision(index))));
                 }
                 each.Evict();

@@ -160,7 +160,7 @@ public class KeyLockTests
         var (free, locked) = (TestBatch.Increment(b + 1, sequence: 0), TestBatch.Put(b, "1"));
         var results = world.Run(world.Propose(cluster.LeaderOf(b), world.RangeOf(b), free, locked, free, locked, free));
 
-        Assert.InRange(world.Clock.Now - began, KeyLockTimes.BatchTimeout, KeyLockTimes.BatchTimeout * 2);
+        Assert.InRange(world.Clock.Now - began, KeyLockTimeouts.BatchTimeout, KeyLockTimeouts.BatchTimeout * 2);
         Assert.Equal(["1", "KeyLocked", "2", "KeyLocked", "3"],
             results.Select(result => result.Status == CommandStatus.Ok ? $"{result.Number}" : $"{result.Status}"));
     }

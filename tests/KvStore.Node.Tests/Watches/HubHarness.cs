@@ -82,7 +82,7 @@ internal sealed class HubHarness : IDisposable, ITimeSource
     }
 
     public TestWatch Open(string start, string end = "", ulong? from = null, WatchKinds kinds = WatchKinds.All,
-        WatchPrevious previous = WatchPrevious.Omitted)
+        PreviousValueMode previous = PreviousValueMode.Omitted)
     {
         var query =
             new WatchQuery(new RangeRoute(new RangeId(GroupHarness.RangeNumber), GroupHarness.Epoch),

@@ -50,7 +50,7 @@ internal sealed class TestWatch(WatchQuery query) : IWatchSink
         history.Where(
             write => write.Revision >= Watch.First.Value && write.Revision <= through && Covers(write)
                 && query.Kinds.HasFlag(write.Value is null ? WatchKinds.Deletes : WatchKinds.Puts))
-            .Select(write => query.Previous == WatchPrevious.Included ? write : write with { Previous = null });
+            .Select(write => query.Previous == PreviousValueMode.Included ? write : write with { Previous = null });
 
     private bool Covers(Write write)
     {

@@ -49,7 +49,7 @@ public class WatchHubTests
     {
         using var harness = new HubHarness();
         harness.WriteAndPublish(("a", "1"));
-        var watch = harness.Open("a", previous: WatchPrevious.Included);
+        var watch = harness.Open("a", previous: PreviousValueMode.Included);
         harness.WriteAndPublish(("a", "2"));
         harness.WriteAndPublish(("a", null));
         harness.WriteAndPublish(("a", "3"));

@@ -88,7 +88,7 @@ public class WatchModelTests
             var compacted = harness.Store.CompactRevision.Value;
             ulong? from = _random.Next(3) == 0 ? null : (ulong)_random.NextInt64((long)newest + 3);
             var kinds = _random.Next(4) switch { 0 => WatchKinds.Puts, 1 => WatchKinds.Deletes, _ => WatchKinds.All };
-            var previous = _random.Next(2) == 0 ? WatchPrevious.Included : WatchPrevious.Omitted;
+            var previous = _random.Next(2) == 0 ? PreviousValueMode.Included : PreviousValueMode.Omitted;
             var (start, end) = Interval();
             if (from == 0) from = 1;
             if (from is { } first && (first <= compacted || first > newest + 1))

@@ -93,9 +93,10 @@ public sealed class JournalTests
     {
         using var journal = Open();
         using var loggers = new JournalLoggers(NullLoggerFactory.Instance, journal);
-        TransactionLog.Stuck(loggers.CreateLogger("Node"), new GroupId(3), default,
+        TransactionLogMessages.Stuck(loggers.CreateLogger("Node"), new GroupId(3), default,
             KeyText.Of(Encoding.UTF8.GetBytes(key)), seconds: 30, new GroupId(4));
-        ServerLog.Failed(loggers.CreateLogger("Server"), "apply", new FormatException($"'{key}\n' is not a number"));
+        ServerLogMessages.Failed(loggers.CreateLogger("Server"), "apply",
+            new FormatException($"'{key}\n' is not a number"));
 
         var records = journal.ReadEvents().Concat(journal.ReadLog()).ToList();
         Assert.Equal([JournalKind.Stall, JournalKind.Node, JournalKind.Warning, JournalKind.Warning],

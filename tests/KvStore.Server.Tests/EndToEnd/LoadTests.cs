@@ -55,7 +55,7 @@ public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDis
     public async Task The_default_implementation_of_the_interface_sends_puts()
     {
         await using var client = await node.ConnectAsync();
-        await Client.Internal.SortedLoad.PutEachAsync(client,
+        await Client.Internal.BulkLoader.PutEachAsync(client,
             [.. Enumerable.Range(0, 1500).Select(i => new KvLoadEntry($"each/{i:D4}", "1") { Version = 3 })], default);
         Assert.Equal(1500, await client.ScanAsync(KvRange.Prefix("each/")).CountAsync(entry => entry.Version == 3));
     }

@@ -13,7 +13,7 @@ public sealed class PrometheusTextTests
         var durations = new DurationHistogram();
         using var reader =
             new MetricReader(meter,
-                new DurationFamily("latency_seconds", "Latency.", () => [new MetricSeries([], 0, durations)]));
+                new LatencyHistogramFamily("latency_seconds", "Latency.", () => [new MetricSeries([], 0, durations)]));
         meter.CreateObservableCounter("requests_total", () => new Measurement<long>[]
         {
             new(5, new KeyValuePair<string, object?>("kind", "put")),

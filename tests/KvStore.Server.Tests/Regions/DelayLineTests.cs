@@ -22,7 +22,7 @@ public sealed class DelayLineTests
         new Random(1).NextBytes(sent);
 
         Task running;
-        using (var clock = new DelayClock())
+        using (var clock = new PreciseTimer())
         {
             running = new DelayLine(from, to, clock, () => TimeSpan.FromHours(1)).RunAsync(CancellationToken.None);
             await sender.GetStream().WriteAsync(sent).AsTask().WaitAsync(Patiently.Limit);

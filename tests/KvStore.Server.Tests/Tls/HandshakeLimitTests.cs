@@ -56,7 +56,7 @@ public sealed class HandshakeLimitTests(UserCluster cluster) : IClassFixture<Use
         await queued.WaitAsync(Patiently.Limit);
         Assert.False(awaitingClient.IsCompleted);
 
-        async Task<Handshake> BeginAsync()
+        async Task<ThrottledHandshakePipe> BeginAsync()
         {
             var pipe = new Pipe();
             await pipe.Writer.WriteAsync(new[] { TlsPort.FirstByte });

@@ -121,7 +121,7 @@ public class ReplicaCheckTests
     private static Entry Entry(ulong term, ulong index, byte content = 0) =>
         new(new Term(term), new LogIndex(index), EntryKind.Normal, new[] { content });
 
-    private static RaftStart Start(HardState state, params Entry[] entries) => new()
+    private static RaftInitialState Start(HardState state, params Entry[] entries) => new()
     {
         HardState = state, SnapshotIndex = default, SnapshotTerm = default, Configuration = Configuration.Empty,
         Applied = default, Entries = entries, Log = new NoLog(),

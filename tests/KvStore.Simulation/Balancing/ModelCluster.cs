@@ -33,19 +33,19 @@ internal sealed class ModelCluster
     private readonly Dictionary<RangeId, MonotonicTime> _arrivals = [];
     private readonly Random _random;
     private HandOffHistory _history = HandOffHistory.Empty;
-    private Surveyor _surveyor;
+    private ClusterSurveyBuilder _surveyor;
     private (ulong Revision, MonotonicTime Next) _planned, _placed;
 
     /// <summary>Starts three nodes in three zones, whose data is in one range.</summary>
     public ModelCluster(ModelData data, int seed)
     {
-        (Data, _random, _surveyor) = (data, new Random(seed), new Surveyor(Policy));
+        (Data, _random, _surveyor) = (data, new Random(seed), new ClusterSurveyBuilder(Policy));
         var first = InitialClusterMap.Build(new BootstrapSettings("model",
             [.. Enumerable.Range(1, Founders).Select(i =>
             new InitialNode(new((ulong)i), $"n{i}:1", $"n{i}:2", ZoneOf(i)))],
             _defaults.DataGroups, _defaults.ReplicasPerGroup));
         (first.ClusterVersion, first.Balancing) = (ClusterVersions.Newest, true);
-        var map = ClusterMapRecords.TryBuild(first)!;
+        var map = ClusterMapCodec.TryBuild(first)!;
         var range = new RangeDescriptor(new(map.LastRange.Value + 1), 1, new GroupId(1), Keyspace.Id, default, default)
         {
             Colocation = Keyspace.Colocation,
@@ -128,7 +128,7 @@ internal sealed class ModelCluster
     public void SetMode(BalancingMode mode) => Apply(new() { SetBalancing = (uint)mode });
 
     /// <summary>A new leader has the history of hand-offs, but none of its predecessor's observations.</summary>
-    public void ChangeMetaLeader() => _surveyor = new Surveyor(Policy);
+    public void ChangeMetaLeader() => _surveyor = new ClusterSurveyBuilder(Policy);
 
     /// <summary>Halves the widest ranges in place, as if the cluster had a longer past.</summary>
     public void CutInto(int count)

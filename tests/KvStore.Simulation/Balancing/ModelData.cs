@@ -13,7 +13,7 @@ internal sealed class ModelData(int cells, int seed)
     private const int Buckets = 256;
 
     private readonly Random _random = new(seed);
-    private readonly Dictionary<(int, int), RangeProfile> _profiles = [];
+    private readonly Dictionary<(int, int), RangeDistribution> _profiles = [];
 
     /// <summary>The sums over all cells before each index.</summary>
     private readonly double[] _bytes = new double[cells + 1], _load = new double[cells + 1];
@@ -37,7 +37,7 @@ internal sealed class ModelData(int cells, int seed)
     public double LoadOf(RangeDescriptor range) => Sum(_load, range);
 
     /// <summary>Samples the range as a leader does, and passes the samples through the real profiler.</summary>
-    public RangeProfile ProfileOf(RangeDescriptor range, ShardingRule rule)
+    public RangeDistribution ProfileOf(RangeDescriptor range, ShardingRule rule)
     {
         var (start, end) = CellsOf(range);
         if (_profiles.TryGetValue((start, end), out var profile)) return profile;
@@ -49,9 +49,9 @@ internal sealed class ModelData(int cells, int seed)
             buckets.Add(new KeyBucket(KeyOf(first), KeyOf(next - 1), (long)(_bytes[next] - _bytes[first])));
             first = next;
         }
-        profile = RangeProfiler.OfSize(rule, buckets);
-        if (LoadOf(range) is >= RangeLoads.SampledRateMin and var load)
-            profile = RangeProfiler.WithLoad(profile, rule, buckets,
+        profile = RangeDistributionEstimator.OfSize(rule, buckets);
+        if (LoadOf(range) is >= RangeLoadTracker.SampledRateMin and var load)
+            profile = RangeDistributionEstimator.WithLoad(profile, rule, buckets,
             [
                 .. Enumerable.Range(0, RequestSamples.Capacity)
                     .Select(_ => KeyOf(CellAt(_load, _load[start] + _random.NextDouble() * load))),

@@ -21,7 +21,7 @@ internal sealed class DurabilityCheck(Findings findings, Func<ObservedReplica, b
         else if (index > replica.Acknowledged) replica.Acknowledged = index;
     }
 
-    public override void Started(ObservedReplica replica, RaftStart start)
+    public override void Started(ObservedReplica replica, RaftInitialState start)
     {
         if (isCorrupt(replica)) return;
         var last = start.SnapshotIndex + (ulong)start.Entries.Count;

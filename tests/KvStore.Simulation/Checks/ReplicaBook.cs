@@ -35,7 +35,7 @@ internal sealed class ReplicaBook(IReadOnlyList<ReplicaCheck> checks)
         return added;
     }
 
-    public void Started(ObservedReplica replica, RaftStart start)
+    public void Started(ObservedReplica replica, RaftInitialState start)
     {
         (replica.IsLeader, replica.Commit) = (false, LogIndex.None);
         foreach (var check in _checks) check.Started(replica, start);

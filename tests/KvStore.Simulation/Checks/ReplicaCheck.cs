@@ -8,7 +8,7 @@ namespace KvStore.Simulation.Checks;
 /// </summary>
 internal abstract class ReplicaCheck(string name, Findings findings)
 {
-    public virtual void Started(ObservedReplica replica, RaftStart start) { }
+    public virtual void Started(ObservedReplica replica, RaftInitialState start) { }
 
     /// <summary>Before its entries are in the copy of the log.</summary>
     public virtual void Logging(ObservedReplica replica, IReadOnlyList<Entry> entries) { }

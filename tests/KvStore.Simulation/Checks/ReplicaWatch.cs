@@ -69,7 +69,7 @@ internal sealed class ReplicaWatch
 
     private sealed class NodeObserver(ReplicaWatch watch, VirtualNode node) : IReplicaObserver
     {
-        public void Started(GroupReplica live, RaftStart start)
+        public void Started(GroupReplica live, RaftInitialState start)
         {
             var replica = watch.ReplicaOf(live, node);
             watch._onNode[(int)node.Id.Value].Add((replica, live));

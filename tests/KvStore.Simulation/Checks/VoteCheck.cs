@@ -21,7 +21,7 @@ internal sealed class VoteCheck(Findings findings, Func<ObservedReplica, bool> i
         }
     }
 
-    public override void Started(ObservedReplica replica, RaftStart start)
+    public override void Started(ObservedReplica replica, RaftInitialState start)
     {
         var term = start.HardState.Term > start.SnapshotTerm ? start.HardState.Term : start.SnapshotTerm;
         if (term < replica.BoundTo && !isCorrupt(replica))

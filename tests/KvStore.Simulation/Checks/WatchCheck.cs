@@ -99,7 +99,8 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
             var expected =
                 log.Of(leg.Range)
                     .Where(write => write.Revision >= leg.First && write.Revision <= leg.Position && leg.Wants(write))
-                .Select(write => leg.Query.Previous == WatchPrevious.Included ? write : write with { Previous = null })
+                .Select(write => leg.Query.Previous == PreviousValueMode.Included
+                ? write : write with { Previous = null })
                 .ToList();
             for (var i = 0; i < Math.Max(expected.Count, leg.Told.Count); i++)
             {

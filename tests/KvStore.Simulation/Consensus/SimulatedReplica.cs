@@ -142,7 +142,7 @@ internal sealed class SimulatedReplica
     private RaftNode Create(MonotonicTime now)
     {
         StartedAt = now;
-        return new RaftNode(_options, new RaftStart
+        return new RaftNode(_options, new RaftInitialState
         {
             HardState = _durableState,
             SnapshotIndex = Disk.Start,

@@ -88,7 +88,7 @@ internal sealed class Member
             _batch.Clear();
             entries = [];
         }
-        var start = new RaftStart
+        var start = new RaftInitialState
         {
             HardState = recovered.HardState, SnapshotIndex = index, SnapshotTerm = term, Configuration = configuration,
             Applied = index, Entries = entries, Log = _wal.LogOf(MembershipRun.Group),

@@ -47,7 +47,7 @@ internal sealed class MemoryRecordStore : IRecordStore
         (_fileSystem, _directory) = (fileSystem, directory);
         _index = new StoredIndex(fileSystem, directory, PagesPerGeneration, reserveBytes: 0, logger);
         fileSystem.CreateDirectory(directory);
-        if (SealedFile.Read(fileSystem, directory, ManifestFile) is { } manifest) Load(manifest);
+        if (ChecksummedFile.Read(fileSystem, directory, ManifestFile) is { } manifest) Load(manifest);
         DeleteOutdated();
     }
 
@@ -179,7 +179,7 @@ internal sealed class MemoryRecordStore : IRecordStore
         lock (_lock)
         {
             if (!_fileSystem.FileExists($"{_directory}/{ManifestFile}") && _dataBytes == 0) return 0;
-            var manifest = SealedFile.Verify(_fileSystem, $"{_directory}/{ManifestFile}");
+            var manifest = ChecksummedFile.Verify(_fileSystem, $"{_directory}/{ManifestFile}");
             var data = UncachedReads.ReadAll(_fileSystem, PathOf(_generation));
             if (data.Length < _dataBytes || Crc32C.Of(data.AsSpan(0, (int)_dataBytes)) != _dataChecksum)
                 throw new CorruptFileException(PathOf(_generation), "the checksum does not match");
@@ -291,7 +291,7 @@ internal sealed class MemoryRecordStore : IRecordStore
         BinaryPrimitives.WriteUInt64LittleEndian(manifest.AsSpan(8), generation);
         BinaryPrimitives.WriteUInt32LittleEndian(manifest.AsSpan(16), checksum);
         state.CopyTo(manifest.AsSpan(ManifestHeaderBytes));
-        SealedFile.Write(_fileSystem, _directory, ManifestFile, manifest);
+        ChecksummedFile.Write(_fileSystem, _directory, ManifestFile, manifest);
     }
 
     private void Load(byte[] manifest)

@@ -131,7 +131,7 @@ internal sealed class WatchWorkload : IWorkload
         var query =
             new WatchQuery(new RangeRoute(range.Id, range.Epoch), Encoding.UTF8.GetBytes(start),
                 Encoding.UTF8.GetBytes(end), from, kinds,
-                client.Random.Chance(50) ? WatchPrevious.Included : WatchPrevious.Omitted);
+                client.Random.Chance(50) ? PreviousValueMode.Included : PreviousValueMode.Omitted);
         return _check.Begin(range.Id, query, $"client {client.Number}'s watch of [{start}, {end})");
     }
 }

@@ -275,10 +275,10 @@ public sealed class RecordStoreTests
         }
 
         var log = $"{twins.Directory}/store-1";
-        var content = SealedFile.Read(twins.FileSystem, log, FasterManifest.FileName)!;
+        var content = ChecksummedFile.Read(twins.FileSystem, log, FasterManifest.FileName)!;
         content[0] = (byte)format;
         // The first format did not begin with its number.
-        SealedFile.Write(twins.FileSystem, log, FasterManifest.FileName, format == 1 ? content[1..] : content);
+        ChecksummedFile.Write(twins.FileSystem, log, FasterManifest.FileName, format == 1 ? content[1..] : content);
         var refusal = Assert.Throws<StoreCorruptException>(() => twins.Open().Dispose());
         Assert.Contains($"{log}/MANIFEST: the file has format {format}, but this release reads only format 2",
             refusal.Message, StringComparison.Ordinal);

@@ -55,12 +55,12 @@ public sealed class StoreMutationTests : IDisposable
         using var memory = new StoreTwins("memory");
         using (var store = memory.Open()) Fill(store);
         var directory = $"{memory.Directory}/store-1";
-        var manifest = SealedFile.Read(memory.FileSystem, directory, "MANIFEST")!;
+        var manifest = ChecksummedFile.Read(memory.FileSystem, directory, "MANIFEST")!;
         const int stateAt = 20;
         new Mutations(manifest[stateAt..]) { Count = 500 }.Check(
             state =>
             {
-                SealedFile.Write(memory.FileSystem, directory, "MANIFEST", [.. manifest[..stateAt], .. state]);
+                ChecksummedFile.Write(memory.FileSystem, directory, "MANIFEST", [.. manifest[..stateAt], .. state]);
                 memory.Open().Dispose();
             },
             error => error is StoreCorruptException or InvalidDataException);
@@ -74,7 +74,7 @@ public sealed class StoreMutationTests : IDisposable
         new Mutations(new FasterManifest(Guid.Empty, 1024, 7, 9).Encode()) { Count = 300 }.Check(
             content =>
             {
-                SealedFile.Write(memory.FileSystem, memory.Directory, FasterManifest.FileName, content);
+                ChecksummedFile.Write(memory.FileSystem, memory.Directory, FasterManifest.FileName, content);
                 var manifest = FasterManifest.Read(memory.FileSystem, memory.Directory);
                 Assert.InRange(FasterSizes.BucketsFor(new FasterOptions(), manifest), 1, 1L << 36);
             },

@@ -55,7 +55,7 @@ public sealed class StoredIndexTests : IDisposable
         {
             case "no index": DeleteIndex(); break;
             case "flipped catalog": disk.Flip(Catalog, 100); break;
-            case "newer format": SealedFile.Write(disk, Store, Path.GetFileName(Catalog), [2]); break;
+            case "newer format": ChecksummedFile.Write(disk, Store, Path.GetFileName(Catalog), [2]); break;
             case "missing file": File.Delete($"{Store}/index.1"); break;
             case "empty file": disk.Overwrite($"{Store}/index.1", []); break;
             default: disk.Flip($"{Store}/index.1", 1000); break;

@@ -37,8 +37,8 @@ public sealed class TransferMemoryTests
         var before = GC.GetAllocatedBytesForCurrentThread();
 
         var encoded = new GroupStoreState([], state) { Catalog = new byte[10] }.Encode();
-        SealedFile.Write(twins.FileSystem, twins.Directory, "state", encoded);
-        var read = GroupStoreState.Decode(SealedFile.Read(twins.FileSystem, twins.Directory, "state")!);
+        ChecksummedFile.Write(twins.FileSystem, twins.Directory, "state", encoded);
+        var read = GroupStoreState.Decode(ChecksummedFile.Read(twins.FileSystem, twins.Directory, "state")!);
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 3 * state.Length);
         Assert.True(read.NodeState.Span.SequenceEqual(state));

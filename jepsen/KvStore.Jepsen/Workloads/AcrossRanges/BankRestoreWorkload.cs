@@ -29,13 +29,13 @@ internal sealed class BankRestoreWorkload : IWorkload
         await _backups.AwaitWindowAsync(DateTimeOffset.MinValue, cancellationToken);
     }
 
-    public Task StepAsync(Actor actor, CancellationToken stop)
+    public Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         _backups!.StartFullBackups();
         return _bank.StepAsync(actor, stop);
     }
 
-    public async Task<bool> FinishAsync(Actor actor)
+    public async Task<bool> FinishAsync(RecordingClient actor)
     {
         var (wallClock, recorderClock) = (DateTimeOffset.UtcNow, _site.Recorder.Now);
         if (!await _bank.FinishAsync(actor)) return false;
@@ -58,7 +58,8 @@ internal sealed class BankRestoreWorkload : IWorkload
     public Task CleanUpAsync() => _backups?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 
     /// <summary>The cluster is healthy by now, so a restore that fails ends the run with its exception.</summary>
-    private async Task RestoreAsync(Actor actor, string op, string location, DateTimeOffset? point, JsonArray period)
+    private async Task RestoreAsync(RecordingClient actor, string op, string location, DateTimeOffset? point,
+        JsonArray period)
     {
         var prefix = $"restored-{++_restores}/";
         var client = _site.Client.Current;

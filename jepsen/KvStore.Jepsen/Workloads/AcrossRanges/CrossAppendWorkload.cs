@@ -15,10 +15,10 @@ internal sealed class CrossAppendWorkload : IWorkload
     private readonly RotatingKeys _lists = new("lists", 12, TimeSpan.FromSeconds(10));
     private int _elements;
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var keys = PickKeys(actor.Random);
-        await (actor.Random.Next(actor.Role == ActorRole.Reader ? 6 : 20) switch
+        await (actor.Random.Next(actor.Role == RecordingClientRole.Reader ? 6 : 20) switch
         {
             < 2 => RegisterOperations.GetAsync(actor, keys[0]),
             < 5 => ReadSnapshotAsync(actor, keys),
@@ -29,11 +29,11 @@ internal sealed class CrossAppendWorkload : IWorkload
             _ => AppendUntilCommittedAsync(actor, keys),
         });
         // Just after a commit is acknowledged, the groups other than the coordinator may not have applied it yet.
-        if (actor.Role == ActorRole.Writer) await RegisterOperations.GetAsync(actor, keys[1]);
+        if (actor.Role == RecordingClientRole.Writer) await RegisterOperations.GetAsync(actor, keys[1]);
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public Task<bool> FinishAsync(Actor actor) =>
+    public Task<bool> FinishAsync(RecordingClient actor) =>
         FinalReads.AllAsync(_lists.Used, key => RegisterOperations.GetAsync(actor, key));
 
     private List<string> PickKeys(Random random)
@@ -54,10 +54,10 @@ internal sealed class CrossAppendWorkload : IWorkload
 
     private static Transaction Gets(List<string> keys) => new([], [.. keys.Select(TransactionStep.Get)], []);
 
-    private static async Task<IReadOnlyList<string?>?> ReadAsync(Actor actor, List<string> keys) =>
+    private static async Task<IReadOnlyList<string?>?> ReadAsync(RecordingClient actor, List<string> keys) =>
         (await TransactionOperations.CallAcrossRangesAsync(actor, Gets(keys)))?.Found;
 
-    private static Task<bool> ReadSnapshotAsync(Actor actor, List<string> keys) =>
+    private static Task<bool> ReadSnapshotAsync(RecordingClient actor, List<string> keys) =>
         actor.ReadAsync("", TransactionOperations.Op, TransactionOperations.Request(Gets(keys)), async client =>
         {
             var snapshot = await client.SnapshotAsync(keys.Select(key => KvRange.Single(key)));
@@ -66,14 +66,14 @@ internal sealed class CrossAppendWorkload : IWorkload
             return Committed(lists);
         });
 
-    private async Task SwapAsync(Actor actor, string key)
+    private async Task SwapAsync(RecordingClient actor, string key)
     {
         if (await ReadAsync(actor, [key]) is not [var list]) return;
         await RegisterOperations.SwapAsync(actor, key, list, Appended(list, NewElement()), _ => { });
     }
 
     /// <summary>Appends to all keys but one, whose value the transaction returns.</summary>
-    private async Task AppendOnceAsync(Actor actor, List<string> keys)
+    private async Task AppendOnceAsync(RecordingClient actor, List<string> keys)
     {
         var written = keys[1..];
         if (await ReadAsync(actor, written) is not { } lists) return;
@@ -87,7 +87,7 @@ internal sealed class CrossAppendWorkload : IWorkload
     /// Reads all keys and appends to some. The history gets the last attempt, with its reads as conditions. All
     /// attempts append the same element, so a body that runs again after a commit leaves a duplicate.
     /// </summary>
-    private Task<bool> AppendUntilCommittedAsync(Actor actor, List<string> keys)
+    private Task<bool> AppendUntilCommittedAsync(RecordingClient actor, List<string> keys)
     {
         var element = NewElement();
         var writes = actor.Random.Next(1, keys.Count + 1);

@@ -27,16 +27,16 @@ internal sealed class CrossBankWorkload : IWorkload
         _age.Restart();
     }
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
-        if (actor.Role == ActorRole.Writer) await TransferAsync(actor);
+        if (actor.Role == RecordingClientRole.Writer) await TransferAsync(actor);
         else if (TryClaimAudit()) await AuditAsync(actor);
         else await ReadAsync(actor);
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     /// <summary>The last transaction needs a write lock on every account, so it fails if a lock was left.</summary>
-    public async Task<bool> FinishAsync(Actor actor) =>
+    public async Task<bool> FinishAsync(RecordingClient actor) =>
         await FinalReads.RepeatAsync(() => AuditAsync(actor))
         && await FinalReads.RepeatAsync(() => actor.WriteAsync("", "rewrite", null, RewriteAsync));
 
@@ -57,10 +57,11 @@ internal sealed class CrossBankWorkload : IWorkload
         }
     }
 
-    private static Task<bool> AuditAsync(Actor actor) => actor.ReadAsync("", BankHistory.Audit, async client =>
+    private static Task<bool> AuditAsync(RecordingClient actor) =>
+        actor.ReadAsync("", BankHistory.Audit, async client =>
         await Bank.ScanAsync(await client.SnapshotAsync(), [KvRange.All]));
 
-    private static Task<bool> ReadAsync(Actor actor) => actor.Random.Next(10) switch
+    private static Task<bool> ReadAsync(RecordingClient actor) => actor.Random.Next(10) switch
     {
         0 => actor.ReadAsync("", BankHistory.RunRead,
             client => client.RunAsync(tx => Bank.ScanAsync(tx, Bank.AccountRanges))),
@@ -74,7 +75,7 @@ internal sealed class CrossBankWorkload : IWorkload
             await client.SnapshotAsync(Bank.AccountRanges), Bank.AccountRanges)),
     };
 
-    private Task<bool> TransferAsync(Actor actor)
+    private Task<bool> TransferAsync(RecordingClient actor)
     {
         var from = actor.Random.Next(Bank.Accounts);
         var to = (from + actor.Random.Next(1, Bank.Accounts)) % Bank.Accounts;

@@ -17,20 +17,21 @@ internal sealed class HotKeyWorkload : IWorkload
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(20);
     private readonly RotatingKeys _pairs = new("hot", 2, TimeSpan.FromSeconds(15));
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var key = _pairs.Pick(actor.Random);
-        if (actor.Role == ActorRole.Reader) await ReadAsync(actor, key);
+        if (actor.Role == RecordingClientRole.Reader) await ReadAsync(actor, key);
         else
             await Task.WhenAll(actor.Concurrent(CallsAtOnce).Select(caller => IncrementAsync(caller, key)));
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public Task<bool> FinishAsync(Actor actor) => FinalReads.AllAsync(_pairs.Used, key => ReadAsync(actor, key));
+    public Task<bool> FinishAsync(RecordingClient actor) =>
+        FinalReads.AllAsync(_pairs.Used, key => ReadAsync(actor, key));
 
     private static string TwinOf(string key) => $"{RotatingKeys.Prefixes[^1]}/{key}";
 
-    private static Task<bool> IncrementAsync(Actor actor, string key)
+    private static Task<bool> IncrementAsync(RecordingClient actor, string key)
     {
         var kind = actor.Random.Next(8);
         // Some transactions keep the default, so that separate and shared commits alternate in one queue.
@@ -58,7 +59,7 @@ internal sealed class HotKeyWorkload : IWorkload
         return sum;
     }
 
-    private static Task<bool> ReadAsync(Actor actor, string key) =>
+    private static Task<bool> ReadAsync(RecordingClient actor, string key) =>
         actor.ReadAsync(key, HotKeyHistory.Get, async client =>
         {
             var result = await client.Transaction().AcrossRanges()

@@ -22,17 +22,17 @@ internal abstract class RosterWorkload : IWorkload
             return Task.CompletedTask;
         }, cancellationToken);
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var roster = actor.Random.Next(Rosters);
-        await (actor.Role == ActorRole.Writer ? ChangeAsync(actor, roster) : ReadAsync(actor, roster));
+        await (actor.Role == RecordingClientRole.Writer ? ChangeAsync(actor, roster) : ReadAsync(actor, roster));
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
     /// <summary>
     /// Reads and changes each roster a final time. A successful change proves that no key lock was left behind.
     /// </summary>
-    public async Task<bool> FinishAsync(Actor actor)
+    public async Task<bool> FinishAsync(RecordingClient actor)
     {
         for (var roster = 0; roster < Rosters; roster++)
         {
@@ -51,11 +51,11 @@ internal abstract class RosterWorkload : IWorkload
 
     protected abstract void Remove(IKvTransactionContext tx, string member);
 
-    private Task<bool> ReadAsync(Actor actor, int roster) =>
+    private Task<bool> ReadAsync(RecordingClient actor, int roster) =>
         actor.ReadAsync("", RosterHistory.Snapshot, roster, async client => Describe(
             await ReadMembersAsync(await client.SnapshotAsync(), roster)));
 
-    private Task<bool> ChangeAsync(Actor actor, int roster) =>
+    private Task<bool> ChangeAsync(RecordingClient actor, int roster) =>
         actor.WriteAsync("", RosterHistory.Change, roster, client => client.RunAsync(async tx =>
         {
             var members = await ReadMembersAsync(tx, roster);

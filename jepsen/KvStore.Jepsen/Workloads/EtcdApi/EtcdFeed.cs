@@ -16,11 +16,11 @@ internal sealed class EtcdFeed(long start)
     private const int Keys = 6;
     private static readonly TimeSpan FinalTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly ConcurrentDictionary<Actor, Cursor> _cursors = new();
+    private readonly ConcurrentDictionary<RecordingClient, Cursor> _cursors = new();
     private int _values;
     private int _watches;
 
-    public Task<bool> WriteAsync(Actor actor, EtcdConnection etcd)
+    public Task<bool> WriteAsync(RecordingClient actor, EtcdConnection etcd)
     {
         var key = $"{Prefix}{actor.Random.Next(Keys)}";
         if (actor.Random.Next(5) > 0) return PutAsync(actor, etcd, key, _ => { });
@@ -35,7 +35,7 @@ internal sealed class EtcdFeed(long start)
     /// <summary>
     /// Resumes the client's watch for up to two seconds, or sometimes starts a new watch at the current revision.
     /// </summary>
-    public Task<bool> WatchAsync(Actor actor, EtcdConnection etcd)
+    public Task<bool> WatchAsync(RecordingClient actor, EtcdConnection etcd)
     {
         if (!_cursors.TryGetValue(actor, out var cursor) || actor.Random.Next(8) == 0)
             _cursors[actor] = cursor = new Cursor(Interlocked.Increment(ref _watches));
@@ -44,7 +44,7 @@ internal sealed class EtcdFeed(long start)
     }
 
     /// <summary>Writes a last key and records the whole history up to that write.</summary>
-    public async Task<bool> ReadWholeAsync(Actor actor, EtcdConnection etcd)
+    public async Task<bool> ReadWholeAsync(RecordingClient actor, EtcdConnection etcd)
     {
         long last = 0;
         if (!await PutAsync(actor, etcd, Prefix + "end", revision => last = revision))
@@ -53,7 +53,7 @@ internal sealed class EtcdFeed(long start)
             _ => FollowAsync(etcd, new Cursor(0) { Revision = start }, FinalTimeout, last));
     }
 
-    private Task<bool> PutAsync(Actor actor, EtcdConnection etcd, string key, Action<long> acknowledged)
+    private Task<bool> PutAsync(RecordingClient actor, EtcdConnection etcd, string key, Action<long> acknowledged)
     {
         var value = $"v{Interlocked.Increment(ref _values)}";
         var request = new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) };

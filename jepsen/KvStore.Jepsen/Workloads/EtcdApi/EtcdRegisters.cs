@@ -16,14 +16,14 @@ internal sealed class EtcdRegisters
 
     public IReadOnlyList<string> UsedKeys => _keys.Used;
 
-    public Task<bool> GetAsync(Actor actor, EtcdConnection etcd, string? key = null)
+    public Task<bool> GetAsync(RecordingClient actor, EtcdConnection etcd, string? key = null)
     {
         key ??= _keys.Pick(actor.Random);
         return actor.ReadAsync(key, "get", async _ =>
             _guesses[key] = ValueOf(await etcd.Kv.RangeAsync(Get(key), EtcdConnection.Limited())));
     }
 
-    public Task<bool> PutAsync(Actor actor, EtcdConnection etcd)
+    public Task<bool> PutAsync(RecordingClient actor, EtcdConnection etcd)
     {
         var (key, value) = (_keys.Pick(actor.Random), NewValue());
         return actor.WriteAsync(key, "put", value, async _ =>
@@ -34,7 +34,7 @@ internal sealed class EtcdRegisters
         });
     }
 
-    public Task<bool> SwapAsync(Actor actor, EtcdConnection etcd)
+    public Task<bool> SwapAsync(RecordingClient actor, EtcdConnection etcd)
     {
         var (key, value) = (_keys.Pick(actor.Random), NewValue());
         var expected = _guesses.GetValueOrDefault(key);

@@ -14,7 +14,7 @@ internal sealed class EtcdWorkload : IWorkload
 {
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15), StartTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly ConcurrentDictionary<Actor, EtcdConnection> _connections = new();
+    private readonly ConcurrentDictionary<RecordingClient, EtcdConnection> _connections = new();
     private readonly EtcdRegisters _registers = new();
     private IReadOnlyList<string> _endpoints = [];
     private EtcdFeed? _feed;
@@ -43,15 +43,15 @@ internal sealed class EtcdWorkload : IWorkload
         }
     }
 
-    public async Task StepAsync(Actor actor, CancellationToken stop)
+    public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var etcd = ConnectionOf(actor);
         // A client reads after a failure, because many writes of unknown outcome make the history expensive to check.
         var operation = (actor.Role, actor.Random.Next(100)) switch
         {
             _ when etcd.HasFailed => _registers.GetAsync(actor, etcd),
-            (ActorRole.Reader, < 5) => _feed!.WatchAsync(actor, etcd),
-            (ActorRole.Reader, _) or (_, < 25) => _registers.GetAsync(actor, etcd),
+            (RecordingClientRole.Reader, < 5) => _feed!.WatchAsync(actor, etcd),
+            (RecordingClientRole.Reader, _) or (_, < 25) => _registers.GetAsync(actor, etcd),
             (_, < 65) => _registers.SwapAsync(actor, etcd),
             (_, < 75) => _registers.PutAsync(actor, etcd),
             _ => _feed!.WriteAsync(actor, etcd),
@@ -60,7 +60,7 @@ internal sealed class EtcdWorkload : IWorkload
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    public async Task<bool> FinishAsync(Actor actor)
+    public async Task<bool> FinishAsync(RecordingClient actor)
     {
         var etcd = ConnectionOf(actor);
         return await FinalReads.AllAsync(_registers.UsedKeys,
@@ -82,6 +82,6 @@ internal sealed class EtcdWorkload : IWorkload
         return Task.CompletedTask;
     }
 
-    private EtcdConnection ConnectionOf(Actor actor) =>
+    private EtcdConnection ConnectionOf(RecordingClient actor) =>
         _connections.GetOrAdd(actor, _ => new EtcdConnection(_endpoints, actor.Random));
 }

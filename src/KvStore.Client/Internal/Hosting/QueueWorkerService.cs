@@ -37,7 +37,7 @@ internal sealed class QueueWorkerService<THandler>(string name, KvQueueWorkerOpt
             }
             catch (Exception e)
             {
-                QueueWorkerLog.CallFailed(_log, name, e);
+                QueueWorkerLogMessages.CallFailed(_log, name, e);
                 await Task.Delay(environment.PauseAfter(e, failures++), environment.Time, stoppingToken)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -65,13 +65,13 @@ internal sealed class QueueWorkerService<THandler>(string name, KvQueueWorkerOpt
         }
         catch (OperationCanceledException) when (attempt.IsCancellationRequested)
         {
-            if (!stoppingToken.IsCancellationRequested) QueueWorkerLog.Lost(_log, job.Id, name);
+            if (!stoppingToken.IsCancellationRequested) QueueWorkerLogMessages.Lost(_log, job.Id, name);
             await job.ReturnAsync().ConfigureAwait(false);
             return;
         }
         catch (Exception e)
         {
-            QueueWorkerLog.AttemptFailed(_log, job.Attempt, options.Queue.MaxAttempts, job.Id, name, e);
+            QueueWorkerLogMessages.AttemptFailed(_log, job.Attempt, options.Queue.MaxAttempts, job.Id, name, e);
             if (!job.HasEnded)
                 await job.FailAsync($"{e.GetType()}: {e.Message}", CancellationToken.None).ConfigureAwait(false);
             return;

@@ -39,7 +39,7 @@ internal sealed class SingletonService<TWorker>(string name, KvSingletonOptions 
             }
             catch (Exception e)
             {
-                SingletonLog.Failed(_log, name, options.RestartDelay, e);
+                SingletonLogMessages.Failed(_log, name, options.RestartDelay, e);
                 await Task.Delay(options.RestartDelay, time, stoppingToken)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -48,7 +48,7 @@ internal sealed class SingletonService<TWorker>(string name, KvSingletonOptions 
 
     private async Task LeadAsync(KvLeadership leadership, CancellationToken stoppingToken)
     {
-        SingletonLog.Elected(_log, name, leadership.FencingToken);
+        SingletonLogMessages.Elected(_log, name, leadership.FencingToken);
         using var term = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, leadership.Lost);
         try
         {
@@ -61,7 +61,7 @@ internal sealed class SingletonService<TWorker>(string name, KvSingletonOptions 
         }
         catch (OperationCanceledException) when (term.IsCancellationRequested)
         {
-            if (!stoppingToken.IsCancellationRequested) SingletonLog.Lost(_log, name);
+            if (!stoppingToken.IsCancellationRequested) SingletonLogMessages.Lost(_log, name);
         }
     }
 }

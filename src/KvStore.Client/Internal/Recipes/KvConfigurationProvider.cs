@@ -61,7 +61,7 @@ internal sealed class KvConfigurationProvider(IKvClient client, string prefix, K
         {
             try
             {
-                await foreach (var state in PrefixStates.FollowAsync(client, prefix, _stop.Token)
+                await foreach (var state in PrefixSnapshots.FollowAsync(client, prefix, _stop.Token)
                     .ConfigureAwait(false))
                 {
                     Show(SettingsOf(prefix, state.Values));

@@ -3,7 +3,7 @@ using KvStore.Client.Recipes;
 namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>A job's definition and its current occurrence. This is stored as JSON, so the names are fixed.</summary>
-internal sealed record ScheduledJob(JobTimes Times, byte[] Payload, KvMissedRuns MissedRuns, TimeSpan MissedAfter,
+internal sealed record ScheduledJob(JobSchedule Times, byte[] Payload, KvMissedRuns MissedRuns, TimeSpan MissedAfter,
     int MaxAttempts, TimeSpan RetryDelay)
 {
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromDays(1);

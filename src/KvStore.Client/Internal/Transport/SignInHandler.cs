@@ -9,7 +9,7 @@ namespace KvStore.Client.Internal.Transport;
 /// </summary>
 /// <param name="account">The account, which is shared by the handlers of all nodes.</param>
 /// <param name="invoker">Returns an invoker for the same node, whose calls pass through this handler.</param>
-internal sealed class SignInHandler(Account account, Func<CallInvoker> invoker) : DelegatingHandler
+internal sealed class SignInHandler(SignInCredentials account, Func<CallInvoker> invoker) : DelegatingHandler
 {
     private const string SignInPath = "/kvstore.v1.Users/SignIn";
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(5);

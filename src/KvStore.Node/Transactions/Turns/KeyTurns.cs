@@ -108,7 +108,7 @@ internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSourc
 
     private void Advance(KeyTurnQueue queue)
     {
-        queue.GrantNext(expiresAt: time.Now + calls.RoundTrips.Stretch(KeyLockTimes.TurnLifetime));
+        queue.GrantNext(expiresAt: time.Now + calls.RoundTrips.Stretch(KeyLockTimeouts.TurnLifetime));
         if (queue is { IsContended: true, IsEmpty: false }) Contended.Add(queue);
         else Contended.Remove(queue);
         if (queue.IsEmpty) _queues.Remove((queue.Keyspace, queue.Key));

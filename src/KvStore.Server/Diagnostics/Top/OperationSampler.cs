@@ -61,7 +61,8 @@ internal sealed class OperationSampler(MonotonicTime started)
         }
     }
 
-    private void AddCommand(in Selection selection, in ServedCall call, ReadOnlySpan<byte> command, long returned)
+    private void AddCommand(in SystematicSampler selection, in ServedCall call, ReadOnlySpan<byte> command,
+        long returned)
     {
         var view = CommandView.Read(command);
         if (view.Kind != CommandKind.Transaction)

@@ -27,20 +27,21 @@ internal sealed class Sampler(MonotonicTime started)
     private Period? _current;
 
     // Events that are not sampled read only these two fields, and take no lock.
-    private long _threshold = Selection.BaseWeight;
+    private long _threshold = SystematicSampler.BaseWeight;
     private long _periodEnd = long.MinValue;
 
     public delegate void Visitor(in Sample sample);
 
-    public Selection Select(MonotonicTime now)
+    public SystematicSampler Select(MonotonicTime now)
     {
         if (now.Nanoseconds >= Volatile.Read(ref _periodEnd)) BeginPeriod(now);
         var threshold = Volatile.Read(ref _threshold);
-        return new Selection(threshold, Random.Shared.NextInt64() & (threshold - 1));
+        return new SystematicSampler(threshold, Random.Shared.NextInt64() & (threshold - 1));
     }
 
     /// <summary>Adds the event that the selection has just taken, or a part of it.</summary>
-    public void Add(in Selection selection, CallOrigin origin, KeyspaceId keyspace, ReadOnlySpan<byte> key, float count,
+    public void Add(in SystematicSampler selection, CallOrigin origin, KeyspaceId keyspace, ReadOnlySpan<byte> key,
+        float count,
         float amount)
     {
         var probability = ProbabilityOf(selection.Weight, selection.Threshold);
@@ -94,7 +95,7 @@ internal sealed class Sampler(MonotonicTime started)
             var number = NumberOf(now);
             _current = _periods[number % Periods] ??= new Period();
             (_current.Number, _current.Count) = (number, 0);
-            Volatile.Write(ref _threshold, Selection.BaseWeight);
+            Volatile.Write(ref _threshold, SystematicSampler.BaseWeight);
             Volatile.Write(ref _periodEnd, (number + 1) * PeriodNanoseconds);
         }
     }

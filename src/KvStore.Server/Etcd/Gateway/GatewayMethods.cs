@@ -87,7 +87,7 @@ internal sealed class GatewayMethods : ServiceBinderBase
         Status? error = null;
         try
         {
-            ConnectionStreams.Admit(http);
+            ConnectionStreamLimiter.Admit(http);
             await run(responses).ConfigureAwait(false);
         }
         catch (RpcException e)

@@ -13,7 +13,7 @@ namespace KvStore.Server.Etcd.Keys;
 /// <summary>Implements etcdserverpb.KV. Each write is one call of a native handler, and so one log entry.</summary>
 /// <param name="requestBytesMax">The size limit of a request that may write.</param>
 internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspaces, EtcdHeaders headers,
-    LeasedPuts leasedPuts, int requestBytesMax) : KV.KVBase
+    LeasedPutAuthorizer leasedPuts, int requestBytesMax) : KV.KVBase
 {
     private const string Service = "kvstore.v1.Kv";
     /// <summary>
@@ -137,12 +137,12 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
     }
 
     private Task<RangeResponse> ListAsync(EtcdKeyspace keyspace, RangeRequest request, ServerCallContext context) =>
-        GrowingResponse.BuildAsync(context, size => _ranges.ReadAsync(keyspace, request, size, context));
+        ResponseSizeTracker.BuildAsync(context, size => _ranges.ReadAsync(keyspace, request, size, context));
 
     private Task<TxnResponse> ReadAsync(EtcdKeyspace keyspace, TxnRequest request, ServerCallContext context) =>
-        GrowingResponse.BuildAsync(context, size => ReadAsync(keyspace, request, size, context));
+        ResponseSizeTracker.BuildAsync(context, size => ReadAsync(keyspace, request, size, context));
 
-    private async Task<TxnResponse> ReadAsync(EtcdKeyspace keyspace, TxnRequest request, GrowingResponse size,
+    private async Task<TxnResponse> ReadAsync(EtcdKeyspace keyspace, TxnRequest request, ResponseSizeTracker size,
         ServerCallContext context)
     {
         var newest = new Native.DescribeHistoryRequest

@@ -21,7 +21,7 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
         native.Unary<Native.ScanRequest, Native.ScanResponse>("kvstore.v1.Kv", "Scan");
 
     /// <summary>Reads a key or an interval, and adds its size to that of the call's response.</summary>
-    public async Task<RangeResponse> ReadAsync(EtcdKeyspace keyspace, RangeRequest request, GrowingResponse size,
+    public async Task<RangeResponse> ReadAsync(EtcdKeyspace keyspace, RangeRequest request, ResponseSizeTracker size,
         ServerCallContext context)
     {
         if (!RangeTranslation.IntervalOf(request).HasEnd)
@@ -69,7 +69,8 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
     private static long SizeOf(RangeResponse part) =>
         part.Kvs.Sum(static entry => (long)EntryOverheadBytes + entry.Key.Length + entry.Value.Length);
 
-    private async Task<RangeResponse> JoinPagesAsync(EtcdKeyspace keyspace, RangeRequest request, GrowingResponse size,
+    private async Task<RangeResponse> JoinPagesAsync(EtcdKeyspace keyspace, RangeRequest request,
+        ResponseSizeTracker size,
         ServerCallContext context)
     {
         RangeResponse? joined = null;

@@ -9,7 +9,7 @@ namespace KvStore.Server.Etcd.Keys;
 
 /// <summary>Runs a Txn that only reads as a series of reads at one revision, without a log entry.</summary>
 /// <param name="revision">A committed revision.</param>
-internal sealed class ReadOnlyTxn(EtcdRanges ranges, GrowingResponse size, EtcdKeyspace keyspace, long revision,
+internal sealed class ReadOnlyTxn(EtcdRanges ranges, ResponseSizeTracker size, EtcdKeyspace keyspace, long revision,
     ServerCallContext context)
 {
     public static bool OnlyReads(TxnRequest request) =>

@@ -23,7 +23,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
     public const long NoWatch = -1;
     private const int StepsMax = 64;
 
-    private readonly Channel<WatchStep> _steps = Channel.CreateBounded<WatchStep>(StepsMax);
+    private readonly Channel<PreparedWatchRequest> _steps = Channel.CreateBounded<PreparedWatchRequest>(StepsMax);
     private readonly Channel<bool> _wakeUps =
         Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly ConcurrentQueue<EtcdWatch> _ready = [];
@@ -55,7 +55,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
             await ended.CancelAsync().ConfigureAwait(false);
             await reading.ConfigureAwait(false);
             foreach (var watch in _watches.Values) watch.Cancel();
-            while (_steps.Reader.TryRead(out var step)) (step as WatchStep.Create)?.Watch.Cancel();
+            while (_steps.Reader.TryRead(out var step)) (step as PreparedWatchRequest.Create)?.Watch.Cancel();
         }
     }
 
@@ -103,21 +103,21 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
         if (!_sequencer.IsPending && _steps.Reader.Count > 0) Wake();
     }
 
-    private async ValueTask ApplyAsync(WatchStep step)
+    private async ValueTask ApplyAsync(PreparedWatchRequest step)
     {
         switch (step)
         {
-            case WatchStep.Create create:
+            case PreparedWatchRequest.Create create:
                 await CreateAsync(create.Watch, create.Compacted).ConfigureAwait(false);
                 break;
-            case WatchStep.Refuse refusal:
+            case PreparedWatchRequest.Refuse refusal:
                 await RefuseAsync(refusal.Reason).ConfigureAwait(false);
                 break;
-            case WatchStep.Cancel cancel when _watches.TryGetValue(cancel.Id, out var watch):
+            case PreparedWatchRequest.Cancel cancel when _watches.TryGetValue(cancel.Id, out var watch):
                 Remove(watch);
                 await SendAsync(new WatchResponse { WatchId = watch.Id, Canceled = true }).ConfigureAwait(false);
                 break;
-            case WatchStep.Progress progress:
+            case PreparedWatchRequest.Progress progress:
                 _sequencer.RequestProgress(new Revision((ulong)progress.Newest));
                 break;
         }

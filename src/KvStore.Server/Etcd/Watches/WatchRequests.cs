@@ -22,15 +22,17 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
 
     /// <summary>Returns null for a request of an unknown kind, which etcd ignores.</summary>
     /// <exception cref="NodeException">This node cannot serve the stream at the moment.</exception>
-    public async ValueTask<WatchStep?> PrepareAsync(WatchRequest request, Action<EtcdWatch> hasNews,
+    public async ValueTask<PreparedWatchRequest?> PrepareAsync(WatchRequest request, Action<EtcdWatch> hasNews,
         CancellationToken cancellationToken) => request.RequestUnionCase switch
     {
         WatchRequest.RequestUnionOneofCase.CreateRequest =>
             await OpenAsync(new EtcdWatch(request.CreateRequest, hasNews), cancellationToken).ConfigureAwait(false),
-        WatchRequest.RequestUnionOneofCase.CancelRequest => new WatchStep.Cancel(request.CancelRequest.WatchId),
+        WatchRequest.RequestUnionOneofCase.CancelRequest =>
+            new PreparedWatchRequest.Cancel(request.CancelRequest.WatchId),
         // A caller without a permission in the keyspace has no watch whose progress could be reported.
         WatchRequest.RequestUnionOneofCase.ProgressRequest when headers.MayInspect(keyspace) =>
-            new WatchStep.Progress(await revisions.ReadAsync(keyspace, cancellationToken).ConfigureAwait(false)),
+            new PreparedWatchRequest.Progress(await revisions.ReadAsync(keyspace, cancellationToken)
+                .ConfigureAwait(false)),
         _ => null,
     };
 
@@ -51,12 +53,12 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
 
     public static string ReasonOf(Status status) => $"rpc error: code = {status.StatusCode} desc = {status.Detail}";
 
-    private async ValueTask<WatchStep> OpenAsync(EtcdWatch watch, CancellationToken cancellationToken)
+    private async ValueTask<PreparedWatchRequest> OpenAsync(EtcdWatch watch, CancellationToken cancellationToken)
     {
         var request = watch.Request;
-        if (request.StartRevision < 0) return new WatchStep.Refuse(EtcdError.Compacted.Status.Detail);
+        if (request.StartRevision < 0) return new PreparedWatchRequest.Refuse(EtcdError.Compacted.Status.Detail);
         var interval = new EtcdInterval(request.Key.IsEmpty ? FirstKey : request.Key, request.RangeEnd);
-        if (interval.IsEmpty) return new WatchStep.Refuse("mvcc: watcher range is empty");
+        if (interval.IsEmpty) return new PreparedWatchRequest.Refuse("mvcc: watcher range is empty");
         var query = QueryOf(request, interval);
         try
         {
@@ -64,15 +66,15 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
                 watch.Admission = await access.AdmitAsync(query, cancellationToken).ConfigureAwait(false);
             var source = await node.Watches.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);
             watch.Attach(source);
-            return new WatchStep.Create(watch);
+            return new PreparedWatchRequest.Create(watch);
         }
         catch (NodeException e) when (e.Error.Code == NodeErrorCode.Compacted)
         {
-            return new WatchStep.Create(watch, e.Error);
+            return new PreparedWatchRequest.Create(watch, e.Error);
         }
         catch (NodeException e) when (ReasonOf(e.Error) is { } reason)
         {
-            return new WatchStep.Refuse(reason);
+            return new PreparedWatchRequest.Refuse(reason);
         }
     }
 
@@ -83,7 +85,7 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
         return new WatchQuery(keyspace.Route, interval.Key.Memory,
             interval.IsSingleKey ? (byte[])[.. interval.Key.Span, 0] : interval.End.Memory,
             request.StartRevision == 0 ? null : new Revision((ulong)request.StartRevision), kinds,
-            request.PrevKv ? WatchPrevious.Included : WatchPrevious.Omitted)
+            request.PrevKv ? PreviousValueMode.Included : PreviousValueMode.Omitted)
         {
             AllowsFuture = true, AllowsNoEvents = true,
         };

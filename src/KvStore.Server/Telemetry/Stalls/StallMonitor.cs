@@ -69,7 +69,7 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
             part => string.Create(CultureInfo.InvariantCulture, $"{NameOf(part.Cause)} {Milliseconds(part.Time)}"));
         var (total, causes) = (Milliseconds(stall.Duration), string.Join(", ", times));
         Counted?.Invoke($"The worker {stall.Worker} was busy or blocked for {total} ms: {causes}", stall.Duration);
-        if (isLogged) ServerLog.Stalled(logger, stall.Worker, total, causes, withheld);
+        if (isLogged) ServerLogMessages.Stalled(logger, stall.Worker, total, causes, withheld);
     }
 
     public IEnumerable<Measurement<long>> MeasureCounts()

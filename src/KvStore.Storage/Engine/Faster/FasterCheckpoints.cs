@@ -64,7 +64,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
         var extent = FasterMetadata.ExtentOf(commitMetadata);
         index.Commit(logToken, extent);
         SyncFiles?.Invoke();
-        SealedFile.Write(fileSystem, directory, FasterManifest.StateFileOf(logToken), State.Span);
+        ChecksummedFile.Write(fileSystem, directory, FasterManifest.StateFileOf(logToken), State.Span);
         var manifest = new FasterManifest(logToken, HashBuckets, Records, MetadataChecksum(logToken));
         manifest.Write(fileSystem, directory);
         VerifyRead(manifest);
@@ -136,12 +136,12 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     {
         if (Current is not { } manifest) return 0;
         var path = $"{directory}/{FasterManifest.FileName}";
-        if (!SealedFile.Verify(fileSystem, path).AsSpan().SequenceEqual(manifest.Encode()))
+        if (!ChecksummedFile.Verify(fileSystem, path).AsSpan().SequenceEqual(manifest.Encode()))
             throw new CorruptFileException(path, "the file does not name the last checkpoint");
         var metadata = UncachedReads.ReadAll(fileSystem, MetadataPath(manifest.Log));
         if (Crc32C.Of(metadata) != manifest.MetadataChecksum)
             throw new CorruptFileException(MetadataPath(manifest.Log), "the checksum does not match");
-        return metadata.Length + SealedFile.Verify(fileSystem, $"{directory}/{manifest.StateFile}").Length;
+        return metadata.Length + ChecksummedFile.Verify(fileSystem, $"{directory}/{manifest.StateFile}").Length;
     }
 
     // The Raft log may be truncated only after the checkpoint has been read back successfully.
@@ -149,7 +149,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     {
         if (FasterManifest.Read(fileSystem, directory) != manifest)
             throw new IOException($"{directory}/{FasterManifest.FileName} failed verification after it was written");
-        if (!SealedFile.Read(fileSystem, directory, manifest.StateFile).AsSpan().SequenceEqual(State.Span))
+        if (!ChecksummedFile.Read(fileSystem, directory, manifest.StateFile).AsSpan().SequenceEqual(State.Span))
             throw new IOException($"{directory}/{manifest.StateFile} failed verification after it was written");
     }
 

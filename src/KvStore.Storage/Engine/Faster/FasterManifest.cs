@@ -30,7 +30,7 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
     /// <exception cref="StoreCorruptException">The file is corrupt or has an unsupported format.</exception>
     public static FasterManifest? Read(IFileSystem fileSystem, string directory)
     {
-        if (SealedFile.Read(fileSystem, directory, FileName) is not { } content) return null;
+        if (ChecksummedFile.Read(fileSystem, directory, FileName) is not { } content) return null;
         var path = $"{directory}/{FileName}";
         if (content.Length == FirstFormatBytes)
             throw new StoreCorruptException(path,
@@ -53,7 +53,7 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
     }
 
     public void Write(IFileSystem fileSystem, string directory) =>
-        SealedFile.Write(fileSystem, directory, FileName, Encode());
+        ChecksummedFile.Write(fileSystem, directory, FileName, Encode());
 
     public byte[] Encode()
     {

@@ -51,7 +51,7 @@ internal sealed class FasterRecordStore : IRecordStore
         (_fileSystem, _directory, _options) = (fileSystem, directory, options);
         var manifest = FasterManifest.Read(fileSystem, directory);
         if (manifest is not null)
-            RecoveredState = SealedFile.Read(fileSystem, directory, manifest.StateFile)
+            RecoveredState = ChecksummedFile.Read(fileSystem, directory, manifest.StateFile)
                 ?? throw new StoreCorruptException($"{directory}/{manifest.StateFile}", "the file is missing");
         // Recovery waits for its own page writes, so they must not be deferred.
         _pages = new PageWriteScheduler(pages, FasterSizes.HeldPagesMax(options)) { IsDeferralDisabled = true };

@@ -109,7 +109,7 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
         catch (CorruptFileException corruption)
         {
             // Part of this page was read from the disk at startup, so the scrubber will find the corruption there.
-            StoreLog.PageNotIndexed(logger, corruption.Message);
+            StoreLogMessages.PageNotIndexed(logger, corruption.Message);
             return;
         }
 

@@ -193,12 +193,12 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
         // The first sweep may create the pages during the read, so the field is checked again afterwards.
         byte[]? next = _paged is null ? _resident.ReadAscending(from, end, at, page) : null;
         if (_paged is not { } paged) return next;
-        var scan = Scratch<MergedScan>.Take();
+        var scan = ThreadLocalCache<MergedScan>.Take();
         // If the in-memory index was replaced, keys loaded from the pages since then are missing from the old instance,
         // so the read is repeated.
         for (KeyIndex? used = null; used != _resident;)
             next = scan.ReadAscending(used = _resident, paged, from, end, at, page);
-        Scratch<MergedScan>.Return(scan);
+        ThreadLocalCache<MergedScan>.Return(scan);
         return next;
     }
 
@@ -207,10 +207,10 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     {
         byte[]? next = _paged is null ? _resident.ReadDescending(start, before, at, page) : null;
         if (_paged is not { } paged) return next;
-        var scan = Scratch<MergedScan>.Take();
+        var scan = ThreadLocalCache<MergedScan>.Take();
         for (KeyIndex? used = null; used != _resident;)
             next = scan.ReadDescending(used = _resident, paged, start, before, at, page);
-        Scratch<MergedScan>.Return(scan);
+        ThreadLocalCache<MergedScan>.Return(scan);
         return next;
     }
 }

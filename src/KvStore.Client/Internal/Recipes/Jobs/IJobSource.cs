@@ -1,6 +1,6 @@
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
-/// <summary>The stored jobs of a queue or a scheduler, as a <see cref="JobFeed{TJob}"/> uses them.</summary>
+/// <summary>The stored jobs of a queue or a scheduler, as a <see cref="JobDispatcher{TJob}"/> uses them.</summary>
 internal interface IJobSource<TJob> where TJob : class
 {
     IKvClient Client { get; }

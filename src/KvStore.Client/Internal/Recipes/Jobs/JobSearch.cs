@@ -25,7 +25,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
 
     private readonly Queue<string> _lists = new(source.Lists);
     private readonly List<JobCandidate> _candidates = [];
-    private JobPass _pass = new(isExhaustive: false);
+    private JobSearchPass _pass = new(isExhaustive: false);
     private long _listedAt;
     private long? _sweptAt;
     private volatile bool _isSweepDue, _hasBacklog;
@@ -52,7 +52,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     /// <param name="isExhaustive">Whether the pass has to try the started jobs before it ends without a result.</param>
     public void BeginPass(bool isExhaustive)
     {
-        _pass = new JobPass(isExhaustive);
+        _pass = new JobSearchPass(isExhaustive);
         if (time.GetElapsedTime(_listedAt) > ListingLifetime) _candidates.Clear();
     }
 

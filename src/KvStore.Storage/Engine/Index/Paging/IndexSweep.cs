@@ -22,11 +22,11 @@ internal sealed class IndexSweep(KeyIndex resident, PagedKeys paged)
     /// <returns>False if the pages cannot be written. The step can then be repeated later.</returns>
     public bool TryContinue(long keysMin)
     {
-        var (merge, canWrite) = (Scratch<PartitionMerge>.Take(), true);
+        var (merge, canWrite) = (ThreadLocalCache<PartitionMerge>.Take(), true);
         (_visited, _work) = (0, 0);
         while (canWrite && _next is not null && (_visited < keysMin || _work < paged.Budget.StepKeys))
             canWrite = TryStep(merge);
-        Scratch<PartitionMerge>.Return(merge);
+        ThreadLocalCache<PartitionMerge>.Return(merge);
         if (_next is not null) return canWrite;
         paged.Settled = _began;
         if (resident.Tables.Tree.IsThin) resident.Tables.Tree.Rebuild();

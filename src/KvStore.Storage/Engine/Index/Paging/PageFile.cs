@@ -67,7 +67,7 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
         var extent = writer.Finish(out byte[] summary);
         int pages = extent.Length / PageBytes, first = _extents.Allocate(pages);
         string? problem = TryWrite(extent, first);
-        if (problem is not null && !_hasLastWriteFailed) StoreLog.PagesNotWritten(logger, Path, problem);
+        if (problem is not null && !_hasLastWriteFailed) StoreLogMessages.PagesNotWritten(logger, Path, problem);
         _hasLastWriteFailed = problem is not null;
         if (problem is not null)
         {
@@ -100,7 +100,7 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
         }
         catch (IOException failure)
         {
-            StoreLog.PagesNotRemoved(logger, failure.Message);
+            StoreLogMessages.PagesNotRemoved(logger, failure.Message);
         }
     }
 
@@ -176,7 +176,7 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
         }
         catch (IOException failure)
         {
-            StoreLog.PagesNotRemoved(logger, failure.Message);
+            StoreLogMessages.PagesNotRemoved(logger, failure.Message);
         }
     }
 

@@ -35,19 +35,19 @@ internal sealed class PageRebuild(IndexResources space, RangeDescription range)
     {
         if (_paged is not { } paged) return null;
         Write(tables);
-        var merge = Scratch<PartitionMerge>.Take();
+        var merge = ThreadLocalCache<PartitionMerge>.Take();
         merge.Batch.Clear(space.Budget.PageBytes);
         // Lookups take the first run that has a key, but the versions have arrived in any order.
         foreach (var partition in paged.Partitions) Merge(merge, paged.ViewAt(partition.Low), MergeKind.Whole);
         foreach (var partition in paged.Partitions) merge.Recount(partition, paged.Bounds, tables);
-        Scratch<PartitionMerge>.Return(merge);
+        ThreadLocalCache<PartitionMerge>.Return(merge);
         (paged.Settled, space.HasRebuiltPages) = (range.CompactRevision, true);
         return paged;
     }
 
     private void Write(IndexTables tables)
     {
-        var (budget, merge) = (space.Budget, Scratch<PartitionMerge>.Take());
+        var (budget, merge) = (space.Budget, ThreadLocalCache<PartitionMerge>.Take());
         var paged = _paged ??= space.NewPages(new KeyBounds(range.Start, range.End));
         var entries = CollectionsMarshal.AsSpan(_entries);
         EntrySort.Sort(tables, entries);
@@ -60,7 +60,7 @@ internal sealed class PageRebuild(IndexResources space, RangeDescription range)
                 MoveToBatch(tables, entries[i], merge.Batch);
             Merge(merge, view, MergeKind.Unordered);
         }
-        Scratch<PartitionMerge>.Return(merge);
+        ThreadLocalCache<PartitionMerge>.Return(merge);
         _entries.Clear();
         _bytes = 0;
         budget.Rebalance();

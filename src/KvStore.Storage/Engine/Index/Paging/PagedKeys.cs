@@ -81,7 +81,7 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
     public void Clip(KeyBounds kept, IndexTables resident)
     {
         _bounds = new StrongBox<KeyBounds>(kept);
-        var (all, merge) = (Partitions, Scratch<PartitionMerge>.Take());
+        var (all, merge) = (Partitions, ThreadLocalCache<PartitionMerge>.Take());
         for (int i = 0; i < all.Length; i++)
         {
             var (partition, high) = (all[i], i + 1 < all.Length ? all[i + 1].Low : null);
@@ -96,7 +96,7 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
             }
             resident.CountPaged(partition.Keys - keys, partition.Bytes - bytes);
         }
-        Scratch<PartitionMerge>.Return(merge);
+        ThreadLocalCache<PartitionMerge>.Return(merge);
     }
 
     /// <summary>

@@ -45,7 +45,7 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
         var name = IndexCatalog.FilePrefix + checkpoint;
         try
         {
-            if (SealedFile.Read(fileSystem, directory, name) is not { } content)
+            if (ChecksummedFile.Read(fileSystem, directory, name) is not { } content)
                 _catalogProblem = "the checkpoint has no stored index, as is normal after an upgrade";
             else if (IndexCatalog.Decode(checkpoint, content) is not { } blocks)
                 _catalogProblem = $"{name} has an unknown format or belongs to another checkpoint";
@@ -79,17 +79,17 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
                 continue;
             }
 
-            if (rebuilt++ == 0) StoreLog.RebuildingIndex(logger, directory, problem);
+            if (rebuilt++ == 0) StoreLogMessages.RebuildingIndex(logger, directory, problem);
             HasRebuiltBlocks = true;
             using var block = new IndexBlockWriter();
             rebuild(page, block);
             Add(page, block.Block);
             new IndexBlockReader(block.Block).VisitAll(page, visit);
             if (rebuilt % PagesPerProgressLine == 0)
-                StoreLog.IndexProgress(logger, directory, (page + 1 - first) * 100 / (end - first));
+                StoreLogMessages.IndexProgress(logger, directory, (page + 1 - first) * 100 / (end - first));
         }
 
-        if (rebuilt > 0) StoreLog.RebuiltIndex(logger, directory, rebuilt, end - first);
+        if (rebuilt > 0) StoreLogMessages.RebuiltIndex(logger, directory, rebuilt, end - first);
     }
 
     /// <summary>Stores or replaces the block of a page. If it cannot be written, the next start rebuilds it.</summary>
@@ -99,7 +99,8 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
         {
             _blocks.Remove(page);
             var problem = TryAppend(page, block);
-            if (problem is not null && !_hasLastWriteFailed) StoreLog.IndexNotStored(logger, directory, problem);
+            if (problem is not null && !_hasLastWriteFailed)
+                StoreLogMessages.IndexNotStored(logger, directory, problem);
             _hasLastWriteFailed = problem is not null;
         }
     }
@@ -124,12 +125,12 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
         foreach (var number in unsynced) Sync(number);
         try
         {
-            SealedFile.Write(fileSystem, directory, IndexCatalog.FilePrefix + checkpoint,
+            ChecksummedFile.Write(fileSystem, directory, IndexCatalog.FilePrefix + checkpoint,
                 IndexCatalog.Encode(checkpoint, blocks));
         }
         catch (DiskFullException full)
         {
-            StoreLog.IndexNotStored(logger, directory, full.Message);
+            StoreLogMessages.IndexNotStored(logger, directory, full.Message);
         }
     }
 
@@ -218,7 +219,7 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
         }
         catch (DiskFullException full)
         {
-            StoreLog.IndexNotStored(logger, directory, full.Message);
+            StoreLogMessages.IndexNotStored(logger, directory, full.Message);
         }
     }
 

@@ -1,0 +1,49 @@
+using KvStore.Client;
+using KvStore.Jepsen.Processes;
+using KvStore.Jepsen.Recording;
+using KvStore.Jepsen.Workloads;
+
+namespace KvStore.Jepsen.Runs;
+
+/// <summary>The clients of a run. Each client has its own connection and executes operations sequentially.</summary>
+internal sealed class RecordingClientPool : IAsyncDisposable
+{
+    // The timeout is long enough for a busy machine, but keeps a single call from blocking a client for the whole run.
+    private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromMilliseconds(500);
+    // Every third client only reads.
+    private const int ReaderOf = 3;
+    private readonly List<ClusterClient> _clients = [];
+    private readonly List<RecordingClient> _actors = [];
+
+    public RecordingClientPool(ProcessCluster cluster, Recorder recorder, int count, int seed)
+    {
+        for (var n = 0; n < count; n++)
+        {
+            var role = n % ReaderOf == ReaderOf - 1 ? RecordingClientRole.Reader : RecordingClientRole.Writer;
+            var client =
+                new ClusterClient(cluster, cluster.Endpoints,
+                    () => new KvClientOptions
+                    {
+                        Timeout = OperationTimeout,
+                        AttemptTimeout = role == RecordingClientRole.Reader ? OperationTimeout : TimeLimit,
+                    });
+            _clients.Add(client);
+            _actors.Add(new RecordingClient(role, client, recorder, new Random(unchecked((seed * 1_000_003) + n))));
+        }
+    }
+
+    public RecordingClient First => _actors[0];
+
+    /// <summary>Runs the workload until it is stopped, and waits for the operations that are in flight.</summary>
+    public Task RunAsync(IWorkload workload, CancellationToken stop) =>
+        Task.WhenAll(_actors.Select(actor => Task.Run(async () =>
+    {
+        while (!stop.IsCancellationRequested) await workload.StepAsync(actor, stop);
+    }, CancellationToken.None)));
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var client in _clients) await client.DisposeAsync();
+    }
+}

@@ -1,0 +1,32 @@
+using KvStore.Backup.Continuous;
+
+namespace KvStore.Backup.Restores;
+
+/// <summary>Selects the logged writes that a restore applies to its full backup.</summary>
+/// <remarks>
+/// All writes of a transaction have the same timestamp, which is not earlier than the timestamp of any write that the
+/// transaction read or overwrote. The writes before a given second therefore consist of whole transactions and
+/// everything that they depend on, regardless of clock skew, provided that every range has stored all its writes before
+/// that second. The snapshot of a full backup has the same property, and so does the union of the snapshot and those
+/// writes.
+/// </remarks>
+/// <param name="Before">Writes with this Unix second or a later one are left out.</param>
+internal readonly record struct RecoveryPointFilter(long Before)
+{
+    public static readonly RecoveryPointFilter Everything = new(long.MaxValue);
+
+    public static readonly RecoveryPointFilter Nothing = new(long.MinValue);
+
+    public bool Includes(long second) => second < Before;
+
+    /// <summary>
+    /// Returns the cut for the newest data. Ranges are stored up to different times, so all stored writes can be
+    /// restored only if no transaction across ranges is among the writes that some ranges may lack.
+    /// </summary>
+    /// <param name="ranges">The ranges of the last segment.</param>
+    public static RecoveryPointFilter Newest(IReadOnlyList<LogRange> ranges)
+    {
+        var complete = new RecoveryPointFilter(ranges.Min(range => range.Second));
+        return ranges.All(range => complete.Includes(range.TransactionSecond)) ? Everything : complete;
+    }
+}

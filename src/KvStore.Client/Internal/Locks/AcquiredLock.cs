@@ -1,0 +1,14 @@
+using KvStore.Client.Leases;
+
+namespace KvStore.Client.Internal.Locks;
+
+/// <summary>A lock that the cluster has granted to this client.</summary>
+internal sealed class AcquiredLock(KvClient client, LockCalls calls, KvLease lease) : ILockHandle
+{
+    public KvLease Lease => lease;
+
+    public Task ReleaseAsync(KvFence fence, CancellationToken cancellationToken) =>
+        calls.ReleaseAsync(fence.Lock, fence.Token, cancellationToken);
+
+    public Task LetGoAsync(KvFence fence) => client.Locks.LetGoAsync(lease, fence.Lock);
+}

@@ -1,0 +1,294 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using KvStore.Client.Locks;
+
+namespace KvStore.Client.Internal.Recipes.Jobs;
+
+/// <summary>
+/// Takes jobs for all workers that use one client, source and set of lock options, so that they never race with each
+/// other. Thread-safe.
+/// </summary>
+/// <remarks>
+/// One loop runs while callers are waiting. Each round acquires one lock per caller, starts those jobs in one
+/// transaction, and returns them to the callers. Jobs are not prefetched, so a slow worker does not delay any other
+/// job. A feed that has been idle for a while removes itself, so queues and schedulers need no disposal.
+/// </remarks>
+internal sealed class JobDispatcher<TJob> where TJob : class
+{
+    private const int RoundSizeMax = 32;
+    private const double HesitationMinMs = 4, HesitationMaxMs = 100, HesitationDecay = 0.9;
+    private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdleLifetime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan SleepMax = TimeSpan.FromHours(1);
+    private static readonly ConcurrentDictionary<(IKvClient, object, KvLockOptions), JobDispatcher<TJob>> Feeds = new();
+
+    private readonly Lock _gate = new();
+    private readonly (IKvClient, object, KvLockOptions) _key;
+    private readonly IJobSource<TJob> _source;
+    private readonly RecipeEnvironment _environment;
+    private readonly JobLocks _locks;
+    private readonly JobSearch<TJob> _search;
+    private readonly List<JobRequest<TJob>> _requests = [];
+    private TaskCompletionSource? _wake;
+
+    /// <summary>Completes when the jobs that are being started have been delivered or put back.</summary>
+    private volatile Task _starting = Task.CompletedTask;
+    private NewJobWatcher<TJob>? _arrivals;
+    private bool _isServing, _isIdling, _isTicking, _isRemoved;
+    private long _servedAt, _idledAt;
+
+    /// <summary>
+    /// The upper bound of a random delay before an idle feed reacts to a new job. Lost races raise it, so that one of
+    /// many idle clients starts the job before the others make a call.
+    /// </summary>
+    private double _hesitationMs;
+
+    private JobDispatcher(IJobSource<TJob> source, KvLockOptions options)
+    {
+        (_key, _source) = ((source.Client, source.Identity, options), source);
+        _environment = new RecipeEnvironment(source.Client);
+        _locks = new JobLocks(source.Client, options, OnReleased);
+        _search = new JobSearch<TJob>(source, _locks, options.TimeToLive, Time);
+    }
+
+    private TimeProvider Time => _environment.Time;
+
+    /// <returns>The job, or null if none became available within <paramref name="wait"/>.</returns>
+    public static async Task<TJob?> TakeAsync(IJobSource<TJob> source, KvLockOptions? options, TimeSpan? wait,
+        CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var shared = (options ?? new()) with { Wait = null, Value = options?.Value.ToArray() ?? [] };
+        while (true)
+        {
+            var feed = Feeds.GetOrAdd((source.Client, source.Identity, shared), _ =>
+                new JobDispatcher<TJob>(source, shared));
+            var request = new JobRequest<TJob>(wait, feed.Time);
+            if (!feed.TryAdd(request)) continue;
+            using var cancellation = cancellationToken.Register(() =>
+            {
+                request.TrySetCanceled(cancellationToken);
+                feed.Wake();
+            });
+            await ((Task)request.Task).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            // The caller may close the client next, which is still needed to put back the job that was started for it.
+            if (request.Task.IsCanceled) await feed._starting.ConfigureAwait(false);
+            return await request.Task.ConfigureAwait(false);
+        }
+    }
+
+    private bool TryAdd(JobRequest<TJob> request)
+    {
+        bool wasServing, wasTicking;
+        lock (_gate)
+        {
+            if (_isRemoved) return false;
+            _requests.Add(request);
+            (wasServing, wasTicking, _isServing, _isTicking) = (_isServing, _isTicking, true, true);
+            _wake?.TrySetResult();
+        }
+        if (!wasTicking) _ = TickAsync();
+        if (!wasServing) _ = ServeAsync();
+        return true;
+    }
+
+    private void Wake()
+    {
+        lock (_gate) _wake?.TrySetResult();
+    }
+
+    private bool OnReleased(JobReleaseReason end)
+    {
+        if (end == JobReleaseReason.Returned)
+        {
+            _search.Sweep();
+            Wake();
+        }
+        // Keeping the lock of a deleted job would delay a new job with the same name. That is acceptable only while
+        // there is a backlog.
+        return !_source.ReusesLockNames || _search.HasBacklog;
+    }
+
+    private List<JobRequest<TJob>> Waiting()
+    {
+        lock (_gate)
+        {
+            _requests.RemoveAll(request => request.Task.IsCompleted);
+            return [.. _requests];
+        }
+    }
+
+    private bool KeepsServing()
+    {
+        lock (_gate)
+        {
+            _servedAt = Time.GetTimestamp();
+            return _isServing = Waiting().Count > 0;
+        }
+    }
+
+    private async Task ServeAsync()
+    {
+        while (KeepsServing())
+        {
+            try
+            {
+                if (!await PassAsync().ConfigureAwait(false)) await IdleAsync().ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                // All waiting callers fail together, because those that arrived later would otherwise each wait for
+                // their own timeout.
+                StopWatching();
+                _search.Discard();
+                foreach (var request in Waiting()) request.TrySetException(e);
+            }
+            // The later passes do not belong to the trace of the caller that started this loop.
+            Activity.Current = null;
+        }
+    }
+
+    /// <summary>Takes jobs until the callers that are waiting now have been served.</summary>
+    /// <returns>False if the jobs ran out first.</returns>
+    private async Task<bool> PassAsync()
+    {
+        var present = Waiting();
+        var expired = present.FindAll(request => request.TimeLeft <= TimeSpan.Zero);
+        _search.BeginPass(isExhaustive: expired.Count > 0);
+        while (present.Exists(request => !request.Task.IsCompleted))
+        {
+            var count = Math.Clamp(Waiting().Count, 1, RoundSizeMax);
+            var candidates = await _search.NextAsync(count, () => _arrivals?.Clear()).ConfigureAwait(false);
+            if (candidates.Count == 0)
+            {
+                foreach (var request in expired) request.TrySetResult(null);
+                return false;
+            }
+            await ClaimAsync(candidates).ConfigureAwait(false);
+        }
+        return true;
+    }
+
+    private async Task ClaimAsync(List<JobCandidate> candidates)
+    {
+        var locks = await _locks.TryAcquireAsync(candidates.ConvertAll(job => job.LockName)).ConfigureAwait(false);
+        List<(JobCandidate Candidate, JobLock Lock)> claims = [];
+        var hasLostRace = false;
+        foreach (var (candidate, held) in candidates.Zip(locks))
+        {
+            if (held is not null) claims.Add((candidate, held));
+            else hasLostRace |= !candidate.IsStarted;
+        }
+        if (hasLostRace) _search.LostRace();
+        _hesitationMs = hasLostRace ? Math.Clamp(2 * _hesitationMs, HesitationMinMs, HesitationMaxMs)
+            : _hesitationMs * HesitationDecay;
+        var starting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _starting = starting.Task;
+        var unused = claims.Select(claim => claim.Lock).ToHashSet();
+        try
+        {
+            await StartAsync([.. claims.Take(Waiting().Count)], unused).ConfigureAwait(false);
+        }
+        finally
+        {
+            var release = Task.WhenAll(unused.Select(held => held.ReleaseAsync(JobReleaseReason.Kept)));
+            await release.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            starting.SetResult();
+            await release.ConfigureAwait(false);
+        }
+    }
+
+    private async Task StartAsync(List<(JobCandidate Candidate, JobLock Lock)> claims, HashSet<JobLock> unused)
+    {
+        if (claims.Count == 0) return;
+        TJob?[] jobs;
+        try
+        {
+            jobs = await _source.StartAsync(claims).ConfigureAwait(false);
+        }
+        catch (KvException e) when (claims.Count > 1 && e is KvInvalidArgumentException or KvResourceExhaustedException
+            && e is { OutcomeUnknown: false, Reason: not KvErrorReason.DiskFull })
+        {
+            // Large payloads can exceed the size limit of one transaction.
+            foreach (var half in claims.Chunk((claims.Count + 1) / 2))
+                await StartAsync([.. half], unused).ConfigureAwait(false);
+            return;
+        }
+        var waiting = new Queue<JobRequest<TJob>>(Waiting());
+        List<TJob> undelivered = [];
+        foreach (var ((candidate, held), job) in claims.Zip(jobs))
+        {
+            if (job is null)
+            {
+                if (!candidate.IsStarted) _search.Discard();
+                continue;
+            }
+            var isDelivered = false;
+            while (!isDelivered && waiting.TryDequeue(out var request)) isDelivered = request.TrySetResult(job);
+            if (isDelivered) unused.Remove(held);
+            else undelivered.Add(job);
+            // A worker that crashed may have held more jobs.
+            if (candidate.IsStarted) _search.Sweep();
+            // An uncounted job stays at the head of the list, even if it fails, so the search has to move elsewhere.
+            if (held.IsUncounted) _search.LostRace();
+        }
+        await Task.WhenAll(undelivered.Select(_source.PutBackAsync)).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits until a listing may find a job, a caller's time is up, or no caller is left.</summary>
+    private async Task IdleAsync()
+    {
+        if (!Waiting().Exists(request => request.TimeLeft > TimeSpan.Zero)) return;
+        lock (_gate) _isIdling = true;
+        try
+        {
+            var arrivals = _arrivals ??= new NewJobWatcher<TJob>(_source, Wake);
+            for (var hasHesitated = false; ;)
+            {
+                var wake = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                lock (_gate) _wake = wake;
+                if (Waiting() is not { Count: > 0 } waiting) return;
+                var limit = waiting.Select(request => request.TimeLeft).Append(_search.NextSweepIn).Min();
+                var dueIn = ((DateTimeOffset[])[arrivals.NextDue(), _search.NextDue]).Min() - _source.Clock.GetUtcNow();
+                if (limit <= TimeSpan.Zero || (dueIn <= TimeSpan.Zero && (hasHesitated || _hesitationMs < 1))) return;
+                hasHesitated = dueIn <= TimeSpan.Zero;
+                // Timers count whole milliseconds, and would otherwise fire just before the time.
+                var sleep = hasHesitated ? Task.Delay(Hesitation(), Time)
+                    : wake.Task.WaitAsync(((TimeSpan[])[limit, dueIn, SleepMax]).Min() + TimeSpan.FromMilliseconds(1),
+                        Time);
+                await sleep.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+        finally
+        {
+            lock (_gate) (_isIdling, _idledAt) = (false, Time.GetTimestamp());
+        }
+    }
+
+    private TimeSpan Hesitation() => TimeSpan.FromMilliseconds(_hesitationMs * Random.Shared.NextDouble());
+
+    private void StopWatching() => Interlocked.Exchange(ref _arrivals, null)?.Dispose();
+
+    /// <summary>
+    /// Releases the resources that the feed no longer needs: its leases, its watch, and finally the feed itself.
+    /// </summary>
+    private async Task TickAsync()
+    {
+        for (var isRemoved = false; !isRemoved;)
+        {
+            await Task.Delay(TickInterval, Time).ConfigureAwait(false);
+            Activity.Current = null;
+            _locks.Rotate();
+            NewJobWatcher<TJob>? unneeded = null;
+            lock (_gate)
+            {
+                isRemoved = _isRemoved = !_isServing
+                    && (_environment.IsClosed || (!_locks.HasLeases && Time.GetElapsedTime(_servedAt) > IdleLifetime));
+                if (isRemoved) Feeds.TryRemove(_key, out _);
+                if (isRemoved || (!_isIdling && Time.GetElapsedTime(_idledAt) > TickInterval))
+                    unneeded = Interlocked.Exchange(ref _arrivals, null);
+            }
+            unneeded?.Dispose();
+        }
+    }
+}

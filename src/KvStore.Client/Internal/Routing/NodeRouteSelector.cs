@@ -1,0 +1,46 @@
+using KvStore.Client.Internal.Transport;
+
+namespace KvStore.Client.Internal.Routing;
+
+/// <summary>
+/// Chooses between a node's advertised address and, when that address is unreachable, one of the endpoints that the
+/// application gave: a forwarded port or a load balancer. Thread-safe.
+/// </summary>
+internal sealed class NodeRouteSelector(ConnectionTable connections, TopologySource topology)
+{
+    /// <param name="group">The group that has to answer.</param>
+    /// <param name="node">The wanted node, or 0 if the leader is not known.</param>
+    /// <param name="attempt">Later attempts use other endpoints.</param>
+    /// <returns>Null if a newer cluster map is needed first.</returns>
+    public NodeRoute? To(GroupRoute group, ulong node, int attempt)
+    {
+        // A node without a replica does not know the group's leader, but it can forward to the replicas.
+        if (node == 0) return HasReachableReplica(group) ? null : ThroughEndpoint(attempt, direct: null);
+        var direct = Direct(node);
+        if (direct is { Reachability.IsUnreachable: false }) return new NodeRoute(direct, IsForwarded: false);
+        if (direct is not null) topology.Probe(direct);
+        return ThroughEndpoint(attempt, direct)
+            ?? (direct is { Reachability.IsOtherCluster: false } ? new NodeRoute(direct, IsForwarded: false) : null);
+    }
+
+    private NodeConnection? Direct(ulong node) =>
+        topology.AddressOf(node) is { } address ? connections.To(address) : null;
+
+    private bool HasReachableReplica(GroupRoute group)
+    {
+        foreach (var replica in group.Replicas)
+            if (Direct(replica) is { Reachability.IsUnreachable: false }) return true;
+        return group.Replicas.IsEmpty;
+    }
+
+    private NodeRoute? ThroughEndpoint(int attempt, NodeConnection? direct)
+    {
+        var answered = topology.Endpoints.Select(connections.To)
+            .Where(endpoint => endpoint != direct
+                && endpoint.Reachability is { HasAnswered: true, IsOtherCluster: false }).ToList();
+        var usable = answered.FindAll(endpoint => !endpoint.Reachability.IsFailing);
+        // An endpoint that has worked before is a better choice than an address that never has.
+        if (usable.Count == 0 && direct is not { Reachability.HasAnswered: true }) usable = answered;
+        return usable.Count == 0 ? null : new NodeRoute(usable[attempt % usable.Count], IsForwarded: true);
+    }
+}

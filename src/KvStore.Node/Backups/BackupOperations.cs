@@ -1,0 +1,179 @@
+using KvStore.Node.Calls;
+using KvStore.Node.HandOffs;
+using KvStore.Node.Reads;
+using KvStore.Node.Replicas;
+using KvStore.Node.Transactions;
+using KvStore.Node.Writes;
+using KvStore.Raft;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.History;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Backups;
+
+/// <summary>A node's operations for backup and restore. They report errors as <see cref="NodeException"/>.</summary>
+internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads, WritePath writes,
+    HandOffOperations handOffs)
+{
+    private const int NameLengthMax = 64;
+
+    /// <summary>
+    /// The time before the deadline that is reserved for the second release, after waiting for hand-offs.
+    /// </summary>
+    private static readonly TimeSpan SecondReleaseTime = TimeSpan.FromSeconds(1.5);
+
+    private ClusterMap? Map => replicas.View.Map;
+
+    /// <summary>
+    /// Creates or advances a retention hold. The command goes through the group's log, so that a deposed leader cannot
+    /// answer.
+    /// </summary>
+    public async Task<HoldPosition> HoldAsync(GroupId group, HoldHistory hold, MonotonicTime deadline)
+    {
+        RequireName(hold.Name);
+        Require(ClusterFeature.HoldingHistory);
+        var result = await ProposeAsync(group, new GroupCommand { HoldHistory = hold }, deadline);
+        return result.Status switch
+        {
+            CommandStatus.Ok => new HoldPosition(result.Revision, HoldCommands.CoveredSecond(result))
+            {
+                LatestSecond = result.HeldSecond,
+            },
+            CommandStatus.FailedPrecondition => throw Refusal(result.HoldRefusal, hold.Name),
+            CommandStatus.EpochNotMatch when Map is { } map
+                && map.Find(new RangeId(hold.Route.RangeId)) is { } range
+                && map.Find(range.Keyspace) is { Drop: not null } dropped =>
+                throw Error(NodeErrorCode.NotFound, $"the keyspace '{dropped.Name}' has been dropped"),
+            CommandStatus.EpochNotMatch => throw Error(NodeErrorCode.Unavailable,
+                "the range is moving, or has not been created in its group yet; try again"),
+            _ => throw Error(NodeErrorCode.FutureRevision,
+                $"saved_revision is greater than the current revision of the range, {result.Revision}"),
+        };
+    }
+
+    /// <summary>Releases a backup's retention holds in the groups of some keyspaces, or by default of all.</summary>
+    /// <returns>Whether a retention hold with that name existed.</returns>
+    public async Task<bool> ReleaseAsync(string name, MonotonicTime deadline,
+        IReadOnlyCollection<string>? keyspaces = null)
+    {
+        RequireName(name);
+        var command = new GroupCommand { ReleaseHistory = new ReleaseHistory { Name = name } };
+        var map = Require(ClusterFeature.HoldingHistory);
+        var results = await ProposeToAllAsync(Holders(map), command, deadline);
+        var isRefused = results.Exists(IsRefused);
+        // A range that was closed before the command reached it takes the hold to its new group.
+        if (Map is { } now && (HandOffs(now).Any() || HasRangeMoved(map)))
+        {
+            var until = deadline + SecondReleaseTime.Negate();
+            foreach (var handOff in HandOffs(now)) await handOffs.WaitAsync(handOff.Id, until);
+            // Until its hand-off has ended, a closed range can move to a group that has already applied the command.
+            isRefused &= HandOffs(now).Any(handOff => Map?.HandOffs.Any(other => other.Id == handOff.Id) == true);
+            var repeated = await ProposeToAllAsync(Holders(now), command, deadline);
+            isRefused |= repeated.Exists(IsRefused);
+            results.AddRange(repeated);
+        }
+        if (isRefused) throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
+        return results.Any(result => result.HasChanged);
+
+        bool IsSelected(ClusterMap known, RangeDescriptor range) =>
+            keyspaces is not { Count: > 0 } || keyspaces.Contains(known.Find(range.Keyspace)?.Name);
+
+        IEnumerable<HandOff> HandOffs(ClusterMap known) => known.HandOffs.Where(each => IsSelected(known, each.Source));
+
+        IEnumerable<GroupId> Holders(ClusterMap known) => known.Ranges.Where(range => IsSelected(known, range))
+            .Concat(HandOffs(known).SelectMany(each => each.Sources.Append(each.Moved)))
+            .Select(range => range.Group).Distinct();
+
+        static bool IsRefused(CommandResult result) => result.Status == CommandStatus.EpochNotMatch;
+    }
+
+    /// <inheritdoc cref="ChangePage.Read"/>
+    public ValueTask<ChangePage> ReadChangesAsync(RangeRoute route, Revision after, ulong skip, Revision through,
+        CancellationToken cancellationToken, int bytesMax = ChangePage.BytesByDefault) =>
+        reads.ReadRangeAsync(route, ReadConsistency.FollowerQuorum, TimeSpan.Zero,
+            (after, skip, through, bytesMax), static (owned, asked) =>
+                ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through, asked.bytesMax)),
+            AwaitedKeys.None, cancellationToken);
+
+    public async Task StartAboveAsync(ulong number, ulong leaseNumber, MonotonicTime deadline)
+    {
+        RequireAtMost("number", number, CounterLimits.StartAboveMax);
+        RequireAtMost("lease_number", leaseNumber, CounterLimits.LeaseNumberMax);
+        var map = Require(ClusterFeature.Restoring);
+        var command = new GroupCommand { StartAbove = new StartAbove { Number = number, LeaseNumber = leaseNumber } };
+        var results = await ProposeToAllAsync(map.Groups.Select(group => group.Id), command, deadline);
+        // A range may have moved from a group that had not applied the command yet to a group that already had.
+        if (results.Any(result => result.Status == CommandStatus.ResourceExhausted) || HasRangeMoved(map))
+            throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
+        if (results.Any(result => result.Status != CommandStatus.Ok))
+            throw Error(NodeErrorCode.InvalidArgument,
+                "number or lease_number is too large: the counters would overflow");
+    }
+
+    /// <summary>Records the completion of a full backup in the cluster map, for monitoring.</summary>
+    public Task RecordAsync(DateTimeOffset completed, MonotonicTime deadline)
+    {
+        Require(ClusterFeature.RecordedBackups);
+        var change = new ChangeClusterMap { RecordBackup = (ulong)completed.ToUnixTimeSeconds() };
+        return ProposeAsync(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline);
+    }
+
+    private bool HasRangeMoved(ClusterMap before) =>
+        Map is { } now && before.Ranges.Any(range => now.Find(range.Id)?.Epoch != range.Epoch);
+
+    private ClusterMap Require(ClusterFeature feature) =>
+        Map?.Require(feature) ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
+
+    /// <summary>Proposes to all groups at once, so that an unavailable group does not hold back the others.</summary>
+    private async Task<List<CommandResult>> ProposeToAllAsync(IEnumerable<GroupId> groups, GroupCommand command,
+        MonotonicTime deadline)
+    {
+        var results = new List<CommandResult>();
+        foreach (var proposal in groups.Select(group => ProposeAsync(group, command, deadline)).ToList())
+            results.Add(await proposal);
+        return results;
+    }
+
+    private Task<CommandResult> ProposeAsync(GroupId group, GroupCommand command, MonotonicTime deadline)
+    {
+        var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        writes.Propose(group, command, deadline, CallRetry.UntilAnswered, (_, result, error) =>
+        {
+            if (error is null) done.SetResult(result);
+            else done.SetException(new NodeException(error));
+        });
+        return done.Task;
+    }
+
+    private static void RequireAtMost(string field, ulong value, ulong limit)
+    {
+        if (value > limit) throw Error(NodeErrorCode.InvalidArgument, CounterLimits.Exceeded(field, value, limit));
+    }
+
+    private static void RequireName(string name)
+    {
+        if (name.Length is 0 or > NameLengthMax || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
+            throw Error(NodeErrorCode.InvalidArgument,
+                $"name must consist of 1 to {NameLengthMax} letters, digits, hyphens or underscores");
+    }
+
+    private static NodeException Refusal(HoldRefusal why, string name) => why switch
+    {
+        HoldRefusal.Unknown => Error(NodeErrorCode.NotFound,
+            $"backup '{name}' was stopped, or now writes to another location"),
+        HoldRefusal.Lost => Error(NodeErrorCode.Compacted,
+            $"history that backup '{name}' had not saved yet has been compacted"),
+        HoldRefusal.Replaced =>
+            Error(NodeErrorCode.FailedPrecondition, $"a backup that was started later has taken the name '{name}'"),
+        _ => Error(NodeErrorCode.FailedPrecondition,
+            $"the limit of {RetainedHistory.HoldsMax} continuous backups has been reached: "
+            + "stop one with kvctl backup stop"),
+    };
+
+    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
+}

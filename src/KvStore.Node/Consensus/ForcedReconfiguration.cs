@@ -1,0 +1,143 @@
+using KvStore.Raft;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.HandOffs;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Consensus;
+
+/// <summary>A request that a replica continue without the voters of permanently lost nodes.</summary>
+internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recovery, ClusterMap? currentMap)
+{
+    /// <summary>
+    /// The number of lease ids to skip, because the lost nodes may have issued them. It covers 10,000 leases per second
+    /// for five days.
+    /// </summary>
+    private const ulong LeaseGap = 1UL << 32;
+    private const ulong FirstEpoch = 1;
+
+    private readonly TaskCompletionSource<string?> _refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The reason why nothing changed, or null if the replica is campaigning among the survivors.</summary>
+    public Task<string?> Refusal => _refusal.Task;
+
+    /// <summary>The replica with which a group without survivors starts again; null for any other group.</summary>
+    public ReplicaId? OnlyMember { get; init; }
+
+    private ulong Microseconds => (ulong)recovery.UnixTimeMilliseconds * 1000;
+
+    /// <summary>The command that the meta group must apply, whether it is recovered or has kept its quorum.</summary>
+    public static GroupCommand MarkOf(QuorumRecovery recovery) =>
+        new() { ChangeClusterMap = new() { GiveUpNodes = ClusterMapCodec.ToRecord(recovery) } };
+
+    public void Refuse(string reason) => _refusal.SetResult(reason);
+
+    public void Run(RaftNode raft, Func<ReplicaId, NodeId> nodeOf, ClusterMap? map, ulong groupTime, MonotonicTime now)
+    {
+        map = currentMap ?? map;
+        if (OnlyMember is { } only)
+        {
+            // The log of an empty replica may have the entries of an interrupted attempt, but has no configuration.
+            var hasState = raft.Configuration.Members().Any();
+            var first = RecreateRanges(map!, hasState).Select(EntryOf).Prepend(FirstEntry(map, groupTime, hasState));
+            _refusal.SetResult(raft.TakeOver(new Configuration([only]), first, now) ? null : "the group has a leader");
+            return;
+
+            byte[] EntryOf(GroupCommand command)
+            {
+                var entry = new EntryPayloadWriter();
+                entry.Begin(groupTime);
+                entry.Add(command);
+                return entry.Finish();
+            }
+        }
+        var current = raft.Configuration;
+        // A replica that has missed a membership change still lists members that have been deleted since.
+        var newer = map?.Find(group) is { } copy
+            && copy.ConfigurationIndex > raft.ConfigurationIndexAt(raft.LastIndex).Value ? copy.Replicas : null;
+        if (newer is not null ? KeepsQuorum(newer)
+            : HasQuorum(current.Voters) && (!current.IsJoint || HasQuorum(current.Outgoing)))
+        {
+            Refuse("the group still has a quorum of voters");
+            return;
+        }
+        var survivors = current.Members().Where(Survives).ToList();
+        var voters = survivors.FindAll(member => current.IsVoter(member) || WasPromoted(member));
+        var isTaken = voters.Count > 0 && raft.TakeOver(
+            new Configuration(voters, learners: [.. survivors.Except(voters)]),
+            [FirstEntry(map, groupTime, hasState: true)], now);
+        _refusal.SetResult(isTaken ? null : "the group has a leader, or this replica is not a voter");
+
+        bool Survives(ReplicaId member) => newer is null ? !recovery.LostNodes.Contains(nodeOf(member))
+            : newer.Any(replica => replica.Id == member && !recovery.LostNodes.Contains(replica.Node));
+        bool WasPromoted(ReplicaId member) =>
+            newer is not null && newer.Any(replica => replica.Id == member && replica.Kind == ReplicaKind.Voter);
+        bool HasQuorum(IReadOnlyList<ReplicaId> all) => all.Count(Survives) > all.Count / 2;
+        bool KeepsQuorum(IReadOnlyList<ReplicaDescriptor> replicas) =>
+            HasQuorum([.. replicas.Where(replica => replica.Kind == ReplicaKind.Voter).Select(replica => replica.Id)]);
+    }
+
+    /// <summary>
+    /// Ensures that no revision, fencing token, lease id or session id from a lost entry is issued again. Otherwise a
+    /// watch would silently miss events, and two holders of a lock could have the same token.
+    /// </summary>
+    private byte[] FirstEntry(ClusterMap? map, ulong groupTime, bool hasState)
+    {
+        var entry = new EntryPayloadWriter();
+        entry.Begin(groupTime);
+        var above = new StartAbove { Number = Microseconds, LeaseGap = LeaseGap };
+        if (OnlyMember is not null) above.LeaseNumber = LeaseNumberBound(map!);
+        entry.Add(new GroupCommand { StartAbove = above });
+        // An empty replica must not replay the hand-offs of the lost replicas, because that would briefly open their
+        // ranges. It also has nothing left to give away in a running hand-off.
+        if (!hasState && map!.EndedHandOffs.Where(each => each.SourceGroup == group || each.TargetGroup == group)
+            .Concat(map.HandOffs.Where(each => each.SourceGroup == group))
+            .MaxBy(each => each.Id) is { } last)
+            entry.Add(HandOffSteps.Finish(last with { Phase = HandOffPhase.Aborted }));
+        if (map.Supports(ClusterFeature.Reconciling))
+        {
+            var others = map.Groups.Where(other => other.Id != group).Select(other => other.Id.Value);
+            var begin = new BeginReconciliation { RecoveryId = Microseconds, OtherGroups = { others } };
+            entry.Add(new GroupCommand { Reconcile = new() { Begin = begin } });
+        }
+        if (group != GroupId.Meta) return entry.Finish();
+        var raise = new ChangeClusterMap { RaiseClusterVersion = ClusterFeature.Recovery.Version };
+        entry.Add(new GroupCommand { ChangeClusterMap = raise });
+        entry.Add(MarkOf(recovery));
+        return entry.Finish();
+    }
+
+    /// <summary>
+    /// Returns the commands that give a restarted group the ranges that the map assigns to it, empty and above their
+    /// lost revisions. Each needs its own log entry, and changes nothing if the replica has the range.
+    /// </summary>
+    /// <param name="map">The current cluster map.</param>
+    /// <param name="hasState">Whether the replica was a learner of the lost group. It then gets the ranges that have
+    /// moved by replaying their hand-offs.</param>
+    private IEnumerable<GroupCommand> RecreateRanges(ClusterMap map, bool hasState)
+    {
+        // The source of a running hand-off may still have the arriving range, and then copies it again.
+        var arriving = map.HandOffOf(group) is { } running && running.SourceGroup != group ? running.Moved.Id : default;
+        foreach (var range in map.Ranges.Where(range => range.Group == group && range.Id != arriving))
+        {
+            // The meta group does not repeat a drop that the lost replicas have confirmed.
+            if (map.Find(range.Keyspace)!.Drop?.DoneGroups.Contains(group.Value) == true)
+                yield return new() { DropRanges = new() { KeyspaceId = range.Keyspace.Value } };
+            else if (!hasState || range.Epoch == FirstEpoch)
+                yield return new()
+                {
+                    CreateRange = new() { Range = range.ToRecord(), Origin = new() { RevisionFloor = Microseconds } },
+                };
+        }
+    }
+
+    /// <summary>
+    /// Returns an upper bound for the lost lease counter, which a restore may have raised, and which each recovery may
+    /// have raised by one gap.
+    /// </summary>
+    private static ulong LeaseNumberBound(ClusterMap map) =>
+        map.Floors.LeaseNumber + ((ulong)map.Recoveries.Count + 1) * LeaseGap is var bound
+        && LeaseId.HasRoomFor(bound + LeaseGap) ? bound : map.Floors.LeaseNumber;
+}

@@ -1,0 +1,165 @@
+using KvStore.Node.Disk;
+using KvStore.Node.Memory;
+using KvStore.Node.Peer;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+using Case = KvStore.StateMachine.Protos.Commands.GroupCommand.CommandOneofCase;
+
+namespace KvStore.Node.Consensus;
+
+/// <summary>
+/// Protects the replica of a group that has the least memory left. Every replica applies what the leader admits, so
+/// each message carries its sender's level, and the leader follows the highest level among the voters. The meta group
+/// is exempt, because it is small and administration needs it. Owned by the group's loop.
+/// </summary>
+internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, FollowerProgress followers,
+    DriverServices services)
+{
+    /// <summary>A follower that lacks more committed entries than this is catching up.</summary>
+    private const ulong LagEntriesMax = 64;
+    /// <summary>The memory that applying an entry can take, as a multiple of its size. Small keys take most.</summary>
+    private const int MemoryPerEntryByte = 8;
+
+    /// <summary>The members that report a shortage or a limit, with the time of their last report.</summary>
+    private readonly Dictionary<ReplicaId, (MemoryLevel Level, int DeletableKeys, MonotonicTime At)> _short = [];
+    /// <summary>
+    /// The followers that are behind, each with its log position and the time since which it has been stuck there.
+    /// </summary>
+    private readonly Dictionary<ReplicaId, (Term Term, LogIndex Match, MonotonicTime Since)> _behind = [];
+    /// <summary>On a follower, the messages with committed entries that it has accepted but not applied yet.</summary>
+    private readonly Queue<(LogIndex Last, long Bytes)> _backlog = new();
+    private long _backlogBytes;
+
+    public void Observe(RaftMessage decoded, GroupMessage message, MonotonicTime now)
+    {
+        if (message.MemoryLevel != 0 || message.DeletableKeys > 0)
+            _short[decoded.From] = (LevelOf(message.MemoryLevel), Math.Max(0, message.DeletableKeys), now);
+        else if (_short.Count > 0) _short.Remove(decoded.From);
+        if (decoded.Kind is MessageKind.HeartbeatResponse or MessageKind.AppendEntriesResponse)
+        {
+            raft.LimitInFlight(decoded.From, message.InFlightBytesMax > 0 ? message.InFlightBytesMax : long.MaxValue);
+            if (decoded.Kind == MessageKind.HeartbeatResponse || decoded.Reject)
+                services.Snapshots.Observe(decoded.From, message.TakesStatePieces);
+        }
+        if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= raft.Term)
+            replica.GroupMemoryLevel = LevelOf(message.GroupMemoryLevel);
+    }
+
+    /// <summary>
+    /// Whether the message's entries may store data that this replica has no memory for. That is possible if the
+    /// leader admitted them long ago, or if it ignores this replica's memory level (as it does for a learner, and
+    /// as earlier releases do). Otherwise the entries must be accepted, because they delete keys, compact history and
+    /// renew leases. Accepted entries count as the replica's backlog.
+    /// </summary>
+    public bool HasNoRoomFor(RaftMessage message)
+    {
+        if (message.Entries.Count == 0 || replica.Group == GroupId.Meta) return false;
+        var isFull = services.Memory.Level == MemoryLevel.Full;
+        var isLevelIgnored = isFull && replica.GroupMemoryLevel < MemoryLevel.NearlyFull;
+        if (message.Commit <= raft.LastIndex) return isLevelIgnored;
+        var (missing, bytes) = (message.Commit.Value - raft.LastIndex.Value, 0L);
+        for (var i = 0; i < message.Entries.Count; i++) bytes += message.Entries[i].Size;
+        var missingBytes = (double)missing * bytes / message.Entries.Count;
+        if (!isLevelIgnored
+            && (!isFull || (missing <= LagEntriesMax && missingBytes <= services.Options.InFlightBytesMax)))
+            return !TryAddToBacklog(message, bytes);
+        replica.ReportLackOfMemory();
+        return true;
+    }
+
+    /// <summary>
+    /// A replica applies every committed entry in its log, and stores entries much faster than it applies them. It must
+    /// therefore not accept more than its share of the free memory can hold. The leader sends the rest again.
+    /// </summary>
+    private bool TryAddToBacklog(RaftMessage message, long bytes)
+    {
+        while (_backlog.TryPeek(out var oldest) && oldest.Last <= replica.Applied)
+            _backlogBytes -= _backlog.Dequeue().Bytes;
+        var bytesMax = services.Memory.FreeBytes / MemoryPerEntryByte / services.Budgets.Shares;
+        if (_backlog.Count > 0 && _backlogBytes + bytes > bytesMax) return false;
+        // Entries that the Raft core rejects are never applied, so they must not count.
+        if (raft.TermAt(message.Index) != message.LogTerm || message.Term < raft.Term || message.Index > raft.LastIndex)
+            return true;
+        _backlog.Enqueue((LogIndex.Min(message.Commit, message.Entries[^1].Index), bytes));
+        _backlogBytes += bytes;
+        return true;
+    }
+
+    /// <summary>On a leader, sets the group's level and rejects the proposals that a voter has no memory for.</summary>
+    public void RefuseGrowth(ProposalQueue proposals, MonotonicTime now)
+    {
+        if (raft.Role != RaftRole.Leader || replica.Group == GroupId.Meta) return;
+        var (node, level, deletable) =
+            (services.Options.Id, services.Memory.Level, DeletionAdmission.KeysFor(services.Memory.FreeBytes));
+        foreach (var (member, report) in _short)
+        {
+            // New writes do not reach a voter that is unresponsive.
+            if (now - report.At >= services.Options.ElectionTimeoutMax || !raft.Configuration.IsVoter(member)) continue;
+            if (ObserveLag(member, now) >= services.Options.ElectionTimeoutMax && HasUsableQuorum(now)) continue;
+            deletable = DeletionAdmission.Lower(deletable, report.DeletableKeys);
+            if (report.Level > level) (node, level) = (services.Addresses.NodeOf(replica.Group, member), report.Level);
+        }
+        if (replica.DeletableKeys != deletable) replica.DeletableKeys = deletable;
+        if (replica.GroupMemoryLevel != level) replica.GroupMemoryLevel = level;
+        if (level < MemoryLevel.NearlyFull || proposals.IsEmpty) return;
+        proposals.Refuse(
+            MemoryPressure.Error(node, "writes that store data are refused, but reads and deletions are still served; "
+                + "try again later, delete data, or raise the node's memory limit"),
+            static batch => !batch.Commands.StoresValues,
+            level == MemoryLevel.Full ? NeedsNoMemory : StoresNoData);
+    }
+
+    /// <summary>
+    /// Returns how long a follower has been behind without any progress. A slow sync or a new term makes a follower
+    /// appear behind only briefly. A follower that stays behind receives neither writes nor deletions, so refusing
+    /// writes because of it would protect nothing and might never end.
+    /// </summary>
+    private TimeSpan ObserveLag(ReplicaId follower, MonotonicTime now)
+    {
+        var match = followers.Of(follower);
+        if (!IsBehind(follower)) _behind.Remove(follower);
+        else if (_behind.TryGetValue(follower, out var seen) && seen.Term == raft.Term && seen.Match == match)
+            return now - seen.Since;
+        else _behind[follower] = (raft.Term, match, now);
+        return TimeSpan.Zero;
+    }
+
+    /// <summary>Whether a follower appears to need entries or a snapshot that it has no memory for.</summary>
+    private bool IsBehind(ReplicaId follower) => _short.GetValueOrDefault(follower).Level is var level
+        && ((level == MemoryLevel.Full && raft.Commit > followers.Of(follower))
+            || (level >= MemoryLevel.NearlyFull && followers.Of(follower) < raft.FirstIndex.Previous));
+
+    /// <summary>
+    /// Whether the group can commit without the followers that are behind. If it cannot, the leader must respect their
+    /// memory level, because a full follower accepts entries only from a leader that respects it.
+    /// </summary>
+    private bool HasUsableQuorum(MonotonicTime now) => HasUsableMajority(raft.Configuration.Voters, now)
+        && (!raft.Configuration.IsJoint || HasUsableMajority(raft.Configuration.Outgoing, now));
+
+    private bool HasUsableMajority(IReadOnlyList<ReplicaId> voters, MonotonicTime now)
+    {
+        var usable = 0;
+        for (var i = 0; i < voters.Count; i++)
+            if (voters[i] == replica.Id
+                || (followers.HasRespondedWithin(voters[i], now, services.Options.ElectionTimeoutMax)
+                && !IsBehind(voters[i])))
+                usable++;
+        return usable > voters.Count / 2;
+    }
+
+    /// <summary>Leases and locks may use the memory between the last two levels, but no more.</summary>
+    private static bool NeedsNoMemory(GroupCommand command) =>
+        command.CommandCase is not (Case.GrantLease or Case.AcquireLock) && StoresNoData(command);
+
+    /// <summary>The commands that a nearly full disk permits, and those of backups and administration.</summary>
+    private static bool StoresNoData(GroupCommand command) => command.CommandCase switch
+    {
+        Case.CreateRange or Case.CompareHash or Case.SetKeyspaceQuota or Case.StartAbove => true,
+        Case.HoldHistory or Case.HoldSnapshot => true,
+        Case.HandOffStep => command.HandOffStep.Stage is null,
+        _ => DiskReserveRules.Permits(DiskLevel.NearlyFull, command),
+    };
+
+    private static MemoryLevel LevelOf(uint number) => (MemoryLevel)Math.Min(number, (uint)MemoryLevel.Full);
+}

@@ -1,9 +1,0 @@
-namespace KvStore.Node.HandOffs;
-
-/// <summary>Whether a copy obeys the node's copy rate.</summary>
-internal enum CopySpeed
-{
-    Limited,
-    /// <summary>Callers are waiting. The bytes still count, so later copies are delayed instead.</summary>
-    Unlimited,
-}

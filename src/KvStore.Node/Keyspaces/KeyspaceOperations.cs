@@ -1,0 +1,185 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Replicas;
+using KvStore.Node.Routing;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Keyspaces;
+
+/// <summary>
+/// Creates and drops keyspaces and sets their quotas and placement policies. Any node can do so. Once the meta group
+/// has recorded a change, the leaders complete it even if the caller is gone. Thread-safe.
+/// </summary>
+public sealed class KeyspaceOperations
+{
+    /// <summary>How long a change waits for a node that does not confirm that it has the new map.</summary>
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(1.5);
+
+    private readonly ReplicaRegistry _replicas;
+    private readonly GroupCalls _calls;
+    private readonly HandOffWaits _waits;
+    private readonly ITimeSource _time;
+
+    internal KeyspaceOperations(ReplicaRegistry replicas, GroupCalls calls, HandOffWaits waits, ITimeSource time) =>
+        (_replicas, _calls, _waits, _time) = (replicas, calls, waits, time);
+
+    private ClusterMap Map => _replicas.View.Map
+        ?? throw Error(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly");
+
+    /// <summary>Creates a keyspace, and returns when its range exists and every reachable node knows it.</summary>
+    /// <param name="wanted">The keyspace without an id. It needs a request id, because it may be sent twice.</param>
+    /// <param name="deadline">The time by which the groups must have answered.</param>
+    /// <exception cref="NodeException">The name is invalid or in use, or a group did not answer.</exception>
+    public async Task<KeyspaceDescriptor> CreateAsync(KeyspaceRecord wanted, MonotonicTime deadline)
+    {
+        ArgumentNullException.ThrowIfNull(wanted);
+        if (KeyspaceRules.NameRefusal(wanted.Name) is { } reason)
+            throw Error(NodeErrorCode.InvalidArgument, reason.Message);
+        var system = Map.Require(ClusterFeature.Keyspaces).Resolve(KeyspaceId.System, default)!.Group;
+        var holds = await AskAsync(completed => _calls.ReadInheritedHolds(system, deadline, completed));
+        wanted = wanted.Clone();
+        (wanted.Origin ??= new()).Holds.Add(KeyspaceOrigin.Parser.ParseFrom(holds.Response ?? []).Holds);
+        return await AwaitUsableAsync(await ChangeAsync(new() { CreateKeyspace = wanted }, deadline), deadline);
+    }
+
+    /// <inheritdoc cref="EtcdPlacement.ChooseNodesAsync"/>
+    internal Task<IReadOnlyList<ulong>> ChooseEtcdNodesAsync(ClusterMap map) =>
+        EtcdPlacement.ChooseNodesAsync(_calls, map, _time.Now);
+
+    /// <summary>Returns when the keyspace's range exists and every reachable node knows the keyspace.</summary>
+    /// <exception cref="NodeException">The keyspace has been dropped, or its group did not answer.</exception>
+    public async Task<KeyspaceDescriptor> AwaitUsableAsync(KeyspaceId id, MonotonicTime deadline)
+    {
+        var (map, keyspace) = FindLive(id);
+        var announced = AnnounceAsync(map);
+        await SendQuotaAsync(map, keyspace, deadline);
+        // The group ignores the command if it has the range already, or if the range has left it.
+        if (map.Resolve(id, default) is { Epoch: 1 } range)
+            await CallAsync(range.Group, KeyspaceProposals.CreateRange(map, range), deadline);
+        await announced;
+        return keyspace;
+    }
+
+    /// <summary>Sets a quota, or removes it for 0 bytes, and returns when all groups enforce it.</summary>
+    /// <exception cref="NodeException">The keyspace cannot have a quota, or a group did not answer.</exception>
+    public async Task<KeyspaceDescriptor> SetQuotaAsync(KeyspaceId id, ulong bytes, MonotonicTime deadline)
+    {
+        await ChangeAsync(new() { SetKeyspaceQuota = new() { KeyspaceId = id.Value, Bytes = bytes } }, deadline);
+        var (map, keyspace) = FindLive(id);
+        await Task.WhenAll(SendQuotaAsync(map, keyspace, deadline), AnnounceAsync(map));
+        return keyspace;
+    }
+
+    /// <summary>
+    /// Replaces a keyspace's placement policy, and returns when every reachable node knows it. Replicas, ranges and
+    /// leaders follow in the background.
+    /// </summary>
+    /// <exception cref="NodeException">The policy is invalid or cannot be met, or the meta group is down.</exception>
+    public async Task<KeyspaceDescriptor> PlaceAsync(KeyspaceId id, PlacementPolicy policy, MonotonicTime deadline)
+    {
+        ArgumentNullException.ThrowIfNull(policy);
+        if (PolicyRules.FormatProblem(policy) is { } problem) throw Error(NodeErrorCode.InvalidArgument, problem);
+        // A leader of an earlier release would not know that it must refuse the change.
+        Map.Require(ClusterFeature.Regions);
+        await ChangeAsync(new() { PlaceKeyspace = new() { Id = id.Value, Placement = policy.ToRecord() } }, deadline);
+        var (map, keyspace) = FindLive(id);
+        await AnnounceAsync(map);
+        return keyspace;
+    }
+
+    /// <summary>Raises or disarms an alarm of the etcd API, and returns when every reachable node knows it.</summary>
+    /// <exception cref="NodeException">The cluster version is too old, or the meta group did not answer.</exception>
+    public async Task SetAlarmAsync(SetSpaceAlarm alarm, MonotonicTime deadline)
+    {
+        Map.Require(ClusterFeature.SpaceAlarms);
+        await ChangeAsync(new() { SetSpaceAlarm = alarm }, deadline);
+        await AnnounceAsync(Map);
+    }
+
+    /// <summary>Begins a drop unless it has begun already, and waits for its end.</summary>
+    /// <param name="drop">The keyspace's id, the request id and the time.</param>
+    /// <param name="until">The time at which to stop waiting.</param>
+    /// <param name="deadline">The time by which the meta group must have answered.</param>
+    /// <returns>Whether the keyspace is gone.</returns>
+    /// <exception cref="NodeException">The keyspace is built in, or the meta group did not answer.</exception>
+    public async Task<bool> DropAsync(KeyspaceDrop drop, MonotonicTime until, MonotonicTime deadline)
+    {
+        ArgumentNullException.ThrowIfNull(drop);
+        var id = new KeyspaceId(drop.KeyspaceId);
+        if (Map.Find(id)?.Drop is null) await ChangeAsync(new() { DropKeyspace = drop }, deadline);
+        if (!await _waits.WaitAsync(() => _replicas.View.Map?.Find(id) is null, until)) return false;
+        await AnnounceAsync(Map);
+        return true;
+    }
+
+    /// <summary>Returns the size of the keys and values in the ranges that this node leads, by keyspace.</summary>
+    public Dictionary<KeyspaceId, long> LedBytes() => _replicas.View.Replicas.Where(replica => replica.View.IsLeader)
+        .SelectMany(replica => replica.Machine?.Owned.All ?? []).GroupBy(range => range.Descriptor.Keyspace)
+        .ToDictionary(ranges => ranges.Key, ranges => ranges.Sum(range => range.Store.Bytes));
+
+    /// <summary>Answers another node when this node's map has reached a revision.</summary>
+    internal async ValueTask<CommandResult> ConfirmMapAsync(ulong revision) => new(CommandStatus.Ok, default)
+    {
+        Succeeded = await _waits.WaitAsync(() => _replicas.View.Map?.Revision >= revision, _time.Now + NodeTimeout),
+    };
+
+    /// <summary>Returns when this node's map has the change.</summary>
+    private async Task<KeyspaceId> ChangeAsync(ChangeClusterMap change, MonotonicTime deadline)
+    {
+        Map.Require(ClusterFeature.Keyspaces);
+        var result = await CallAsync(GroupId.Meta, KeyspaceProposals.ForMap(change), deadline);
+        if (result.Status != CommandStatus.Ok)
+            throw Error(NodeErrorCode.FailedPrecondition, result.DescribeRefusal());
+        var revision = (await AskAsync(completed => _calls.ReadMapRevision(deadline, completed))).Revision;
+        return await _waits.WaitAsync(() => _replicas.View.Map?.Revision >= revision.Value, deadline)
+            ? new KeyspaceId(result.Id)
+            : throw new NodeException(
+                new NodeError(NodeErrorCode.Unavailable, "this node has not received the new cluster map in time")
+                {
+                    OutcomeUnknown = true,
+                });
+    }
+
+    private (ClusterMap, KeyspaceDescriptor) FindLive(KeyspaceId id) =>
+        Map is var map && map.Find(id) is { Drop: null } keyspace ? (map, keyspace)
+            : throw Error(NodeErrorCode.FailedPrecondition, "the keyspace has been dropped meanwhile");
+
+    private Task SendQuotaAsync(ClusterMap map, KeyspaceDescriptor keyspace, MonotonicTime deadline) =>
+        keyspace.Quota is not { } quota ? Task.CompletedTask : Task.WhenAll(
+            map.Ranges.Where(range => range.Keyspace == keyspace.Id).Select(range => range.Group).Distinct()
+                .Select(group => CallAsync(group, new GroupCommand { SetKeyspaceQuota = quota }, deadline)));
+
+    /// <summary>
+    /// Waits until every node has the map. A client may fetch its map from any node, and fails requests for a keyspace
+    /// that the map does not list. An unresponsive node cannot mislead clients, so its failure is not an error.
+    /// </summary>
+    private Task AnnounceAsync(ClusterMap map) => Task.WhenAll(
+        map.Nodes.Where(node => node is { IsExpected: false, IsGivenUp: false }).Select(async node =>
+        {
+            var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _calls.AwaitMapRevision(node.Id, map.Revision, _time.Now + NodeTimeout, (_, _, _) => done.SetResult());
+            await done.Task;
+        }));
+
+    private Task<CommandResult> CallAsync(GroupId group, GroupCommand command, MonotonicTime deadline) =>
+        AskAsync(completed => _calls.Call(group, command, deadline, CallRetry.UntilAnswered, completed));
+
+    private static async Task<CommandResult> AskAsync(Action<Action<LogIndex, CommandResult, NodeError?>> send)
+    {
+        var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        send((_, result, error) =>
+        {
+            if (error is null) done.SetResult(result);
+            else done.SetException(new NodeException(error));
+        });
+        // Task.WhenAll would continue this task on the thread pool, where the simulator cannot schedule it.
+        return await done.Task;
+    }
+
+    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
+}

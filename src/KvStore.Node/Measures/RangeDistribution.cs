@@ -1,0 +1,16 @@
+namespace KvStore.Node.Measures;
+
+/// <summary>How a range's bytes and load are distributed over its keys, as its leader has sampled them.</summary>
+/// <param name="Cuts">The permitted split points, in key order.</param>
+/// <param name="LargePrefixes">The largest colocation units that could be spread, each with its fraction of the
+/// bytes.</param>
+internal sealed record RangeDistribution(IReadOnlyList<SplitPoint> Cuts,
+    IReadOnlyList<(ReadOnlyMemory<byte> Prefix, double Fraction)> LargePrefixes)
+{
+    public static readonly RangeDistribution Empty = new([], []);
+
+    /// <summary>
+    /// The reason why no split can divide the load, or null if a split can or the range has little load.
+    /// </summary>
+    public RangeAdvice? Hotspot { get; init; }
+}

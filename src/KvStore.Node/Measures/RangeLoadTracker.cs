@@ -1,0 +1,131 @@
+using System.Collections.Concurrent;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+
+namespace KvStore.Node.Measures;
+
+/// <summary>
+/// The rate of reads and writes that one replica serves for each of its ranges, and a sample of their keys.
+/// Thread-safe.
+/// </summary>
+internal sealed class RangeLoadTracker
+{
+    /// <summary>
+    /// The load, in operations per second, from which keys are sampled. It is also the approximate number of samples
+    /// per second.
+    /// </summary>
+    public const double SampledRateMin = 64;
+
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>The time constant of the moving average.</summary>
+    private static readonly TimeSpan Memory = TimeSpan.FromSeconds(3);
+
+    private readonly ConcurrentDictionary<RangeId, Load> _ranges = [];
+    private MonotonicTime _sampledAt;
+
+    private sealed class Load
+    {
+        public long Operations;
+
+        /// <summary>The value of <see cref="Operations"/> at the last update of the rate.</summary>
+        public long OperationsRated;
+
+        /// <summary>Negative until the first sample.</summary>
+        public double PerSecond = -1;
+
+        /// <summary>Null while the range has little load.</summary>
+        public volatile RequestSamples? Requests;
+
+        /// <summary>The number of the next operation whose key is sampled.</summary>
+        public long NextSampled;
+    }
+
+    /// <summary>
+    /// Counts a batch of operations, and returns which of them to sample. The caller adds the keys of those operations.
+    /// Counting for a newly arrived range starts at the next call of <see cref="Sample"/>.
+    /// </summary>
+    public RequestSelection Count(RangeId range, int operations)
+    {
+        if (!_ranges.TryGetValue(range, out var load)) return default;
+        var (end, next) = (Interlocked.Add(ref load.Operations, operations), Volatile.Read(ref load.NextSampled));
+        if (end <= next || load.Requests is not { } requests) return default;
+        var step = (int)Math.Max(1, Volatile.Read(ref load.PerSecond) / SampledRateMin);
+        var first = (int)Math.Max(0, next - (end - operations));
+        // The sampling distance varies, so that it does not synchronize with a client that cycles through its keys.
+        var distance = 1 + (long)(StableHash.Compute((ulong)end, 0) % (ulong)(2 * step - 1));
+        var last = end - 1 - (operations - 1 - first) % step;
+        Volatile.Write(ref load.NextSampled, Math.Max(end, last + distance));
+        return new RequestSelection(requests, first, step);
+    }
+
+    public void CountRead(RangeId range, ReadOnlySpan<byte> key) => Count(range, 1).Add(key);
+
+    public void CountWrites(in ValidatedCommands commands)
+    {
+        var selection = Count(commands.Route.Range, commands.Count);
+        if (selection.IsEmpty) return;
+        var index = 0;
+        foreach (var command in RangeCommandsView.CommandBytesOf(commands.Bytes.Span))
+        {
+            if (!selection.Includes(index++)) continue;
+            var view = CommandView.Read(command);
+            selection.Add(view.Transaction.IsEmpty ? view.Key : KeyOf(Transaction.Parser.ParseFrom(view.Transaction)));
+        }
+    }
+
+    /// <summary>Returns the operations per second, or null if the range has not been observed long enough.</summary>
+    public double? RateOf(RangeId range) =>
+        _ranges.TryGetValue(range, out var load) && Volatile.Read(ref load.PerSecond) is >= 0 and var rate
+            ? rate : null;
+
+    /// <summary>Whether the range is busy, but too few of its requests have been sampled so far.</summary>
+    public bool IsSampling(RangeId range) => RateOf(range) >= 2 * SampledRateMin
+        && _ranges.TryGetValue(range, out var load) && load.Requests is { } requests && requests.ToArray() is null;
+
+    /// <summary>Returns the keys of recently sampled requests, oldest first, or null if there are too few.</summary>
+    public List<byte[]>? RequestsOf(RangeDescriptor range)
+    {
+        if (!_ranges.TryGetValue(range.Id, out var load) || load.Requests?.ToArray() is not { } all) return null;
+        // A scan can start before the range.
+        var keys = all.Where(key => key.Length > 0 && range.Contains(key)).ToList();
+        return keys.Count >= all.Length / 2 ? keys : null;
+    }
+
+    /// <summary>Updates the rates once per second. Only the replica's loop calls it.</summary>
+    public void Sample(OwnedRanges owned, MonotonicTime now)
+    {
+        var elapsed = now - _sampledAt;
+        if (elapsed < SampleInterval) return;
+        _sampledAt = now;
+        foreach (var (range, load) in _ranges)
+        {
+            var operations = Volatile.Read(ref load.Operations);
+            var rate = (operations - load.OperationsRated) / elapsed.TotalSeconds;
+            load.OperationsRated = operations;
+            var weight = load.PerSecond < 0 ? 0 : Math.Exp(-(elapsed / Memory));
+            Volatile.Write(ref load.PerSecond, weight * load.PerSecond + (1 - weight) * rate);
+            if (load.PerSecond >= SampledRateMin) load.Requests ??= new RequestSamples();
+            else if (load.PerSecond < SampledRateMin / 2) load.Requests = null;
+            if (owned.Find(range) is null) _ranges.TryRemove(range, out _);
+        }
+        foreach (var range in owned.All) _ranges.GetOrAdd(range.Descriptor.Id, static _ => new Load());
+    }
+
+    /// <summary>A transaction's load is attributed to its first key.</summary>
+    private static ReadOnlySpan<byte> KeyOf(Transaction transaction) =>
+        transaction.Compares.Count > 0 ? transaction.Compares[0].Key.Span
+        : (transaction.Success.FirstOrDefault() ?? transaction.Failure.FirstOrDefault()) switch
+        {
+            { Put: { } put } => put.Key.Span,
+            { Get: { } get } => get.Key.Span,
+            { Delete: { } delete } => delete.Key.Span,
+            { Transaction: { } nested } => KeyOf(nested),
+            _ => [],
+        };
+}

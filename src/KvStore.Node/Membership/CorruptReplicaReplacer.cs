@@ -1,0 +1,108 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Replicas;
+using KvStore.Node.Startup;
+using KvStore.Raft;
+using KvStore.Shared.Versions;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.FileSystem;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.Membership;
+
+/// <summary>
+/// Requests a replacement for each local replica that has a corrupt record, or that has stopped because its files are
+/// corrupted or its state has diverged. The node's other replicas keep serving. Runs on the background worker.
+/// </summary>
+internal sealed class CorruptReplicaReplacer(
+    DataDirectory directory, Func<NodeView> view, GroupCalls calls, ReplicaRemoval removal, ILogger logger)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(10);
+
+    private readonly SortedDictionary<ReplicaId, MonotonicTime> _asked = [];
+    private readonly HashSet<GroupId> _named = [];
+    private readonly HashSet<ReplicaId> _logged = [];
+
+    /// <returns>
+    /// The time of the next check, or null while the cluster version does not allow membership changes.
+    /// </returns>
+    public MonotonicTime? Look(MonotonicTime now)
+    {
+        var known = view();
+        if (known.Map is not { } map || !map.Supports(ClusterFeature.ChangingMap)) return null;
+        foreach (var group in map.Groups)
+        {
+            var held = known.Find(group.Id);
+            if (held is not null) Name(held);
+            if (held is { Corruption: { } corruption, StoppedReason: null }) Rebuild(held, corruption, now);
+            if (group.Id == GroupId.Meta) continue;
+            if (held is { StoppedReason: not null } && !directory.Removed.Has(held.Id))
+                Repair(held, group, map.LastReplica, now);
+            // This node deleted the replica as unwanted, but a leader with an older map had made it a voter.
+            foreach (var kept in group.Wanted.Count > 0 ? group.Wanted : group.Replicas)
+                if ((kept.Kind == ReplicaKind.Voter || kept.IsReadReplica) && directory.Removed.Has(kept.Id))
+                    Ask(group.Id, kept.Id, NodeId.None, now);
+        }
+        return now + Interval;
+    }
+
+    /// <summary>
+    /// Handles a message from the meta group's leader on a node without a working replica of that group. Such a node
+    /// receives no map updates, so it relies on the replica id that the leader addresses. The leader addresses the
+    /// corrupt replica at first, and its replacement only after the corrupt replica has left the group.
+    /// </summary>
+    public void MetaLeaderCalls(GroupReplica held, ReplicaId called, NodeId leader, MonotonicTime now)
+    {
+        if (held.Id == ReplicaId.None || directory.Removed.Has(held.Id)) return;
+        if (called == held.Id) Ask(GroupId.Meta, held.Id, leader, now);
+        else if (called > held.Id) removal.Begin(held);
+    }
+
+    /// <summary>
+    /// Stores the replica's id on disk, because after membership changes the map may no longer identify the replicas of
+    /// an initial member.
+    /// </summary>
+    private void Name(GroupReplica held)
+    {
+        if (held.Id == ReplicaId.None || !_named.Add(held.Group)) return;
+        try
+        {
+            directory.Name(held.Group, held.Id);
+        }
+        catch (DiskFullException)
+        {
+            // A node with a full disk still serves reads. The next check tries again.
+            _named.Remove(held.Group);
+        }
+    }
+
+    /// <summary>
+    /// Requests a replacement for a corrupt replica that is still running. The group's leader removes such a replica
+    /// only while all other voters respond.
+    /// </summary>
+    private void Rebuild(GroupReplica running, string corruption, MonotonicTime now)
+    {
+        if (_logged.Add(running.Id)) NodeLogMessages.RecordCorrupt(logger, running.Group, running.Id, corruption);
+        if (running.View.Configuration.Voters.Count > 1) Ask(running.Group, running.Id, NodeId.None, now);
+    }
+
+    /// <summary>A stopped replica handles no Raft messages, so only the map can reveal its removal.</summary>
+    private void Repair(GroupReplica stopped, GroupDescriptor group, ReplicaId lastGiven, MonotonicTime now)
+    {
+        if (stopped.Id == ReplicaId.None || stopped.Id > lastGiven) return;
+        if (group.Replicas.Any(each => each.Id == stopped.Id)) Ask(group.Id, stopped.Id, NodeId.None, now);
+        else if (group.Wanted.All(each => each.Id != stopped.Id)) removal.Begin(stopped);
+    }
+
+    /// <summary>The outcome is ignored, because a rejected request is repeated.</summary>
+    private void Ask(GroupId group, ReplicaId replica, NodeId leader, MonotonicTime now)
+    {
+        if (_asked.TryGetValue(replica, out var asked) && now - asked < AskAgainAfter) return;
+        _asked[replica] = now;
+        var reseed = new ReseedReplica { GroupId = group.Value, ReplicaId = replica.Value };
+        calls.Call(
+            GroupId.Meta, new GroupCommand { ChangeClusterMap = new ChangeClusterMap { ReseedReplica = reseed } },
+            now + AskAgainAfter, CallRetry.UntilAnswered, static (_, _, _) => { }, leader);
+    }
+}

@@ -1,0 +1,56 @@
+using KvStore.Node.Consensus;
+using KvStore.Node.Reads;
+using KvStore.Node.Replicas;
+using KvStore.Node.Writes;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Membership;
+
+/// <summary>Prepares a <see cref="ForcedReconfiguration"/> and passes it to this node's replica of the group.</summary>
+internal sealed class ForcedReconfigurationPath(NodeId self, ReplicaRegistry replicas, ReadPath reads, WritePath writes)
+{
+    private static readonly TimeSpan MapChangeTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Asks this node's replica to take its group over. Returns why nothing has changed, or null.</summary>
+    /// <exception cref="NodeException">The current map or a new replica is not available yet.</exception>
+    public async Task<string?> RequestAsync(GroupId group, QuorumRecovery recovery,
+        IReadOnlyCollection<string> abandoned, MonotonicTime now)
+    {
+        var map = group == GroupId.Meta ? null : await ReadCurrentMapAsync(recovery);
+        var startsAgain = map is not null && LostGroupRecovery.CanRestart(map, group, recovery, abandoned);
+        if (startsAgain
+            && await LostGroupRecovery.AddLearnerAsync(self, writes, map!, group, recovery, now + MapChangeTimeout)
+                is var learner
+            && replicas.View.Find(group)?.Id != learner)
+            throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
+                "this node is still creating an empty replica of the group; try again"));
+        if (replicas.View.Find(group) is not { } replica) return "this node has no replica of the group";
+        var order = new ForcedReconfiguration(group, recovery, map) { OnlyMember = startsAgain ? replica.Id : null };
+        replica.Loop.Post(LoopInput.TakeOver(replica, order));
+        return await order.Refusal;
+    }
+
+    /// <summary>
+    /// Reads the current map, because a surviving node that was behind may have an old cluster version and old members.
+    /// Returns null if the meta group has no known leader, because an operator must be able to recover a group in that
+    /// case too.
+    /// </summary>
+    private async Task<ClusterMap?> ReadCurrentMapAsync(QuorumRecovery recovery)
+    {
+        try
+        {
+            return await reads.InspectAsync(
+                GroupId.Meta, ReadConsistency.FollowerQuorum, static (machine, _) => machine.Map,
+                CancellationToken.None);
+        }
+        catch (NodeException e)
+        {
+            // A learner has no election timeout, so it can still name a leader that is lost.
+            var leader = replicas.View.Find(GroupId.Meta)?.View.Leader ?? NodeId.None;
+            if (leader == NodeId.None || recovery.LostNodes.Contains(leader)) return null;
+            throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
+                $"the current cluster map cannot be read yet ({e.Error.Message}). Nothing has changed; try again"));
+        }
+    }
+}

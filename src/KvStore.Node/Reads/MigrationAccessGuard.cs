@@ -1,0 +1,24 @@
+using KvStore.StateMachine.Ranges;
+
+namespace KvStore.Node.Reads;
+
+/// <summary>
+/// Denies clients access to a range that a migration is filling, because its keys are incomplete or old.
+/// </summary>
+internal static class MigrationAccessGuard
+{
+    /// <summary>
+    /// The error is transient, so a client that is redirected here before the cut-over retries until the cut-over is
+    /// done.
+    /// </summary>
+    public static NodeError Migrating() =>
+        new(NodeErrorCode.Unavailable, "the keyspace is closed while it is migrated from etcd; complete the migration "
+            + "with kvctl etcd migrate --cut-over, or discard it with --abandon")
+        {
+            Reason = NodeErrorReason.Migrating, RetryAfter = TimeSpan.FromMilliseconds(200),
+        };
+
+    /// <exception cref="NodeException">A migration is in progress.</exception>
+    public static OwnedRange ForClients(this OwnedRange range) =>
+        range.IsMigrating ? throw new NodeException(Migrating()) : range;
+}

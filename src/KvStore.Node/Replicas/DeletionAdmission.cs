@@ -1,0 +1,125 @@
+using KvStore.Node.Memory;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Transactions;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Replicas;
+
+/// <summary>
+/// Admits, on a leader, only the deletions that every voter of one group has memory for. A deleted key and its
+/// tombstone stay in memory until they are compacted, and one small entry deletes keys much faster than a replica frees
+/// them. A long key in a paged index counts as several keys. Thread-safe.
+/// </summary>
+internal sealed class DeletionAdmission
+{
+    /// <summary>The value that stands for a node that reports no limit.</summary>
+    public const int NoLimit = 0;
+
+    /// <summary>The size of the pieces in which the SDK deletes a large interval.</summary>
+    private const int PieceKeys = 50_000;
+    /// <summary>Even a node without free memory deletes this many keys in each window.</summary>
+    private const int KeysMin = 1000;
+    private const int BytesPerKey = DeletionMemory.BytesPerKey;
+    /// <summary>Within this time, the voters have applied a deletion and reported its effect.</summary>
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private MonotonicTime _windowEnd;
+    private long _admitted;
+    /// <summary>The keys of the admitted batches that have neither been applied nor failed.</summary>
+    private long _reserved;
+    /// <summary>Set from the refusal of a batch until an interval deletion arrives alone.</summary>
+    private volatile bool _hasRefusedBatch;
+
+    /// <summary>Returns how many keys a node with this much free memory can delete at once.</summary>
+    public static int KeysFor(long freeBytes) =>
+        freeBytes / BytesPerKey is < int.MaxValue and var keys ? (int)Math.Max(keys, KeysMin) : NoLimit;
+
+    public static int Lower(int limit, int other) =>
+        limit == NoLimit || (other != NoLimit && other < limit) ? other : limit;
+
+    /// <summary>Whether deletions must be proposed alone, so that their refusal affects no other command.</summary>
+    public static bool AreLimited(GroupReplica replica) =>
+        replica.GroupMemoryLevel > MemoryLevel.Normal || replica.Deletions._hasRefusedBatch;
+
+    /// <summary>
+    /// Returns why the batch must not be proposed now. If it returns null, it may have reserved room, which
+    /// <see cref="WriteBatch.ReleaseDeletion"/> must release. It may read index pages.
+    /// </summary>
+    public NodeError? Admit(GroupReplica replica, OwnedRange owned, WriteBatch batch, ITimeSource time)
+    {
+        var (level, limit, commands) = (replica.GroupMemoryLevel, replica.DeletableKeys, batch.Commands);
+        if (commands is { DeletesIntervals: true, Count: 1 }) _hasRefusedBatch = false;
+        // Reservations based on an upper bound get only half of the budget, so that they cannot crowd out deletions
+        // whose keys were counted.
+        if (level == MemoryLevel.Normal && (!commands.DeletesIntervals || limit == NoLimit
+            || TryReserve(batch, DeletionEstimate.UpperBound(owned, commands.Count), limit / 2)))
+            return null;
+        // The followers' indexes have about as much spare memory as the leader's.
+        var room = (limit == NoLimit ? TransactionLimits.EtcdKeysVisitedMax : limit)
+            + owned.Store.SpareIndexBytes / BytesPerKey;
+        var finalAbove = Math.Max(room, PieceKeys);
+        long keys = level >= MemoryLevel.NearlyFull && !commands.StoresValues ? commands.Count : 0;
+        try
+        {
+            if (!commands.HasOnlyBlindWrites)
+                keys = Math.Max(keys, RangeCommands.Parser.ParseFrom(commands.Bytes.Span).Commands.Sum(command =>
+                    command.Transaction is { } each ? DeletionEstimate.Of(each, owned, finalAbove) : 0));
+        }
+        catch (Exception failure) when (ReadFailures.Translate(replica, failure) is { } error)
+        {
+            return error;
+        }
+        if (keys == 0) return null;
+        if (TryReserve(batch, keys, room))
+        {
+            if (level == MemoryLevel.Normal || TryTake(keys, room, time.Now)) return null;
+            batch.ReleaseDeletion();
+        }
+        // A batch is always retried, and the server then proposes each of its commands alone.
+        if (commands.Count > 1) _hasRefusedBatch = true;
+        var isFinal = commands.Count == 1 && keys > finalAbove;
+        // Without a delay, the SDK does not repeat the request, and splits it if it can.
+        var retryAfter = commands.Count == 1 && keys > room ? default : Window / 4;
+        var remedy = keys <= room ? "try again later"
+            : $"delete at most {room} keys at once (fewer if they exceed {DeletionMemory.ShortKeyBytes} bytes, or if "
+                + "the request returns them or has other writes among them)";
+        return new NodeError(isFinal ? NodeErrorCode.InvalidArgument : NodeErrorCode.ResourceExhausted,
+            $"a node of group {replica.Group} has too little memory for this deletion now; {remedy}, or raise its "
+            + "memory limit")
+        {
+            Reason = NodeErrorReason.MemoryFull, RetryAfter = retryAfter,
+        };
+    }
+
+    public void Release(long keys)
+    {
+        lock (_lock) _reserved -= keys;
+    }
+
+    private bool TryReserve(WriteBatch batch, long keys, long room)
+    {
+        Invariant.That(batch.Deletion is null, "a batch releases its room before it is proposed again");
+        lock (_lock)
+        {
+            if (_reserved + keys > room) return false;
+            _reserved += keys;
+        }
+        batch.Deletion = new DeletionReservation(this, keys);
+        return true;
+    }
+
+    private bool TryTake(long keys, long room, MonotonicTime now)
+    {
+        lock (_lock)
+        {
+            if (now >= _windowEnd) (_windowEnd, _admitted) = (now + Window, 0);
+            if (_admitted >= PieceKeys || _admitted + keys > room) return false;
+            _admitted += keys;
+            return true;
+        }
+    }
+}

@@ -1,0 +1,53 @@
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Raft;
+
+namespace KvStore.Node.Routing;
+
+/// <summary>Makes writes wait for a hand-off, and then proposes them again. Thread-safe.</summary>
+/// <param name="view">The node's replicas and map.</param>
+/// <param name="waits">Holds the writes.</param>
+/// <param name="timeLimit">The maximum time that one write waits, over all its attempts.</param>
+/// <param name="time">The node's clock.</param>
+/// <param name="propose">The first stage of a write.</param>
+internal sealed class HandOffWriteRetrier(Func<NodeView> view, HandOffWaits waits, TimeSpan timeLimit, ITimeSource time,
+    Action<WriteBatch> propose)
+{
+    /// <summary>Holds the batch and returns true if its range is in transit or is throttled.</summary>
+    public bool TryHold(WriteBatch batch)
+    {
+        var (now, route) = (view(), batch.Commands.Route);
+        if (now.Map is not { HandOffs.Count: > 0 } map) return false;
+        if (HandOffRouting.IsInTransit(now, route))
+        {
+            Hold(batch, () => !HandOffRouting.IsInTransit(view(), route));
+            return true;
+        }
+        if (map.Find(route.Range) is not { } range || now.Find(range.Group) is not { Throttle: { } throttle } replica
+            || throttle.Range != range.Id || throttle.TryTake(batch.Commands.Bytes.Length)) return false;
+        Hold(batch, () => throttle.HasAllowance || replica.Throttle != throttle);
+        return true;
+    }
+
+    /// <summary>
+    /// Retries a batch that was not applied because one of its ranges is closed or has left its group. Returns false if
+    /// the cluster has never had a hand-off, in which case the rejection has another cause.
+    /// </summary>
+    public bool TryRepeat(WriteBatch batch)
+    {
+        if (view().Map is not { } map || map.HandOffs.Count + map.EndedHandOffs.Count == 0) return false;
+        var route = batch.Commands.Route;
+        var isKnown = HandOffRouting.IsInTransit(view(), route) || map.Find(route.Range)?.Epoch != route.Epoch;
+        Hold(batch, () => isKnown || view().Map != map, time.Now + HandOffWaits.PlanAgainAfter);
+        return true;
+    }
+
+    private void Hold(WriteBatch batch, Func<bool> isReady, MonotonicTime? resumeAt = null)
+    {
+        var now = time.Now;
+        var until = batch.WaitsForHandOffUntil ??= now + timeLimit < batch.Deadline ? now + timeLimit : batch.Deadline;
+        if (now >= until || !waits.TryAdd(isReady, resumeAt < until ? resumeAt.Value : until,
+            batch.Commands.Bytes.Length, () => propose(batch)))
+            batch.Failed(HandOffRouting.StillMoving(batch.Commands.Route));
+    }
+}

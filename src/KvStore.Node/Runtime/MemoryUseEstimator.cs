@@ -1,0 +1,33 @@
+using KvStore.Node.Memory;
+using KvStore.Node.Replicas;
+using KvStore.Node.Transport;
+using KvStore.Node.Watches;
+using KvStore.StateMachine;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Runtime;
+
+/// <summary>Estimates a node's memory by use from the counters of its parts. Thread-safe.</summary>
+internal sealed class MemoryUseEstimator(Func<NodeView> view, IRecordStoreFactory stores, WatchHub watches,
+    ITransport transport)
+{
+    /// <summary>The memory that the indexes have freed, but keep for later writes.</summary>
+    public long SpareBytes() => stores.SpareIndexBytes
+        + view().Replicas.Sum(replica => replica.Machine?.Owned.All.Sum(range => range.Store.SpareIndexBytes) ?? 0);
+
+    public List<MemoryUse> Estimate()
+    {
+        var replicas = view().Replicas.ToList();
+        var machines = replicas.Select(replica => replica.Machine).OfType<GroupStateMachine>().ToList();
+        return
+        [
+            new("records", stores.RecordBytes),
+            new("index", stores.Index?.UsedBytes ?? 0),
+            new("watches", watches.Bytes),
+            new("sessions", machines.Sum(machine => machine.SessionBytes)),
+            new("leases", machines.Sum(machine => machine.Leases.Bytes + machine.Locks.Bytes)),
+            new("transactions", machines.Sum(machine => machine.Parts.Bytes)),
+            new("queues", replicas.Sum(replica => replica.QueuedBytes) + transport.QueuedBytes),
+        ];
+    }
+}

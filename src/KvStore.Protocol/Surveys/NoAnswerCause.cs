@@ -1,0 +1,11 @@
+namespace KvStore.Protocol.Surveys;
+
+/// <summary>The SDK's <c>KvMissingCause</c> has the same numbers.</summary>
+internal enum NoAnswerCause
+{
+    Failed = 0,
+    Unreachable = 1,
+    TimedOut = 2,
+    OlderRelease = 3,
+    Denied = 4,
+}

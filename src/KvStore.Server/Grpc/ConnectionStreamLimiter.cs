@@ -1,0 +1,52 @@
+using KvStore.Node;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Grpc;
+
+/// <summary>
+/// Limits the streaming calls of one connection, so that a client which leaks streams receives an error and can still
+/// make unary calls. Thread-safe.
+/// </summary>
+internal sealed class ConnectionStreamLimiter(int max)
+{
+    public const int DefaultMax = 32_768;
+
+    private int _open;
+
+    /// <summary>Returns the connection middleware that gives each connection its own count.</summary>
+    public static Func<ConnectionDelegate, ConnectionDelegate> Limit(int max) => next => connection =>
+    {
+        connection.Features.Set(new ConnectionStreamLimiter(max));
+        return next(connection);
+    };
+
+    /// <summary>
+    /// Counts a stream until its response is complete. Relayed streams do not count, because they belong to many
+    /// clients, and the relaying node opens another connection at the limit of HTTP/2.
+    /// </summary>
+    /// <exception cref="global::Grpc.Core.RpcException">The connection has reached the limit.</exception>
+    public static void Admit(HttpContext http)
+    {
+        if (!Router.IsForwarded(http)) http.Features.Get<ConnectionStreamLimiter>()?.Enter(http.Response);
+    }
+
+    private void Enter(HttpResponse response)
+    {
+        if (Interlocked.Increment(ref _open) > max)
+        {
+            Interlocked.Decrement(ref _open);
+            throw Errors.ToRpc(new NodeError(NodeErrorCode.ResourceExhausted,
+                $"the connection has reached the limit of {max} open streams; close the streams that are no longer "
+                + "needed, or open another connection"));
+        }
+
+        response.OnCompleted(static streams =>
+        {
+            Interlocked.Decrement(ref ((ConnectionStreamLimiter)streams)._open);
+            return Task.CompletedTask;
+        }, this);
+    }
+}

@@ -1,0 +1,87 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Time;
+using KvStore.Node.Transactions.Turns;
+using KvStore.Protocol.V1;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.Server.Telemetry;
+using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
+
+namespace KvStore.Server.Keys;
+
+/// <summary>
+/// Implements Kv.TakeTurn. The leader of the key's group serves the call, and the turn ends at the latest when the call
+/// ends.
+/// </summary>
+internal sealed class HotKeyTurnService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
+    CallRecorder calls, ITimeSource time)
+{
+    /// <summary>Heartbeats let a caller distinguish a long queue from an unresponsive node.</summary>
+    private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(500);
+
+    public Task TakeAsync(TakeTurnRequest request, IServerStreamWriter<TakeTurnResponse> responses,
+        ServerCallContext context)
+    {
+        foreach (var key in request.PendingKeys.Prepend(request.Key))
+            limits.CheckKey(key, request.Keyspace, route: null);
+        return router.ServeAsync(context, new Routing(ReplicaRequirement.Leader, CallEffect.Reads),
+            () => ranges.Resolve(request.Keyspace, request.Key.Span, null), static range => range.Group,
+            range => HoldAsync(range, request, responses, context),
+            async (channel, options) =>
+            {
+                using var call = new Kv.KvClient(channel).TakeTurn(request, options);
+                while (await call.ResponseStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
+                    await responses.WriteAsync(call.ResponseStream.Current).ConfigureAwait(false);
+                return true;
+            });
+    }
+
+    private async Task<bool> HoldAsync(RangeDescriptor range, TakeTurnRequest request,
+        IServerStreamWriter<TakeTurnResponse> responses, ServerCallContext context)
+    {
+        var (cancellation, origin) = (context.CancellationToken, CallOrigins.Of(context));
+        using var turn =
+            node.Turns.Take(range, request.Key, request.PendingKeys, CallTimeLimit.Deadline(context, time), origin);
+        var recorded = calls.Begin("take_turn", origin, range, request.Key.Memory);
+        TurnGrant grant;
+        try
+        {
+            grant = await AwaitGrantAsync(turn, responses, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            recorded.Fail(e);
+            throw;
+        }
+        finally
+        {
+            if (turn.Conflict is { } conflict)
+                (recorded.Stages.LockWait, recorded.Stages.Conflict) = (time.Now - recorded.Call.Begin, conflict);
+            recorded.Dispose();
+        }
+        await responses.WriteAsync(ResponseOf(grant)).ConfigureAwait(false);
+        await turn.Ended.WaitAsync(cancellation).ConfigureAwait(false);
+        return true;
+    }
+
+    private static async Task<TurnGrant> AwaitGrantAsync(KeyTurn turn, IServerStreamWriter<TakeTurnResponse> responses,
+        CancellationToken cancellation)
+    {
+        Task granted = turn.Granted;
+        while (true)
+        {
+            await granted.WaitAsync(HeartbeatInterval, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellation.ThrowIfCancellationRequested();
+            if (granted.IsCompleted) return await turn.Granted.ConfigureAwait(false);
+            await responses.WriteAsync(new TakeTurnResponse(), CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
+    private static TakeTurnResponse ResponseOf(TurnGrant grant) => new()
+    {
+        Turn = grant.Turn, Contended = grant.IsContended,
+        Pending = { grant.PendingValues.Select(each => new KeyValue { Key = each.Key, Value = each.Value }) },
+    };
+}

@@ -1,0 +1,25 @@
+using Grpc.Core;
+using KvStore.Node.Time;
+using KvStore.Raft;
+
+namespace KvStore.Server.Requests;
+
+/// <summary>Computes the time limit of a call from its deadline. The default is 10 seconds.</summary>
+internal static class CallTimeLimit
+{
+    private static readonly TimeSpan Default = TimeSpan.FromSeconds(10);
+
+    /// <summary>Returns the time limit of a session batch, which carries its own timeout.</summary>
+    /// <param name="milliseconds">The batch's timeout, or 0 for the default.</param>
+    public static TimeSpan Of(ulong milliseconds) =>
+        milliseconds == 0 ? Default : TimeSpan.FromMilliseconds(Math.Min(milliseconds, uint.MaxValue));
+
+    public static TimeSpan Left(ServerCallContext context)
+    {
+        if (context.Deadline == DateTime.MaxValue) return Default;
+        var left = context.Deadline - DateTime.UtcNow;
+        return left > TimeSpan.Zero ? left : TimeSpan.Zero;
+    }
+
+    public static MonotonicTime Deadline(ServerCallContext context, ITimeSource time) => time.Now + Left(context);
+}

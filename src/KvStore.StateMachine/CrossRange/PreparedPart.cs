@@ -1,0 +1,138 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>
+/// The prepared part of a transaction in one group. It holds its key locks until it is released. Any thread may use it.
+/// </summary>
+internal sealed class PreparedPart(PartState state, KeyLocks locks)
+{
+    private const long FixedBytes = 512, BytesPerLock = 64;
+
+    private readonly Lock _gate = new();
+    private Action? _callbacks;
+    private bool _isClosed;
+    private volatile bool _isReleased;
+
+    /// <summary>
+    /// The part's sequence number within the group. A command that is blocked by a key lock receives the number of the
+    /// part that holds the lock.
+    /// </summary>
+    public long Number { get; } = (long)state.Number;
+
+    public AttemptId Id { get; } = AttemptId.From(state.Command.Attempt);
+
+    public PartKind Kind => Command.Kind;
+
+    public PreparePart Command { get; } = state.Command;
+
+    /// <summary>The position of the entry that prepared the part. Must not be modified.</summary>
+    public TicketRecord Ticket { get; } = state.Ticket;
+
+    public KeyLocks Locks { get; } = locks;
+
+    /// <summary>The token of a reservation, and otherwise empty.</summary>
+    public ByteString Reservation => Command.Reservation;
+
+    /// <summary>The group time at which the part was prepared.</summary>
+    public ulong PreparedAt { get; } = state.PreparedAtUs;
+
+    /// <summary>
+    /// The group time at which a snapshot part or a reservation expires. A transaction's part never expires.
+    /// </summary>
+    public ulong Deadline => Kind == PartKind.Transaction
+        ? ulong.MaxValue : PreparedAt + Math.Min(Command.LifetimeUs, ulong.MaxValue - PreparedAt);
+
+    /// <summary>The part's writes will have this Unix second as their timestamp, or a later one.</summary>
+    public ulong Second { get; } = state.UnixSecond;
+
+    /// <summary>
+    /// The size that counts towards the group's limit on prepared parts. The formula must never change, because apply
+    /// checks that limit.
+    /// </summary>
+    public long Bytes { get; } = FixedBytes + state.Command.CalculateSize() + BytesPerLock * locks.All.Count;
+
+    /// <summary>The leases whose records are kept for the part's puts. Only the apply thread uses it.</summary>
+    public SortedSet<ulong>? PinnedLeases { get; set; }
+
+    /// <summary>The bytes reserved for the part in the lease table. Only the apply thread uses it.</summary>
+    public long ReservedLeaseBytes { get; set; }
+
+    /// <summary>
+    /// Whether the locks have been released. If the part was committed, its writes are visible by then.
+    /// </summary>
+    public bool IsReleased => _isReleased;
+
+    /// <summary>The command that the part's group applies once the coordinator has answered.</summary>
+    public static GroupCommand FinishFor(in CommandResult resolved) =>
+        new() { FinishPart = FinishPart.Parser.ParseFrom(resolved.Response) };
+
+    /// <summary>The command that asks the coordinator for the part's outcome.</summary>
+    public GroupCommand Resolve(GroupId self) =>
+        new() { ResolvePart = new ResolvePart { Attempt = Command.Attempt, Group = self.Value, Ticket = Ticket } };
+
+    /// <summary>The command that releases the part without applying it.</summary>
+    public GroupCommand Abort() => new() { FinishPart = new FinishPart { Attempt = Command.Attempt, Ticket = Ticket } };
+
+    /// <summary>Whether this part blocks the Prepare of another part, which may take over a reservation.</summary>
+    public bool BlocksPrepare(KeyLocks wanted, ByteString takesOver) =>
+        Locks.ConflictsWith(wanted) && !IsReservation(takesOver);
+
+    /// <summary>
+    /// Whether this part blocks a transaction that runs in a single entry. Such a transaction may read reserved keys.
+    /// </summary>
+    public bool BlocksTransaction(KeyLocks wanted, ByteString takesOver) => BlocksPrepare(wanted, takesOver)
+        && (Kind != PartKind.Reservation || wanted.Exclusive.Overlaps(Locks.All));
+
+    /// <summary>Whether a commit could change a key in [start, end). An empty end is unbounded.</summary>
+    public bool MayWrite(KeyspaceId keyspace, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
+        IsWriterIn(keyspace) && Locks.Exclusive.Overlaps(start, end);
+
+    public bool IsWriterIn(KeyspaceId keyspace) => Kind == PartKind.Transaction && Locks.Keyspace == keyspace;
+
+    public bool IsReservation(ByteString token) => Kind == PartKind.Reservation && Reservation.Equals(token);
+
+    /// <summary>
+    /// Invokes the callback once, when the part is released or its state machine is abandoned. The callback runs on the
+    /// apply thread, or immediately if that has already happened.
+    /// </summary>
+    public void WhenClosed(Action callback)
+    {
+        lock (_gate)
+        {
+            if (!_isClosed)
+            {
+                _callbacks += callback;
+                return;
+            }
+        }
+        callback();
+    }
+
+    /// <summary>Called by <see cref="PartTable"/> when readers can see the state without this part.</summary>
+    public void MarkReleased()
+    {
+        _isReleased = true;
+        Close();
+    }
+
+    public void Close()
+    {
+        Action? callbacks;
+        lock (_gate)
+        {
+            (callbacks, _callbacks, _isClosed) = (_callbacks, null, true);
+        }
+        callbacks?.Invoke();
+    }
+
+    public PartState Capture() => new()
+    {
+        Number = (ulong)Number, Command = Command, Ticket = Ticket, PreparedAtUs = PreparedAt, UnixSecond = Second,
+        PinnedLeases = { PinnedLeases ?? [] }, ReservedLeaseBytes = (ulong)ReservedLeaseBytes,
+    };
+}

@@ -1,0 +1,54 @@
+using Google.Protobuf;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>
+/// An immutable snapshot of the prepared parts of a group. A linearizable read checks the snapshot before it chooses
+/// its revision, and waits for the parts that may write its keys, because their transactions may already have committed
+/// in another group.
+/// </summary>
+internal sealed class PreparedPartSet(PreparedPart[] parts, ulong nextDeadline)
+{
+    /// <summary>The parts, oldest first, which is also the order of <see cref="PreparedPart.Number"/>.</summary>
+    public IReadOnlyList<PreparedPart> All => parts;
+
+    /// <summary>The earliest <see cref="PreparedPart.Deadline"/>.</summary>
+    public ulong NextDeadline { get; } = nextDeadline;
+
+    public PreparedPart? Find(long number) => parts.AsSpan().BinarySearch(new ByNumber(number)) is >= 0 and var i
+        ? parts[i] : null;
+
+    public PreparedPart? Find(AttemptId id) => Array.Find(parts, part => part.Id == id);
+
+    /// <summary>Returns the prepared part that may write the key, or null. There is at most one such part.</summary>
+    public PreparedPart? FindWriter(KeyspaceId keyspace, ReadOnlySpan<byte> key)
+    {
+        var filter = KeyIntervalSet.FilterOf(key);
+        foreach (var part in parts)
+            if (part.Locks.Exclusive.Contains(key, filter) && part.IsWriterIn(keyspace)) return part;
+        return null;
+    }
+
+    /// <summary>The parts that may write in [start, end), or null. An empty end is unbounded.</summary>
+    public List<PreparedPart>? FindWriters(KeyspaceId keyspace, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    {
+        List<PreparedPart>? writers = null;
+        foreach (var part in parts)
+            if (part.MayWrite(keyspace, start, end)) (writers ??= []).Add(part);
+        return writers;
+    }
+
+    /// <summary>
+    /// Returns the parts that block a Prepare. A reservation that the Prepare takes over does not block it.
+    /// </summary>
+    public IEnumerable<PreparedPart> Conflicts(KeyLocks wanted, ByteString takesOver) =>
+        parts.Where(part => part.BlocksPrepare(wanted, takesOver));
+
+    public PreparedPart? FindConflict(KeyLocks wanted, ByteString takesOver) =>
+        Conflicts(wanted, takesOver).FirstOrDefault();
+
+    private readonly struct ByNumber(long number) : IComparable<PreparedPart>
+    {
+        public int CompareTo(PreparedPart? other) => number.CompareTo(other!.Number);
+    }
+}

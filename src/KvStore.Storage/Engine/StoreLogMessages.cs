@@ -1,0 +1,35 @@
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Storage.Engine;
+
+internal static partial class StoreLogMessages
+{
+    [LoggerMessage(1, LogLevel.Debug, "Reclaim: the log went from {Before} to {After} bytes.")]
+    public static partial void Reclaimed(ILogger logger, long before, long after);
+
+    [LoggerMessage(2, LogLevel.Information, "{Directory}: rebuilding the index from the records, because {Reason}.")]
+    public static partial void RebuildingIndex(ILogger logger, string directory, string reason);
+
+    [LoggerMessage(3, LogLevel.Information, "{Directory}: the index is {Percent}% rebuilt.")]
+    public static partial void IndexProgress(ILogger logger, string directory, long percent);
+
+    [LoggerMessage(4, LogLevel.Information, "{Directory}: rebuilt the index of {Rebuilt} of {Pages} log pages.")]
+    public static partial void RebuiltIndex(ILogger logger, string directory, long rebuilt, long pages);
+
+    [LoggerMessage(5, LogLevel.Warning,
+        "{Directory}: the index was not stored ({Reason}). No data is lost, but the next start takes longer.")]
+    public static partial void IndexNotStored(ILogger logger, string directory, string reason);
+
+    [LoggerMessage(6, LogLevel.Warning, "A log page was not indexed: {Problem}. Run `kvctl replica verify`.")]
+    public static partial void PageNotIndexed(ILogger logger, string problem);
+
+    [LoggerMessage(7, LogLevel.Information, "{Directory}: rebuilding the index pages from the records: {Reason}.")]
+    public static partial void RebuildingPages(ILogger logger, string directory, string reason);
+
+    [LoggerMessage(8, LogLevel.Warning, "{Path}: index pages were not written ({Reason}). No data is lost, but their "
+        + "keys stay in memory and can exceed IndexMemoryMebibytes.")]
+    public static partial void PagesNotWritten(ILogger logger, string path, string reason);
+
+    [LoggerMessage(9, LogLevel.Warning, "Unused index pages were not removed: {Problem}.")]
+    public static partial void PagesNotRemoved(ILogger logger, string problem);
+}

@@ -1,0 +1,98 @@
+using KvStore.Raft;
+
+namespace KvStore.Storage.Wal;
+
+/// <summary>The location of each live entry of one group, stored in an array to avoid an object per entry.</summary>
+internal sealed class GroupLogIndex(GroupId group)
+{
+    private const int CapacityMin = 16;
+
+    /// <summary>
+    /// The locations of the entries [first, first + count), starting at <see cref="_head"/>. Their segment ids never
+    /// decrease.
+    /// </summary>
+    private EntryLocation[] _locations = [];
+    private int _head;
+    private int _count;
+    private ulong _first;
+
+    public GroupId Group => group;
+    public LogIndex CompactedIndex { get; private set; }
+    public Term CompactedTerm { get; private set; }
+    public bool IsEmpty => _count == 0;
+    public LogIndex FirstIndex => _count == 0 ? CompactedIndex.Next : new LogIndex(_first);
+    public LogIndex LastIndex => _count == 0 ? CompactedIndex : new LogIndex(_first + (ulong)_count - 1);
+    /// <summary>The segment of the first live entry. This group needs no older segment.</summary>
+    public uint FirstSegment => _locations[_head].Segment;
+
+    public EntryLocation this[LogIndex index]
+    {
+        get
+        {
+            Invariant.That(_count > 0 && index.Value >= _first && index.Value - _first < (ulong)_count);
+            return _locations[_head + (int)(index.Value - _first)];
+        }
+    }
+
+    /// <summary>
+    /// Returns the last live entry that is stored in a segment below the given one, or None if there is no such entry.
+    /// </summary>
+    public LogIndex LastBelow(uint segment)
+    {
+        int low = 0, high = _count;
+        while (low < high)
+        {
+            int middle = (low + high) / 2;
+            if (_locations[_head + middle].Segment < segment) low = middle + 1;
+            else high = middle;
+        }
+        return low == 0 ? LogIndex.None : new LogIndex(_first + (ulong)low - 1);
+    }
+
+    /// <summary>
+    /// Adds an entry, which replaces all entries at and after its index. During recovery, the index may leave a gap.
+    /// The missing entries were then in a recycled segment, and a later Compacted record covers them.
+    /// </summary>
+    public void Append(LogIndex index, EntryLocation location)
+    {
+        if (_count == 0 || index.Value < _first || index.Value > _first + (ulong)_count)
+        {
+            _head = _count = 0;
+            _first = index.Value;
+        }
+        _count = (int)(index.Value - _first);
+        if (_head + _count == _locations.Length) MakeRoom();
+        Invariant.That(_count == 0 || _locations[_head + _count - 1].Segment <= location.Segment);
+        _locations[_head + _count] = location;
+        _count++;
+    }
+
+    public void Compact(LogIndex index, Term term)
+    {
+        if (index <= CompactedIndex) return;
+        CompactedIndex = index;
+        CompactedTerm = term;
+        if (_count == 0 || index.Value < _first) return;
+        int gone = (int)Math.Min((ulong)_count, index.Value - _first + 1);
+        _head += gone;
+        _count -= gone;
+        _first += (ulong)gone;
+        if (_count == 0) _head = 0;
+    }
+
+    public void Reset(LogIndex index, Term term)
+    {
+        _head = _count = 0;
+        CompactedIndex = index;
+        CompactedTerm = term;
+    }
+
+    private void MakeRoom()
+    {
+        EntryLocation[] target = _head > _locations.Length / 2
+            ? _locations : new EntryLocation[Math.Max(CapacityMin, _locations.Length * 2)];
+        Array.Copy(_locations, _head, target, 0, _count);
+        _locations = target;
+        _head = 0;
+    }
+}
