@@ -11,7 +11,6 @@ using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
-using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Backups;

@@ -9,7 +9,6 @@ using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
-using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 
 namespace KvStore.Server.Keys;

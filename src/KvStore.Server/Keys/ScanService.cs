@@ -8,7 +8,6 @@ using KvStore.Server.Telemetry;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
-using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 using SortTarget = KvStore.Storage.Engine.SortTarget;
 

@@ -11,7 +11,6 @@ using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
-using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 using KeyValue = KvStore.Protocol.V1.KeyValue;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 using V1 = KvStore.Protocol.V1;

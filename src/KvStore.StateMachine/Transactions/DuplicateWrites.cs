@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Refusals;
 

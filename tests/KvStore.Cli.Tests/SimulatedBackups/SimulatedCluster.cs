@@ -15,7 +15,6 @@ using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
-using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 using KvNode = KvStore.Node.KvNode;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
