@@ -61,9 +61,9 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
             node.ExpectEnd();
             // The node either refuses to open its data, or its peers refuse its connections.
             await UntilAsync($"node {node.Id} is not refused with the earlier release; see node-{node.Id}/log",
-                async () => await node.HasEndedAsync(Pause, CancellationToken.None)
-                    ? node.LastLine().Contains("version", StringComparison.Ordinal)
-                    : context.Cluster.Nodes.Any(peer => HasRefused(peer, node)));
+                async () => context.Cluster.Nodes.Any(peer => HasRefused(peer, node))
+                    || (await node.HasEndedAsync(Pause, CancellationToken.None)
+                        && node.LastLine().Contains("version", StringComparison.Ordinal)));
             await StartAsync(context, n, server);
             context.Log.End(fault);
         }
