@@ -1,11 +1,11 @@
 using KvStore.Client;
-using KvStore.Shared.Writes;
 
 namespace KvStore.Cli.Exchange;
 
 /// <summary>
-/// Writes entries in batches of concurrent puts. If a key appears twice, the later entry wins. It does not use
-/// <see cref="KvKeyspace.LoadAsync"/>, whose failure identifies neither the entry nor the keys that were written.
+/// Writes entries in batches of concurrent puts. If a key appears twice, the later entry wins, so batches cannot
+/// overlap. It does not use <see cref="KvKeyspace.LoadAsync"/>, whose failure identifies neither the entry nor the keys
+/// that were written.
 /// </summary>
 /// <param name="putOne">Writes a single entry.</param>
 internal sealed class ImportWriter(Func<EntryLine, CancellationToken, Task> putOne)
@@ -14,9 +14,6 @@ internal sealed class ImportWriter(Func<EntryLine, CancellationToken, Task> putO
     private const long ImportBatchBytesMax = 4 << 20;
 
     private readonly Dictionary<(string? Keyspace, KvBytes Key), EntryLine> _waiting = [];
-
-    /// <summary>The next batch is read while one is in flight, but it must wait, because it may repeat a key.</summary>
-    private readonly SlidingWindow _window = new((batches, _) => batches == 0);
     private long _waitingBytes;
 
     /// <summary>The number of keys that have been written.</summary>
@@ -34,28 +31,15 @@ internal sealed class ImportWriter(Func<EntryLine, CancellationToken, Task> putO
         _waiting[(entry.Keyspace, entry.Key)] = entry;
         _waitingBytes += entry.Key.Length + entry.Value.Length;
         if (_waiting.Count >= TogetherMax || _waitingBytes >= ImportBatchBytesMax)
-            await SendAsync(cancellationToken);
+            await FlushAsync(cancellationToken);
     }
 
     /// <exception cref="CommandException">A key could not be written. The message identifies its line.</exception>
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
-        await SendAsync(cancellationToken);
-        await _window.DrainAsync();
-    }
-
-    private async Task SendAsync(CancellationToken cancellationToken)
-    {
-        var (batch, bytes) = (_waiting.Values.ToList(), _waitingBytes);
+        var puts = _waiting.Values.Select(entry => (Entry: entry, Done: PutAsync(entry, cancellationToken))).ToList();
         _waiting.Clear();
         _waitingBytes = 0;
-        await _window.WaitForRoomAsync();
-        _window.Add(WriteAsync(batch, cancellationToken), bytes);
-    }
-
-    private async Task WriteAsync(List<EntryLine> batch, CancellationToken cancellationToken)
-    {
-        var puts = batch.Select(entry => (Entry: entry, Done: PutAsync(entry, cancellationToken))).ToList();
         await Task.WhenAll(puts.Select(put => put.Done)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Written += puts.Count(put => put.Done.IsCompletedSuccessfully);
         HadLease += puts.Count(put => put.Done.IsCompletedSuccessfully && put.Entry.Lease is not null);
