@@ -6,7 +6,10 @@ namespace KvStore.Cli;
 /// <summary>Finds path arguments that are empty, which usually means that a script's variable is not set.</summary>
 internal static class EmptyPaths
 {
-    /// <summary>Global options are exempt: an empty <c>--ca</c> or <c>--profile</c> counts as not given.</summary>
+    /// <summary>
+    /// Returns an error message for each empty path. Global options are not checked, because an empty <c>--ca</c> or
+    /// <c>--profile</c> counts as not given.
+    /// </summary>
     public static IEnumerable<string> In(ParseResult parsed)
     {
         for (SymbolResult? at = parsed.CommandResult; at is CommandResult command; at = at.Parent)

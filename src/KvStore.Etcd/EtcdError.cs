@@ -54,7 +54,7 @@ internal sealed class EtcdError
     public static readonly EtcdError InvalidAuthToken = new(StatusCode.Unauthenticated, "invalid auth token");
     public static readonly EtcdError DeadlineExceeded = new(StatusCode.DeadlineExceeded, "context deadline exceeded");
 
-    /// <summary>etcd has no such error.</summary>
+    /// <summary>The keyspace is being migrated. This error is specific to KvStore.</summary>
     public static readonly EtcdError Migrating = new(StatusCode.Unavailable,
         "the keyspace is closed while it is migrated from etcd; see kvctl etcd migrate --help");
 

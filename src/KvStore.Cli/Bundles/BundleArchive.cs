@@ -7,7 +7,9 @@ namespace KvStore.Cli.Bundles;
 /// <summary>Writes files into a new .tar.gz archive.</summary>
 internal static class BundleArchive
 {
-    /// <summary>A failure deletes the archive, which would otherwise look complete.</summary>
+    /// <summary>
+    /// Writes the archive. If that fails, the partial archive is deleted, because it would look complete.
+    /// </summary>
     /// <param name="path">The archive's path.</param>
     /// <param name="folder">The folder in the archive that contains all files.</param>
     /// <param name="files">The files, with their paths in that folder.</param>

@@ -15,7 +15,9 @@ internal sealed record DebugBundle(DateTimeOffset Time, KvInspection Inspection,
             .Concat(Explain("slow calls", Slow.Missing, id))
         select (id, omission);
 
-    /// <summary>The reports are collected at the same time, so an unresponsive node costs one timeout.</summary>
+    /// <summary>
+    /// Collects all reports concurrently, so that an unresponsive node delays the bundle by only one timeout.
+    /// </summary>
     public static async Task<DebugBundle> CollectAsync(KvDiagnostics diagnostics, DateTimeOffset time,
         CancellationToken cancellationToken)
     {

@@ -46,7 +46,10 @@ internal static class EtcdRestoreCommand
             CheckBump(parsed.GetValue(bump), parsed.GetValue(markCompacted)), context, token));
     }
 
-    /// <summary>As in etcdutl, the options come together, because either one alone would not stop a watch.</summary>
+    /// <summary>
+    /// Validates the revision bump. As in etcdutl, --bump-revision and --mark-compacted must be given together, because
+    /// neither option alone would stop a client from resuming an old watch.
+    /// </summary>
     private static ulong CheckBump(ulong bump, bool marksCompacted) =>
         (bump > 0) != marksCompacted
             ? throw new CommandException(ExitCode.Usage,

@@ -45,7 +45,7 @@ internal static class ExportCommand
         });
     }
 
-    /// <summary>A failed export deletes its file, which would otherwise look like a complete export.</summary>
+    /// <summary>Exports to a file. If the export fails, the file is deleted, because it would look complete.</summary>
     private static async Task<ExitCode> RunToFileAsync(KvRange range, Keyspaces keyspaces, string path,
         CommandContext context, CancellationToken cancellationToken)
     {

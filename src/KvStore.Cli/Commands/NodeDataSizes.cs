@@ -9,8 +9,8 @@ internal static class NodeDataSizes
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// A node is missing from the result if the size of one of its ranges is unknown. The result is empty if the user
-    /// may not list ranges, or if the server cannot list them.
+    /// Returns the sizes by node id. A node is omitted if the size of one of its ranges is unknown. The result is empty
+    /// if the user may not list ranges, or if the server cannot list them.
     /// </summary>
     public static async Task<IReadOnlyDictionary<ulong, long>> ReadAsync(KvClient client, KvClusterMap map,
         CancellationToken cancellationToken)

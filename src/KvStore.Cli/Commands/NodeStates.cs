@@ -63,7 +63,7 @@ internal static class NodeStates
             is { Denial: { } denial } ? throw denial : states;
     }
 
-    /// <summary>A node that does not answer within 2 s gets a state without a status.</summary>
+    /// <summary>Queries one node's status. The status is null if the node does not answer within 2 s.</summary>
     /// <exception cref="KvPermissionDeniedException">The node refused the caller.</exception>
     public static async Task<NodeState> AskAsync(KvClient client, KvNode node, CancellationToken cancellationToken)
     {

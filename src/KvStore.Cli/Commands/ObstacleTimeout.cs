@@ -2,7 +2,8 @@ namespace KvStore.Cli.Commands;
 
 /// <summary>Aborts a waiting command when the same obstacle has lasted too long.</summary>
 /// <param name="command">The command to repeat, without the name of the program.</param>
-/// <param name="resumeCommand">The command that resumes waiting, if it is another one.</param>
+/// <param name="resumeCommand">The command line that resumes waiting, or null if repeating the same command does
+/// so.</param>
 internal sealed class ObstacleTimeout(string command, TimeProvider time, string? resumeCommand = null)
 {
     private Obstacle? _current;

@@ -25,7 +25,7 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
     /// <summary>Returns the obstacle to moving the node's replicas away, or null if there is none.</summary>
     public Obstacle? ToDrain(ulong node)
     {
-        // A user without the permission to read the status sees no node at all.
+        // If no node has reported a status, the user may just lack the permission to read it, so no obstacle is known.
         if (states.All(state => state.Status is null)) return null;
         var groups = map.Groups.Where(group => Involves(group, node)).ToList();
         return FirstWithoutQuorum(groups) ?? FirstWithoutIntactReplica(groups)
@@ -87,7 +87,10 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
         return null;
     }
 
-    /// <summary>A new replica is a copy of one existing replica, so that replica must have no corrupt record.</summary>
+    /// <summary>
+    /// Returns an obstacle for the first group that has no replica without corrupt records. A new replica is copied
+    /// from a single existing replica, which must therefore be intact.
+    /// </summary>
     private Obstacle? FirstWithoutIntactReplica(IEnumerable<KvGroup> groups)
     {
         foreach (var group in groups.Where(group => group.Wanted.Count > 0))

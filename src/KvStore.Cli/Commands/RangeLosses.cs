@@ -9,7 +9,7 @@ namespace KvStore.Cli.Commands;
 internal sealed class RangeLosses(KvClusterMap map, RecoveryPlan plan,
     IReadOnlyDictionary<ulong, IReadOnlyList<KvRangePlace>> held)
 {
-    /// <summary>Only a split, move or merge gives a range a higher epoch.</summary>
+    /// <summary>The epoch of a range that has never been split, moved or merged.</summary>
     private const ulong FirstEpoch = 1;
 
     /// <summary>Returns sentences that together name every range that can lose data.</summary>

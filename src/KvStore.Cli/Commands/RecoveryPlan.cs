@@ -113,7 +113,7 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
         map.Ranges.Where(range => range.Group == group).Select(range => range.Keyspace)
             .Except(map.Keyspaces.Where(keyspace => keyspace.IsDropping).Select(keyspace => keyspace.Name));
 
-    /// <summary>Plans to start a group again that has no running voter.</summary>
+    /// <summary>Plans the restart of a group that has no running voter.</summary>
     private static Step RestartOf(KvGroup group, KvClusterMap map, IReadOnlyCollection<ulong> lost,
         IReadOnlyCollection<KvNodeStatus> survivors)
     {
@@ -124,7 +124,8 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
             return Stuck($"has no quorum without node {voter.Node}, whose replica is damaged or gone", GiveUpNode);
         if (!ClusterFeature.Reconciling.IsEnabledAt(map.ClusterVersion))
             return Stuck("has no replica left", "it cannot start again below cluster version 3");
-        // An interrupted recovery or replica move may have left a replica, and only the newest one can take over.
+        // An interrupted recovery or replica move may have left replicas behind. Only the newest of them can take over
+        // the group.
         var newest = members.MaxBy(replica => replica.Id);
         var candidates = newest is not null ? [newest.Node]
             : map.Nodes.Where(node => node.State == KvNodeState.Active && !lost.Contains(node.Id))

@@ -7,7 +7,9 @@ namespace KvStore.Cli.Etcd;
 /// <summary>Collects the writes that follow the keyspace's revision, and loads them in batches.</summary>
 internal sealed class RecordLoader(KvMigrations migrations, KvMigrationStatus status)
 {
-    /// <summary>A batch is one log entry, which delays the other keyspaces of its group while it is applied.</summary>
+    /// <summary>
+    /// The size limits of a batch. A batch is one log entry, and applying it delays the other keyspaces of its group.
+    /// </summary>
     private const int BatchBytes = 512 << 10, BatchEntries = 2_000;
 
     private readonly List<KvEntry> _entries = [];

@@ -5,8 +5,8 @@ using KvStore.Etcd.Snapshots;
 namespace KvStore.Cli.Etcd;
 
 /// <summary>
-/// Loads a snapshot file as a migration whose source is named after the file's hash and the bump, so that only the
-/// same command can resume it.
+/// Loads a snapshot file as a migration. The migration's source name contains the file's hash and the revision bump, so
+/// an interrupted restore can be resumed only with the same file and bump.
 /// </summary>
 /// <param name="accounts">The users and roles to load. If there are none, the keyspace keeps its own.</param>
 /// <param name="bump">Raises the revision by this number. Unless it is 0, all older revisions are compacted.</param>

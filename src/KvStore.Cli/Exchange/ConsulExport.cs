@@ -8,7 +8,7 @@ namespace KvStore.Cli.Exchange;
 /// </summary>
 internal static class ConsulExport
 {
-    /// <summary>Consul Enterprise adds the namespace and the partition that were exported.</summary>
+    /// <summary>The accepted fields. Only Consul Enterprise exports "namespace" and "partition".</summary>
     private static readonly KnownFields Fields = new("key", "flags", "value", "namespace", "partition");
 
     /// <summary>

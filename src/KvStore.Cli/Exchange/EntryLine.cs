@@ -65,8 +65,8 @@ internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes K
             ? number : throw new FormatException($"{name} is not a non-negative integer");
 
     /// <summary>
-    /// kvctl get prints the same fields as etcd, but as plain text. If the text could also be base64, only the order
-    /// distinguishes them: kvctl prints the value before create_revision.
+    /// Returns whether the entry comes from etcd. kvctl get prints the same fields, but as plain text. If that text is
+    /// also valid base64, only the field order differs: kvctl prints the value before create_revision.
     /// </summary>
     private static bool IsEntryOfEtcd(JsonElement json) =>
         json.TryGetProperty("create_revision"u8, out _) && IsBase64(json, "key") && IsBase64(json, "value")

@@ -26,7 +26,8 @@ internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
                 ?? release.NewObject("cert-manager.io/v1", "Certificate", certificate.Secret);
             var (previous, spec) = (stored["spec"], SpecOf(certificate));
             if (JsonNode.DeepEquals(previous, spec)) continue;
-            // The chart of 0.4.0 refuses this read, so its mounted secrets stay with cert-manager, which renews them.
+            // Under the chart of 0.4.0, this read is denied before the Certificate is changed. cert-manager therefore
+            // continues to own and renew the secrets that the pods of that chart mount.
             var isOutdated = previous is not null
                 && (await Secret.ReadAsync(api, release, SecretOf(certificate), cancellationToken)).Exists;
             stored["spec"] = spec;
@@ -51,7 +52,10 @@ internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
         await api.DeleteAsync($"{release.Secrets}/{certificate.Secret}", cancellationToken);
     }
 
-    /// <summary>The dot keeps the name apart from the secret of any client.</summary>
+    /// <summary>
+    /// Returns the name of the secret that cert-manager writes. The dot prevents a collision with the name of a
+    /// client's secret.
+    /// </summary>
     private static string SecretOf(PodCertificate certificate) => $"{certificate.Secret}.issued";
 
     private static bool HaveOneAuthority(List<IssuedCertificate> issued) =>

@@ -35,7 +35,7 @@ internal sealed partial record IssuedCertificate(string Authorities, string Cert
         return $"{certificate.Issuer} {Convert.ToHexString(key?.RawData ?? [])}";
     }
 
-    /// <summary>Returns false if the secret already has these files.</summary>
+    /// <summary>Copies the three files into the secret. Returns false if it already contains them.</summary>
     public bool CopyTo(Secret secret)
     {
         if (In(secret) == this) return false;

@@ -64,11 +64,13 @@ internal sealed class KubernetesApi(HttpClient http, Func<string> token) : IDisp
             : await SendAsync(HttpMethod.Put, $"{collection}/{item["metadata"]!["name"]}", item, [],
                 cancellationToken))!;
 
-    /// <summary>Succeeds if the object does not exist.</summary>
+    /// <summary>Deletes an object. A missing object is not an error.</summary>
     public Task DeleteAsync(string path, CancellationToken cancellationToken) =>
         SendAsync(HttpMethod.Delete, path, null, [HttpStatusCode.NotFound], cancellationToken);
 
-    /// <summary>Ignores the disruption budget. Returns false if the pod has been replaced.</summary>
+    /// <summary>
+    /// Deletes a pod regardless of the disruption budget. Returns false if the pod has been replaced.
+    /// </summary>
     public async Task<bool> TryDeleteAsync(string pods, string name, string uid, CancellationToken cancellationToken) =>
         await SendAsync(HttpMethod.Delete, $"{pods}/{name}", OnlyWith(uid),
             [HttpStatusCode.NotFound, HttpStatusCode.Conflict], cancellationToken) is not null;
@@ -90,7 +92,9 @@ internal sealed class KubernetesApi(HttpClient http, Func<string> token) : IDisp
 
     private static JsonObject OnlyWith(string uid) => new() { ["preconditions"] = new JsonObject { ["uid"] = uid } };
 
-    /// <summary>Returns null for one of the <paramref name="expected"/> failures.</summary>
+    /// <summary>
+    /// Sends a request. Returns null if the response has one of the <paramref name="expected"/> error codes.
+    /// </summary>
     private async Task<JsonNode?> SendAsync(HttpMethod method, string path, JsonNode? body, HttpStatusCode[] expected,
         CancellationToken cancellationToken)
     {

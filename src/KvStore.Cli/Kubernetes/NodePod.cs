@@ -19,7 +19,7 @@ internal sealed record NodePod(string Name, string Uid, NodePodState State, bool
         var set = await api.GetAsync($"{release.StatefulSets}/{release.Node(ordinal)}", cancellationToken);
         var name = release.Pod(ordinal);
         var pod = await api.FindAsync($"{release.Pods}/{name}", cancellationToken);
-        // Until the controller has observed the template, the status names the previous revision.
+        // The StatefulSet's status names the previous revision until the controller has observed the new template.
         if (pod?["metadata"] is not { } metadata || metadata["deletionTimestamp"] is not null
             || (long?)set["status"]?["observedGeneration"] != (long?)set["metadata"]!["generation"])
             return new NodePod(name, "", NodePodState.Changing, IsOutdated: false);

@@ -51,8 +51,9 @@ internal sealed class NodeVolumes(KubernetesApi api, HelmRelease release, TextWr
     }
 
     /// <summary>
-    /// Grows a pod's claim to the largest size that two other nodes have, because claims that were edited by hand are
-    /// larger than their template. A failure is only logged, so that the node still starts.
+    /// Grows a pod's volume claim to the largest size that at least two other nodes' claims have reached, because an
+    /// operator may have enlarged those claims beyond the template. A failure is only logged, so that the node still
+    /// starts.
     /// </summary>
     public async Task MatchOthersAsync(string pod, CancellationToken cancellationToken)
     {
@@ -89,7 +90,8 @@ internal sealed class NodeVolumes(KubernetesApi api, HelmRelease release, TextWr
         }
         catch (CommandException e) when (e.Code != ExitCode.Unavailable)
         {
-            // Volumes that their storage class cannot expand are grown by replacing them, which needs the new template.
+            // If the storage class cannot expand the volume, it must be replaced instead. That requires the new claim
+            // template, so this error must not abort the command.
             log.WriteLine($"kvctl: the volume claim {name} keeps its size until it is replaced: {e.Message}");
         }
     }

@@ -90,7 +90,8 @@ internal sealed class ReleaseRecord(HelmRelease release, Secret secret)
     }
 
     /// <summary>
-    /// Saves the record and sets <c>Join</c>, because the record changes only after the cluster has responded.
+    /// Saves the record and sets <c>Join</c>. This method is called only after the cluster has responded, so the
+    /// cluster is known to be bootstrapped.
     /// </summary>
     private Task SaveAsync(CancellationToken cancellationToken)
     {

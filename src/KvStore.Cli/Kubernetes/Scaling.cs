@@ -46,7 +46,7 @@ internal sealed class Scaling(KubernetesApi api, HelmRelease release, ReleaseRec
         }
     }
 
-    /// <summary>All drains begin together, so that no replica is copied to a node that is about to leave.</summary>
+    /// <summary>Starts all drains together, so that no replica is copied to a node that is about to leave.</summary>
     private async Task BeginDrainsAsync(List<int> ordinals, KvClusterMap map, CancellationToken cancellationToken)
     {
         foreach (var ordinal in ordinals)
@@ -95,11 +95,14 @@ internal sealed class Scaling(KubernetesApi api, HelmRelease release, ReleaseRec
         }
     }
 
-    /// <summary>The next node with this ordinal gets another id, so it needs an empty volume and a new key.</summary>
+    /// <summary>
+    /// Deletes a removed node's StatefulSet, pod, volume claim and certificate. The next node with this ordinal gets a
+    /// different node id, so it can reuse neither the volume nor the certificate.
+    /// </summary>
     private async Task DeleteAsync(int ordinal, CancellationToken cancellationToken)
     {
         await api.DeleteAsync($"{release.StatefulSets}/{release.Node(ordinal)}", cancellationToken);
-        // The pod must not count as healthy any longer when Helm lowers the disruption budget.
+        // Delete the pod explicitly, so that it no longer counts as healthy when Helm lowers the disruption budget.
         await api.DeleteAsync($"{release.Pods}/{release.Pod(ordinal)}", cancellationToken);
         await api.DeleteAsync($"{release.VolumeClaims}/{release.VolumeClaim(ordinal)}", cancellationToken);
         await issuer.DeleteAsync(release.NodeCertificate(ordinal, record.IdOf(ordinal)), cancellationToken);

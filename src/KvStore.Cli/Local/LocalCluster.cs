@@ -221,7 +221,10 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         return ExitCode.Ok;
     }
 
-    /// <summary>The node may have joined and received data, so its directory is kept even if it fails.</summary>
+    /// <summary>
+    /// Resumes an unfinished `local add`. The node's directory is kept even if this fails, because the node may already
+    /// have joined and received data.
+    /// </summary>
     private async Task<ExitCode> ResumeAddAsync(LocalState state, LocalNode node, CancellationToken cancellationToken)
     {
         _progress.WriteLine($"resuming the interrupted addition of node {node.NodeId}");

@@ -17,8 +17,8 @@ internal sealed record LocalRegions(List<string> Names, int RoundTripMillisecond
     private const int UsualElectionTimeoutMilliseconds = 500;
 
     /// <summary>
-    /// A node warns if its election timeout is below five round trips, and it measures slightly more than the
-    /// configured delay.
+    /// The minimum election timeout, in round trips. A node warns below five round trips, and the round trip that it
+    /// measures is slightly longer than the configured delay.
     /// </summary>
     private const int RoundTripsPerElectionTimeout = 6;
 

@@ -21,7 +21,7 @@ internal sealed class TerminationSignals : IDisposable
         // Never disposed, because a handler may still be running when its registration is removed.
         _interrupted = CancellationTokenSource.CreateLinkedTokenSource(interrupted);
         if (OperatingSystem.IsWindows()) return;
-        // The runtime's own handlers for these two would run first and terminate the process.
+        // Remove the runtime's handlers for SIGTRAP and SIGABRT, which would run first and terminate the process.
         foreach (var signal in (int[])[Trap, Abort]) _ = LibcProcess.SetHandler(signal, DefaultAction);
         foreach (var signal in Numbers())
             _registrations.Add(PosixSignalRegistration.Create((PosixSignal)signal, Interrupt));

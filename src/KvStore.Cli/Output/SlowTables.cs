@@ -6,7 +6,7 @@ namespace KvStore.Cli.Output;
 /// <summary>The result of <c>kvctl slow</c>.</summary>
 internal sealed class SlowTables(ReportCells cells)
 {
-    /// <summary>JSON gets one object. The other formats get the tables that have rows.</summary>
+    /// <summary>Returns one object for JSON output, and otherwise the tables that are not empty.</summary>
     /// <param name="calls">The calls of the report that the options have selected.</param>
     public IEnumerable<CommandOutput> Of(KvSlowReport report, IReadOnlyList<KvSlowCall> calls)
     {

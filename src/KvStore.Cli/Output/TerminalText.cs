@@ -20,7 +20,9 @@ internal readonly struct TerminalText(CliConsole console)
     public ReadOnlySpan<byte> Block(ReadOnlySpan<byte> bytes) =>
         _isTerminal ? Encoding.UTF8.GetBytes(ControlCharacters.EscapeKeepingLayout(Decode(bytes))) : bytes;
 
-    /// <summary>Bytes that are not UTF-8 become <c>\xHH</c>, because some terminals read them as controls.</summary>
+    /// <summary>
+    /// Decodes UTF-8. Invalid bytes become <c>\xHH</c>, because some terminals interpret them as control characters.
+    /// </summary>
     private static string Decode(ReadOnlySpan<byte> bytes)
     {
         var text = new StringBuilder(bytes.Length);

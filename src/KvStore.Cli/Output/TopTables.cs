@@ -12,7 +12,9 @@ internal sealed class TopTables(ReportCells cells)
         ? ["ops_per_second", "bytes_per_second", "lock_waits_per_second", "lock_wait_ms_per_second"]
         : ["ops/s", "bytes/s", "lock_waits/s", "waited_ms/s"];
 
-    /// <summary>JSON gets one object. The other formats get a summary and the tables that have rows.</summary>
+    /// <summary>
+    /// Returns one object for JSON output, and otherwise a summary and the tables that are not empty.
+    /// </summary>
     public IEnumerable<CommandOutput> Of(KvTopReport report)
     {
         (string Name, CommandOutput Table)[] tables =

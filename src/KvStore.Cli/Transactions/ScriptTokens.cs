@@ -44,7 +44,8 @@ internal sealed class ScriptTokens
         if (_at == _line.Length) return null;
         if (IsSign(_line[_at])) return Sign();
         var token = _line[_at] is '"' or '\'' ? Quoted() : Word();
-        // A shell would join the parts of a"z". Taking them as two arguments would turn a key into an interval.
+        // Reject input such as a"z". A shell would read it as one argument, and reading it as two would turn a key into
+        // an interval.
         return IsAtBoundary ? token : throw TransactionScript.Bad(_line, "quotes must enclose a whole argument");
     }
 

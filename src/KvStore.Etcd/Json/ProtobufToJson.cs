@@ -16,7 +16,10 @@ internal static class ProtobufToJson
     public static void Write(Utf8JsonWriter json, IMessage message) =>
         WriteObject(json, message.ToByteArray(), message.Descriptor);
 
-    /// <summary>The generated serializer writes all items of a repeated field in a row, and omits defaults.</summary>
+    /// <summary>
+    /// Writes one message as a JSON object. It relies on the generated serializer, which writes the items of a repeated
+    /// field consecutively and omits default values.
+    /// </summary>
     private static void WriteObject(Utf8JsonWriter json, ReadOnlySpan<byte> wire, MessageDescriptor type)
     {
         json.WriteStartObject();

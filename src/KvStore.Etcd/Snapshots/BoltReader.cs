@@ -31,7 +31,8 @@ internal sealed class BoltReader
         PageBytes = ReadInt32LittleEndian(first.AsSpan(8));
         if (PageBytes is < PageBytesMin or > PageBytesMax || !BitOperations.IsPow2(PageBytes))
             throw Corrupted($"its page size is {PageBytes}");
-        // bbolt would fall back to the other meta page, which silently loses the last transaction.
+        // Both meta pages must be valid. If one is corrupt, bbolt falls back to the other, which can silently lose the
+        // last transaction.
         var meta = new[] { first, ReadMeta(PageBytes) }.MaxBy(each => ReadUInt64LittleEndian(each.AsSpan(48)))!;
         (_root, _pages) = (ReadUInt64LittleEndian(meta.AsSpan(16)), ReadUInt64LittleEndian(meta.AsSpan(40)));
         if (_pages > (ulong)(file.Length / PageBytes))

@@ -91,7 +91,8 @@ internal sealed class SnapshotFile
                 && (revision, sub) != (previous.Revision + 1, 0))
                 throw Corrupted($"writes are missing after revision {previous.Revision}");
             previous = (revision, sub);
-            // `etcdutl snapshot restore --bump-revision` leaves an empty record, and compacts at its revision.
+            // Skip the empty record that `etcdutl snapshot restore --bump-revision` writes at the revision that it
+            // compacts.
             if (entry.Value.IsEmpty && !isDeletion && revision <= _compaction) continue;
             var record = Parse(KeyValue.Parser, entry, "a write");
             if (record.Key.IsEmpty || (!isDeletion && (record.ModRevision != revision || record.Version < 1

@@ -99,7 +99,10 @@ internal static class RangeTranslation
     private static Native.Consistency ConsistencyOf(RangeRequest request) =>
         request.Serializable ? Native.Consistency.Stale : Native.Consistency.Follower;
 
-    /// <summary>A negative upper bound excludes every key.</summary>
+    /// <summary>
+    /// Whether the response has no keys, because the request only counts them or has a negative maximum revision, which
+    /// excludes every key.
+    /// </summary>
     private static bool ReturnsNoKeys(RangeRequest request) =>
         request.CountOnly || request.MaxModRevision < 0 || request.MaxCreateRevision < 0;
 

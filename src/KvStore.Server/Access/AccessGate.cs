@@ -24,7 +24,9 @@ internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions opti
     /// <summary>The mode according to <see cref="LastUsers"/>.</summary>
     public SecurityMode Mode => new SecurityState(options, users.Last).Mode;
 
-    /// <summary>Whether this node checks permissions. The first condition only saves the lookup of the table.</summary>
+    /// <summary>
+    /// Whether this node checks permissions. The first condition is a shortcut that avoids reading the user table.
+    /// </summary>
     public bool IsGuarding => SecurityState.IsNeverOpen(options) || Mode != SecurityMode.Open;
 
     /// <summary>
@@ -66,7 +68,8 @@ internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions opti
     /// </summary>
     public NodeError? Check(Caller caller, AccessRequest access)
     {
-        // Asking for a recent table makes the node confirm it with the meta group, which an open node need not do.
+        // Return early, because asking for a recent user table causes a check with the meta group, which is unnecessary
+        // if this node checks no permissions.
         if (!IsGuarding) return null;
         var state = users.Recent() is { } recent ? new SecurityState(options, recent)
             : new SecurityState(options, users.Last) { IsStale = true, Map = map() };

@@ -44,8 +44,8 @@ internal static class Authorizer
     }
 
     /// <summary>
-    /// The step of <see cref="Refusal"/> that depends only on the user table. It suffices for a further question about
-    /// a caller who has already been admitted.
+    /// The part of <see cref="Refusal"/> that depends only on the user table. It is sufficient for checking a further
+    /// permission of a caller who has already been admitted.
     /// </summary>
     public static NodeError? PermissionRefusal(UserTable users, Caller caller, AccessRequest access)
     {
@@ -95,8 +95,8 @@ internal static class Authorizer
 
     private static NodeError? StaleRefusal(in SecurityState state, Caller caller, AccessRequest access)
     {
-        // While this node accepts plain text, no user of the cluster can have been created. Only an etcd keyspace can
-        // have become protected.
+        // A stale table matters only for requests that may touch an etcd keyspace, whose authentication may have been
+        // enabled meanwhile. Users of the cluster cannot be created while this node accepts plain text.
         if (state.Mode == SecurityMode.EtcdUsers && EtcdAuthorizer.FindKeyspace(caller, access, state.Map,
             static (map, name) => map?.FindKeyspace(name) is not { IsEtcd: false }) is null)
             return null;

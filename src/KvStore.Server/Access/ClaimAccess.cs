@@ -24,7 +24,10 @@ internal sealed class ClaimAccess(KvNode node, Router router, AccessGate gate, L
     /// <summary>Returns the node that must check renewals in this group, or null if this node can.</summary>
     public GrpcChannel? CheckerOf(GroupId group, ServerCallContext context) => router.ChannelToReplica(group, context);
 
-    /// <summary>Refuses a claim that would make another user's lease impossible to renew.</summary>
+    /// <summary>
+    /// Refuses a lock claim on another user's lease if that user may not write the lock, because the lease could then
+    /// no longer be renewed.
+    /// </summary>
     /// <exception cref="NodeException">The claim is refused, or the lease's group does not answer.</exception>
     public async Task AdmitClaimAsync(ServerCallContext context, LeaseId lease, string name)
     {
@@ -49,7 +52,10 @@ internal sealed class ClaimAccess(KvNode node, Router router, AccessGate gate, L
         return refused;
     }
 
-    /// <summary>For a lease that no user granted, the caller's permissions decide.</summary>
+    /// <summary>
+    /// Returns an error if the user who granted the lease may not write all these locks, and otherwise null. If no user
+    /// granted the lease, the caller's permissions are checked instead.
+    /// </summary>
     private async ValueTask<NodeError?> RefusalAsync(ServerCallContext context, uint granter, IEnumerable<string> locks)
     {
         var request = new AccessRequest(context.Method, Scope.Keys)

@@ -15,7 +15,7 @@ internal static class EtcdRules
         // These calls make a scan, which needs read permission on the whole keyspace.
         ("etcdserverpb.Maintenance", "Hash" or "HashKV" or "Snapshot") => new(Scope.User),
         ("etcdserverpb.Maintenance", "Defragment") => new(Scope.Cluster) { AllowsEtcdRoot = true },
-        // The keyspace's group may also hold other keyspaces.
+        // The keyspace's root role is not sufficient here, because the group may also hold other keyspaces.
         ("etcdserverpb.Maintenance", "MoveLeader") => new(Scope.Cluster),
         // This call only answers Unimplemented.
         ("etcdserverpb.Maintenance", "Downgrade") => new(Scope.Anybody, MetaGroupLossPolicy.UseLastKnownUsers),

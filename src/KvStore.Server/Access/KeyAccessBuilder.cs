@@ -44,7 +44,10 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
         if (scan is { TotalCount: true, Resume.IsEmpty: false }) Add("scan", KeyPermissions.Read, scan.Start, scan.End);
     }
 
-    /// <summary>A compaction takes the history away from every reader of the keyspace.</summary>
+    /// <summary>
+    /// Requires read and write permission on all keys, because a compaction discards history for every reader of the
+    /// keyspace.
+    /// </summary>
     public void Compact() => Add("compact", KeyPermissions.ReadWrite, ByteString.Empty, ByteString.Empty);
 
     /// <summary>
@@ -90,7 +93,10 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
             Add("reserve", KeyPermissions.ReadWrite, interval.Key, interval.HasEnd ? interval.End : null);
     }
 
-    /// <summary>A turn delays other transactions on its key, and reveals the values of the pending keys.</summary>
+    /// <summary>
+    /// Adds the keys of a request for a turn, which is the right to update a contended key next. A turn delays other
+    /// transactions on that key, and reveals the values of the pending keys.
+    /// </summary>
     public void TakeTurn(TakeTurnRequest turn)
     {
         Add("take-turn", KeyPermissions.ReadWrite, turn.Key.Memory);

@@ -78,7 +78,8 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         var (caller, method, cancellationToken) = (Caller.Of(context), context.Method, context.CancellationToken);
         try
         {
-            // A migrated lease has no granter, so only this check keeps the users of other keyspaces away from it.
+            // A lease that was migrated from etcd has no owner, so only this check denies it to users of other
+            // keyspaces.
             if (keyspace is not null && new AccessRequest(method, Scope.Keys) { Keyspace = keyspace.Name } is var inside
                 && gate.Check(caller, inside) is not null
                 && await gate.DecideAsync(caller, inside, cancellationToken).ConfigureAwait(false) is { } outsider)
@@ -109,14 +110,15 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         AskGroupAsync(FindUserAsync(context, lease, keyspace));
 
     /// <summary>
-    /// A further key could take the lease away from the users who may write its present keys. A missing lease is left
-    /// for the write to report.
+    /// Returns an error unless the caller may write all keys of the lease, because attaching another key could lock out
+    /// the users who may write only the present keys. Returns null for a missing lease, which the write itself reports.
     /// </summary>
     private async Task<NodeError?> AttachRefusalAsync(ServerCallContext context, ulong lease, LeaseKeyspace keyspace)
     {
         var caller = Caller.Of(context);
         var put = new AccessRequest(context.Method, Scope.Keys) { Keyspace = keyspace.Name, IsRelayedUnchecked = true };
-        // The put is charged later, also if it was relayed, but a throttled user must not cause the reads below.
+        // Check the rate limit without charging it, so that a throttled user cannot cause the reads below. The put is
+        // charged later, even if it was relayed.
         if (gate.RateLimiter?.Check(caller with { IsForwarded = false }) is { } throttled)
             return gate.Conclude(caller, put, throttled);
         if (await MayWriteKeysAsync(context, lease, keyspace).ConfigureAwait(false)
@@ -127,7 +129,10 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
                 $"user {caller.Name} may not write all keys of the lease; use a lease of its own"));
     }
 
-    /// <summary>The group's leader decides, because the caller may not be allowed to see the keys.</summary>
+    /// <summary>
+    /// Returns whether the caller may write all keys of the lease. The group's leader evaluates this, because the
+    /// caller may not be allowed to see the keys.
+    /// </summary>
     private Task<bool> MayWriteKeysAsync(ServerCallContext context, ulong lease, LeaseKeyspace keyspace) =>
         AskGroupAsync(router.ServeAsync(context, AtLeader, () => keyspace.Group, static group => group,
             async group => await node.Leases.FindAsync(group, new(lease), 0, context.CancellationToken,
@@ -137,7 +142,8 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
                 options).ResponseAsync.ConfigureAwait(false)).KeysWritable));
 
     /// <summary>
-    /// Keeps the group's own error, except for NotLeader, which a client would apply to the group of its request.
+    /// Awaits a call to the lease's group and rethrows its error. NotLeader becomes Unavailable, because the client
+    /// would attribute it to the group of its own request.
     /// </summary>
     internal static async Task<T> AskGroupAsync<T>(Task<T> answer)
     {

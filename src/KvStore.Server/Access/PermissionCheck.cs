@@ -11,7 +11,10 @@ namespace KvStore.Server.Access;
 /// </summary>
 internal static class PermissionCheck
 {
-    /// <summary>The session's cached results belong to another user. On this error the SDK opens a new one.</summary>
+    /// <summary>
+    /// The error for a request that names another user's client session, whose cached results must not be revealed. The
+    /// SDK responds by opening a new session.
+    /// </summary>
     private static readonly NodeError ForeignSession =
         new(NodeErrorCode.SessionExpired, "the client session belongs to another user; the write was not applied");
 

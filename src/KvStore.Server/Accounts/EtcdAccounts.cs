@@ -20,7 +20,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
     public async Task<EtcdAuthRecord> ReadAsync(string keyspace, CancellationToken cancellationToken) =>
         RecordOf(await node.Users.ReadAsync(cancellationToken).ConfigureAwait(false), keyspace);
 
-    /// <summary>Skips the record of a keyspace that this cluster does not have.</summary>
+    /// <summary>Imports a keyspace's users and roles, unless this cluster has no such keyspace.</summary>
     public async Task ImportIfExistsAsync(EtcdAuthRecord saved, ServerCallContext context)
     {
         // The keyspace may have been created a moment ago through another node.

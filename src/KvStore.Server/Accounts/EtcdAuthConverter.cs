@@ -33,7 +33,10 @@ internal static class EtcdAuthConverter
         },
     };
 
-    /// <summary>Returns a copy without the token key, and without the numbers that only this cluster uses.</summary>
+    /// <summary>
+    /// Returns a copy without the token key, the keyspace id, the user ids and the password stamps, all of which are
+    /// specific to this cluster.
+    /// </summary>
     public static EtcdAuthRecord Exported(EtcdAuthRecord auth)
     {
         var copy = new EtcdAuthRecord(auth) { KeyspaceId = 0, TokenKey = ByteString.Empty };

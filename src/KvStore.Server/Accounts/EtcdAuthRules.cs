@@ -10,7 +10,10 @@ namespace KvStore.Server.Accounts;
 internal static class EtcdAuthRules
 {
     public const int NameBytesMax = 512;
-    /// <summary>A change proposes the keyspace's whole record, and an export of all records is one message.</summary>
+    /// <summary>
+    /// The size limits of one keyspace's record, which every change proposes as a whole, and of all records together,
+    /// which an export returns in one message.
+    /// </summary>
     private const int KeyspaceBytesMax = 512 << 10, ClusterBytesMax = 2 << 20;
 
     /// <exception cref="NodeException">The record must not be stored.</exception>

@@ -29,8 +29,9 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
     public static bool HasPrefix(string token) => token.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <summary>
-    /// Whether <see cref="ReadAsync"/> judges the token of an etcd call. Without users of the cluster, it also judges
-    /// tokens of other forms, so that a token of the replaced etcd fails with the error that makes clients sign in.
+    /// Whether <see cref="ReadAsync"/> must verify the token of an etcd call. If the cluster has no users, this
+    /// includes tokens without the prefix, so that a token from the original etcd cluster fails with the error that
+    /// makes clients sign in again.
     /// </summary>
     public bool AppliesTo(string token, HttpContext http) => token.Length > 0 && Accepts(http)
         && (HasPrefix(token) || (gate.Mode != SecurityMode.Users && gate.LastUsers.HasEtcdAuth));

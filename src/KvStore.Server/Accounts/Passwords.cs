@@ -18,7 +18,10 @@ internal sealed partial class Passwords(SemaphoreSlim slots)
     public const int LengthMin = 8, LengthMax = 1024, WaitingMax = 16;
     /// <summary>A hash with the highest cost occupies a hashing slot for about a second.</summary>
     public const int BcryptCostMin = 4, BcryptCostMax = 14;
-    /// <summary>etcd clients do not retry a refused sign-in, and all of them sign in when a fleet restarts.</summary>
+    /// <summary>
+    /// The maximum number of queued bcrypt hashes. It is high because all etcd clients of a restarting fleet sign in at
+    /// once, and they do not retry a refused sign-in.
+    /// </summary>
     public const int BcryptWaitingMax = 4096;
     private const int SaltBytes = 16, HashBytes = 32, MemoryKibibytes = 19 << 10, Passes = 2;
 

@@ -53,7 +53,10 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
             }.ToByteString(),
         });
 
-    /// <summary>The cluster's users come last, because they may lock the caller out.</summary>
+    /// <summary>
+    /// Imports users and roles. The cluster's users are imported after those of etcd keyspaces, because importing them
+    /// may lock the caller out.
+    /// </summary>
     public override Task<UsersChanged> Import(ExportedUsers request, ServerCallContext context) =>
         AnswerAsync(async () =>
         {
@@ -145,7 +148,10 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
         Password = request.HasPassword ? await HashAsync(request.Password, context).ConfigureAwait(false) : null,
     };
 
-    /// <summary>Only a grant needs this. A permission can be revoked after its keyspace has been dropped.</summary>
+    /// <summary>
+    /// Throws if a permission names a keyspace that does not exist. Only grants are checked, so that a permission can
+    /// still be revoked after its keyspace has been dropped.
+    /// </summary>
     private RoleRecord RequireKeyspaces(RoleRecord role) =>
         role.Permissions.Select(each => each.Keyspace)
             .FirstOrDefault(name => name != UserTable.AllKeyspaces && node.Map?.FindKeyspace(name) is null)

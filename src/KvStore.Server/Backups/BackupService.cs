@@ -19,7 +19,10 @@ namespace KvStore.Server.Backups;
 internal sealed class BackupService(KvNode node, RangeResolver ranges, Router router, ITimeSource time)
     : V1.Backup.BackupBase
 {
-    /// <summary>Reading one response occupies a thread that client requests also need.</summary>
+    /// <summary>
+    /// The size limit of one response. It is small because reading the data occupies a thread that client requests also
+    /// need.
+    /// </summary>
     private const int PieceBytesMax = 256 << 10;
     private const int PieceKeysMax = 20_000;
 

@@ -6,10 +6,15 @@ namespace KvStore.Server.Configuration;
 /// </summary>
 internal static class StateSizeLimits
 {
-    /// <summary>A group stores its sessions twice during a move.</summary>
+    /// <summary>
+    /// The limit for client sessions. It allows for a group storing its sessions twice during a range move.
+    /// </summary>
     public const int SessionMebibytesMax = 512;
 
-    /// <summary>A stored lease takes about a sixth of the bytes that it counts towards its limit.</summary>
+    /// <summary>
+    /// The limit for leases. It can exceed 2 GiB because a stored lease takes only about a sixth of the size that is
+    /// counted against this limit.
+    /// </summary>
     public const int LeaseMebibytesMax = 4096;
 
     /// <summary>Lowers the settings that exceed these limits, and adds a warning for each.</summary>

@@ -15,7 +15,8 @@ namespace KvStore.Server.Diagnostics;
 internal sealed class KeyDisclosure(AccessGate gate, Caller caller, string method, ClusterMap? map)
 {
     /// <summary>
-    /// Only the beginning of a long key is known, so the caller needs read permission on that whole prefix.
+    /// Returns the key for a report, hidden unless the caller may read it. A truncated key requires read permission on
+    /// all keys with that prefix.
     /// </summary>
     public ReportedKey OfKey(TruncatedKey key) => Report(key, isPrefix: key.Hash != 0);
 

@@ -15,7 +15,10 @@ namespace KvStore.Server.Etcd;
 internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router router, EtcdRevisions revisions,
     DiskSpace disk)
 {
-    /// <summary>An unresponsive node must not use up the timeout of a client's health check.</summary>
+    /// <summary>
+    /// The timeout for querying the other replicas, so that an unresponsive node cannot use up the timeout of a
+    /// client's health check.
+    /// </summary>
     private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
 
     private readonly SpaceAlarms _space = node.SpaceAlarms;
@@ -60,7 +63,10 @@ internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router route
         return own.Concat(others.SelectMany(alarms => alarms)).OrderBy(alarm => alarm.MemberID);
     }
 
-    /// <summary>Writes that would exceed the quota are refused, so the size seldom reaches it exactly.</summary>
+    /// <summary>
+    /// Whether at least 99% of the quota is used. The size seldom reaches the quota exactly, because writes that would
+    /// exceed it are refused.
+    /// </summary>
     private bool IsQuotaUsedUp(EtcdKeyspace keyspace) =>
         QuotaOf(keyspace) is > 0 and var quota && revisions.StoreOf(keyspace).Bytes >= quota - quota / 100;
 

@@ -44,7 +44,8 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
     }
 
     /// <summary>
-    /// Permissions in several etcd keyspaces are an error, so that a new permission never redirects a running client.
+    /// Returns the etcd keyspace that the user's permissions select, or null. Permissions in several etcd keyspaces are
+    /// an error, so that granting a permission never redirects a running client.
     /// </summary>
     private string? NameOfUser(Caller caller)
     {

@@ -20,7 +20,10 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
     /// <summary>A client that reads nothing for this long loses its snapshot, so that history can be freed.</summary>
     private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>Each snapshot holds its leases and a minimum of sorted record ids, so further calls wait.</summary>
+    /// <summary>
+    /// The maximum number of concurrent snapshots, because each one keeps its leases and a minimum number of sorted
+    /// record ids in memory. Further calls wait.
+    /// </summary>
     private const int ConcurrentMax = 16;
 
     private readonly SemaphoreSlim _slots = new(ConcurrentMax);
@@ -102,7 +105,10 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
             is { } refusal ? throw new NodeException(refusal) : saved;
     }
 
-    /// <summary>Version 0 means a deletion, so a version that wrapped under an earlier release becomes 1.</summary>
+    /// <summary>
+    /// Converts a stored record. A key version that wrapped around to 0 under an earlier release is reported as 1,
+    /// because version 0 marks a deletion.
+    /// </summary>
     private static KeyValue ToEtcd(RecordId id, byte[] bytes)
     {
         var record = StoredRecord.Parse(bytes, id);

@@ -9,7 +9,9 @@ namespace KvStore.Server.Etcd;
 internal sealed class EtcdStatus(KvNode node, EtcdKeyspaces keyspaces, EtcdRevisions revisions, EtcdHeaders headers,
     EtcdRelay relay, EtcdAlarms alarms)
 {
-    /// <summary>The etcd version whose API is served. Kubernetes enables progress requests by this number.</summary>
+    /// <summary>
+    /// The etcd version whose API is served. Kubernetes uses it to decide whether to send watch progress requests.
+    /// </summary>
     public const string Version = "3.6.0";
 
     public async Task<StatusResponse> ReadAsync(StatusRequest request, ServerCallContext context)
@@ -18,9 +20,11 @@ internal sealed class EtcdStatus(KvNode node, EtcdKeyspaces keyspaces, EtcdRevis
             (_, call) => Task.FromResult(Read(keyspaces.Of(call))),
             static (channel, asked, options) => new Maintenance.MaintenanceClient(channel).StatusAsync(asked, options))
             .ConfigureAwait(false);
-        // Clients find the leader's endpoint by comparing this id with the leader's.
+        // Report this node's id even for a relayed call, because clients find the leader's endpoint by comparing the
+        // member id with the leader id.
         status.Header.MemberId = node.Id.Value;
-        // Clients check the version and the leader of any endpoint, so the call is not refused.
+        // A caller without permission gets zeros instead of an error, because clients use this call to check the
+        // version and the leader of any endpoint.
         if (!headers.MayInspect(keyspaces.Of(context)))
         {
             status.Header.Revision = status.DbSize = status.DbSizeInUse = status.DbSizeQuota = 0;

@@ -40,8 +40,8 @@ internal sealed class MemberRemoval(KvNode node, LocalServices native)
     }
 
     /// <summary>
-    /// A node never receives a cluster map that excludes it. The last map that it receives only plans the removal of
-    /// its meta group replica.
+    /// Returns whether the node has left the cluster. A node never receives a cluster map that excludes it, so the
+    /// local node counts as removed once it has no data groups and the removal of its meta group replica is planned.
     /// </summary>
     private bool HasLeft(ClusterMap map, NodeId id) => map.Find(id) is null
         || (id == node.Id && MembersService.GroupsOn(map, id).Count == 0

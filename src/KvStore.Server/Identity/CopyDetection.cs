@@ -127,7 +127,8 @@ internal sealed class CopyDetection : IDisposable
             ? _history.FindMissing(seen, WalBatch) : null;
 
     /// <summary>
-    /// The directory is marked first: a supervisor may restart this process while the original is unreachable.
+    /// Marks the data directory as a duplicate and then stops the process. The mark is needed because a supervisor may
+    /// restart this process while the original node is unreachable.
     /// </summary>
     private void StopAsDuplicate(Hello answer)
     {

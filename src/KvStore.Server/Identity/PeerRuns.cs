@@ -51,7 +51,8 @@ internal sealed class PeerRuns : IDisposable
         var (node, run) =
             (new NodeId(hello.NodeId), new PeerRunProgress(hello.Incarnation, hello.Run, hello.ProcessId));
         run.Advance(first.WalBatch, first.LastReplicaId);
-        // A process that was rolled back does not know all replicas that its predecessor had.
+        // Keep the highest replica id seen so far, because a process on a rolled-back directory does not know all
+        // replicas that its predecessor had.
         if (_seen.TryGetValue(node, out var previous) && previous.Incarnation == run.Incarnation)
             run.Advance(0, previous.LastReplica);
         _seen[node] = run;

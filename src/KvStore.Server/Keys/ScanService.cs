@@ -89,7 +89,8 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         request.MinModRevision, request.MaxModRevision, request.MinCreateRevision, request.MaxCreateRevision);
 
     /// <summary>
-    /// This check also runs before forwarding, because a node of an earlier release would ignore the fields.
+    /// Validates the request's selection options. The check also runs before forwarding, because a node of an earlier
+    /// release would ignore these fields.
     /// </summary>
     private void CheckSelection(ScanRequest request)
     {

@@ -20,7 +20,10 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
 {
     public const uint ClientHoldsMax = 256;
 
-    /// <summary>Greater than the limit for clients, so that clients cannot prevent a backup.</summary>
+    /// <summary>
+    /// The maximum number of retention holds per range for backups. It exceeds the limit for clients, so that their
+    /// holds cannot prevent a backup.
+    /// </summary>
     public const uint BackupHoldsMax = 512;
 
     private const int IntervalsMax = 1000;

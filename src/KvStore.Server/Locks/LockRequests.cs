@@ -82,7 +82,8 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
             node.Locks.Acquire(AcquisitionOf(request), CallTimeLimit.Deadline(context, time), Completing(completion));
         try
         {
-            // However short the wait is, only a claim that has been applied can be reported as waiting.
+            // Wait until the claim has been applied, however short the requested wait is, because only then can it be
+            // reported as queued.
             if (request.WaitEnd == WaitEnd.KeepPlace && claim is not null)
                 await Task.WhenAny(completion.Task, claim.Queued).WaitAsync(context.CancellationToken)
                     .ConfigureAwait(false);

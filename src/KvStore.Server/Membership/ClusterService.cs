@@ -21,8 +21,8 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     ITimeSource time) : V1.Cluster.ClusterBase
 {
     /// <summary>
-    /// Shorter than a client's timeout for the map. After it, the client gets this node's last map, which lists other
-    /// nodes to try.
+    /// How long a removed node tries to get the map from other nodes. It is shorter than a client's timeout, so that
+    /// the client can still receive this node's last map, which lists other nodes to try.
     /// </summary>
     private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
 

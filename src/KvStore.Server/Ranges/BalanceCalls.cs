@@ -15,7 +15,7 @@ internal sealed class BalanceCalls(KvNode node, RangeResolver ranges, Router rou
 {
     private const int RecentMax = 10;
 
-    /// <summary>Both calls can be repeated without harm.</summary>
+    /// <summary>Routes both calls as reads, because they are idempotent and can safely be retried.</summary>
     private static readonly Routing AtLeader = new(ReplicaRequirement.Leader, CallEffect.Reads);
 
     public Task<V1.GetBalanceResponse> GetAsync(V1.GetBalanceRequest request, ServerCallContext context) =>
@@ -63,7 +63,7 @@ internal sealed class BalanceCalls(KvNode node, RangeResolver ranges, Router rou
     {
         if (action is not (V1.BalancingAction.Enable or V1.BalancingAction.Pause or V1.BalancingAction.Resume))
             throw Error(NodeErrorCode.InvalidArgument, "action: expected ENABLE, PAUSE or RESUME");
-        // Balancing never returns to Off, so a map with another mode cannot be outdated in this respect.
+        // Balancing never returns to Off, so even an outdated map with another mode proves that it has been enabled.
         if (action == V1.BalancingAction.Resume && map.Balancing == BalancingMode.Off)
             throw Error(NodeErrorCode.FailedPrecondition,
                 "balancing cannot be resumed, because it has never been enabled; run kvctl cluster balance --enable");

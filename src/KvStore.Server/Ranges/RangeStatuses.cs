@@ -14,7 +14,9 @@ namespace KvStore.Server.Ranges;
 /// <summary>Lists the ranges of this node's map with the statistics that their leaders report.</summary>
 internal sealed class RangeStatuses(KvNode node, RangeResolver ranges, ITimeSource time)
 {
-    /// <summary>A group without a leader delays the list by this much.</summary>
+    /// <summary>
+    /// How long the listing waits for a group's statistics. A group without a leader causes the full delay.
+    /// </summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
 
     public async Task<ListRangesResponse> ListAsync(ListRangesRequest request, ServerCallContext context)

@@ -66,7 +66,10 @@ internal static class Errors
     /// <summary>Returns the trailer's value in its wire encoding, Base64.</summary>
     public static string TextOf(NodeError error) => Convert.ToBase64String(ToProto(error).ToByteArray());
 
-    /// <summary>The remedy is added here, because the text of a refusal is part of the replicated state.</summary>
+    /// <summary>
+    /// Returns the error's message with any remedy. The remedy is appended here, because the original text is part of
+    /// the replicated state.
+    /// </summary>
     private static string MessageOf(NodeError error) => error.Code == NodeErrorCode.NotColocated
         ? $"{error.Message}. From cluster version 3 on, allow any keys with AcrossRanges() in the SDK, "
             + "--across-ranges in kvctl txn, or the request field across_ranges"

@@ -30,7 +30,10 @@ internal sealed class RequestLimits(KvStoreServerOptions options, KvNode node)
     public static int MessageBytesMax(KvStoreServerOptions options) =>
         CommandLimits.ForEtcd(options.ValueBytesMax).LargestBatch;
 
-    /// <summary>A read stores nothing, so neither the setting nor the cluster version restricts its keys.</summary>
+    /// <summary>
+    /// Returns the maximum key length for reads. A read stores nothing, so the limit depends neither on the settings
+    /// nor on the cluster version.
+    /// </summary>
     public static int LongestKeyRead(bool isEtcd) => CommandLimits.Frozen(isEtcd, ClusterVersions.Newest).LongestKey;
 
     /// <summary>The limits for writes to a range.</summary>
@@ -73,7 +76,8 @@ internal sealed class RequestLimits(KvStoreServerOptions options, KvNode node)
     }
 
     /// <summary>
-    /// Also returns true for a keyspace or route that this node does not know, since it is rejected later.
+    /// Returns whether the request may be for an etcd keyspace. This includes a keyspace or route that this node does
+    /// not know, because such a request is rejected later.
     /// </summary>
     private bool MayBeEtcd(string keyspace, Route? route) => route is null
         ? node.Map?.FindKeyspace(RangeResolver.OrDefault(keyspace)) is not { IsEtcd: false }

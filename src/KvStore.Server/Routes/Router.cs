@@ -30,7 +30,9 @@ namespace KvStore.Server.Routes;
 internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<NodeId, bool> takesTls) : IDisposable
 {
     private const string Header = "kvstore-forwarded";
-    /// <summary>The largest response is that of a relayed etcd Range.</summary>
+    /// <summary>
+    /// The size limit of a forwarded call's response. It must allow for the largest one, a relayed etcd Range.
+    /// </summary>
     private const int ResponseBytesMax = 1 << 30;
 
     private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
@@ -45,7 +47,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     public IPAddress? Source { get; init; }
 
     /// <summary>
-    /// Reads the header directly, because this runs for every call and gRPC metadata would copy all headers.
+    /// Returns whether another node has forwarded the call. It reads the HTTP header directly, because it runs for
+    /// every call and the gRPC metadata would copy all headers.
     /// </summary>
     public static bool IsForwarded(ServerCallContext context) => IsForwarded(context.GetHttpContext());
 

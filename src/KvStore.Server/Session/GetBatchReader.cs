@@ -47,7 +47,7 @@ internal sealed class GetBatchReader(int count, TtlClock clock, ContendedKeys co
             }
             catch (CompactedException)
             {
-                // A later revision was compacted meanwhile, so the keys are read again at the newest one.
+                // A concurrent compaction has discarded this revision, so the keys are read again at the newest one.
             }
         }
         for (var i = 0; i < read; i++)

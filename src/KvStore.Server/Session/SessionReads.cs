@@ -37,7 +37,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     {
         var answered = 0;
         RecordedCall? recorded = null;
-        // It admits each large result, which the output counts from then on.
+        // This reservation obtains memory for each large result until the output takes over the accounting.
         var memory = output.Call.NewResponse();
         try
         {
@@ -116,7 +116,9 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             ? batch.Slice(start, gets.Current.Key.Length) : default;
     }
 
-    /// <summary>A locked key must not hold up the other gets of its batch for long.</summary>
+    /// <summary>
+    /// Returns how long to wait for a locked key. The wait is short if the batch has other gets, which it would delay.
+    /// </summary>
     private TimeSpan LockPatience(int gets) =>
         gets > 1 ? node.RoundTrips.Stretch(KeyLockTimeouts.BatchTimeout) : node.LeaderTimeout;
 
@@ -154,7 +156,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     private async Task OneByOneAsync(Batch batch, RangeDescriptor range, BatchTelemetry telemetry,
         SessionOutput output, Reservation memory, CancellationToken cancellationToken)
     {
-        // A scan can take long without giving up this thread.
+        // Send the held responses first, because a scan can occupy this thread for a long time.
         output.EndHold();
         var buffer = new ResultBuffer(batch.Operations.Count * BytesPerGet);
         for (var i = 0; i < batch.Operations.Count; i++)

@@ -146,8 +146,9 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     }
 
     /// <summary>
-    /// Returns false if it has refused the batch because its range is newer than this node's map. The map could catch
-    /// up before the proposal, and apply would then fail a transaction that should have been marked.
+    /// Marks the batch's transactions that may span ranges. If the batch's range is newer than this node's map, it
+    /// refuses the batch and returns false. Otherwise the map could catch up before the proposal, and an unmarked
+    /// transaction would then fail when it is applied.
     /// </summary>
     private bool TryMarkCrossings(ref ReadOnlyMemory<byte> batch, in BatchHeader header, SessionTraces? traces,
         SessionOutput output)
@@ -183,7 +184,8 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     private void Write(ReadOnlyMemory<byte> batch, in BatchHeader header, MonotonicTime now,
         in BatchTelemetry telemetry, SessionOutput output)
     {
-        // The result of a write cannot wait for memory, and waiting here would delay the session's other batches.
+        // While the memory budget is exceeded, refuse writes that can have large results. A result cannot wait for
+        // memory once the write is applied, and waiting here would delay the session's other batches.
         if (output.Call.Budget is { IsOverdrawn: true } && header.Kinds.Take(header.Count)
             .Any(static kind => kind is OperationKind.Transaction or OperationKind.CompareAndSwap))
         {

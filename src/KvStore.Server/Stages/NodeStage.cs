@@ -15,7 +15,7 @@ namespace KvStore.Server.Stages;
 /// <summary>The second startup stage. It opens the data directory, and runs the node on its worker threads.</summary>
 internal sealed class NodeStage : IDisposable
 {
-    /// <summary>The queues to other nodes may take this fraction of the memory limit.</summary>
+    /// <summary>The send queues to other nodes may use the memory limit divided by this number.</summary>
     private const int PeerQueueShare = 6;
 
     private readonly ServerEnvironment _environment;

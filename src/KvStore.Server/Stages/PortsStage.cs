@@ -117,7 +117,10 @@ internal sealed class PortsStage : IAsyncDisposable
         }
     }
 
-    /// <summary>A node that binds all interfaces cannot know at which address others reach it.</summary>
+    /// <summary>
+    /// Warns about advertised addresses that others cannot connect to, such as 0.0.0.0. A node that binds all
+    /// interfaces cannot determine its reachable address.
+    /// </summary>
     private void WarnOfAddresses(ILogger logger)
     {
         if (!AddressText.CanBeDialled(_options.ClientAddress))

@@ -73,7 +73,9 @@ internal sealed class CallRecorder(SlowCalls slow, ITimeSource time)
             stages.LockWait, now);
     }
 
-    /// <summary>A misrouted call is retried on another node, which counts it.</summary>
+    /// <summary>
+    /// Whether the call reached the wrong node. Such a call is recorded by the node that serves the retry.
+    /// </summary>
     private static bool IsMisrouted(NodeErrorCode? error) =>
         error is NodeErrorCode.NotLeader or NodeErrorCode.EpochNotMatch;
 

@@ -7,7 +7,10 @@ namespace KvStore.Server.Transport;
 /// <param name="tls">The TLS stream over the socket, or null for plain text.</param>
 internal sealed class FrameReader(Socket socket, Stream? tls = null)
 {
-    /// <summary>A buffer that a rare large frame has grown beyond the kept size is released afterwards.</summary>
+    /// <summary>
+    /// The initial buffer size, and the largest buffer that is retained. A larger buffer is released after the frame
+    /// that needed it.
+    /// </summary>
     private const int FirstBytes = 256 << 10, KeptBytesMax = 8 << 20;
 
     /// <summary>

@@ -4,8 +4,8 @@ namespace KvStore.Server.Transport;
 internal sealed class PeerQueueBudget
 {
     /// <summary>
-    /// This exceeds what the four data groups of a new cluster may have in flight to one node, although a pooled buffer
-    /// can be twice as large as its frame.
+    /// The queue limit of one link. It exceeds the data that the four data groups of a new cluster may have in flight
+    /// to one node, even if each pooled buffer is twice as large as its frame.
     /// </summary>
     private const long LinkBytesMax = 256 << 20;
 
@@ -17,8 +17,8 @@ internal sealed class PeerQueueBudget
     public long Bytes => Interlocked.Read(ref _bytes);
 
     /// <summary>
-    /// Whether a link may queue one more frame of any size. The links share half of the limit freely. Each link also
-    /// has its own part of the other half, so that a stalled node cannot keep frames from the others.
+    /// Whether a link may queue one more frame of any size. Half of the limit is shared by all links. The other half is
+    /// divided equally among them, so that a stalled node cannot block the frames for other nodes.
     /// </summary>
     public bool HasRoom(long linkBytes, int links) =>
         linkBytes < LinkBytesMax && (Bytes < LimitBytes / 2 || linkBytes <= LimitBytes / 2 / Math.Max(1, links));

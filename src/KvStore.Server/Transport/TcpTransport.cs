@@ -65,7 +65,10 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// <summary>A connection is closed if the other side acknowledges nothing for this long.</summary>
     internal TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a process on an outdated directory waits, so that a running original connects first.</summary>
+    /// <summary>
+    /// How long the connection of a process with an outdated data directory is delayed, so that the original node, if
+    /// it is running, can connect first.
+    /// </summary>
     internal TimeSpan OriginalConnectTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
@@ -361,7 +364,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             }
 
             from = new NodeId(hello.NodeId);
-            // A refused duplicate may have seen a copy of this node, so its evidence must not stop this node.
+            // The evidence is examined only after admission. A refused duplicate may have seen a copy of this node, so
+            // its evidence must not stop this node.
             Copies?.Examine(hello);
             lock (_lock)
             {

@@ -35,7 +35,10 @@ internal static class WatchRelay
         await StreamPump.RunAsync(call, requests, responses, ended, RequireServing).ConfigureAwait(false);
     }
 
-    /// <summary>Closes the stream, so that the client's next one is relayed to another replica.</summary>
+    /// <summary>
+    /// Throws if the replica can no longer serve watches. This closes the stream, so that the client's next stream is
+    /// relayed to another replica.
+    /// </summary>
     private static void RequireServing(WatchResponse response)
     {
         if (response.Updates.Any(update => update.Ended?.Error?.Code is ErrorCode.Unavailable or ErrorCode.NotLeader))

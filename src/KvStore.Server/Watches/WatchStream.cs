@@ -21,7 +21,9 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
 {
     public const int WatchesMax = 10_000;
     private const int UpdatesPerMessageMax = 1024;
-    /// <summary>Only a client that keeps sending requests without reading has this many answers waiting.</summary>
+    /// <summary>
+    /// The maximum number of queued answers. Only a client that keeps sending requests without reading reaches it.
+    /// </summary>
     private const int AnswersMax = 4 * WatchesMax;
     private readonly Lock _lock = new();
     // Guarded by _lock.

@@ -12,7 +12,10 @@ namespace KvStore.Server.WebConsole;
 internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions sessions, LocalServices services)
 {
     private const string ApiPath = "/console/api/";
-    /// <summary>Calls that only read hold at most two keys or a password, and are parsed before any sign-in.</summary>
+    /// <summary>
+    /// The size limit for the body of a read-only call. It is small because such a body is parsed before
+    /// authentication, and contains at most two keys or a password.
+    /// </summary>
     private const int ReadBytesMax = 64 << 10;
     private const int WriteBytesMax = 8 << 20;
 

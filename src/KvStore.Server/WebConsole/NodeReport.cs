@@ -47,7 +47,10 @@ internal sealed record NodeReport(NodeDescriptor Node, StatusResponse? Status, I
         };
     }
 
-    /// <summary>A lagging replica overstates the age, so the lowest reported age of each range is used.</summary>
+    /// <summary>
+    /// Returns the age of the backup in seconds. For each range, the lowest reported age is used, because a lagging
+    /// replica overstates it.
+    /// </summary>
     public static double? BackupAgeSeconds(IEnumerable<NodeReport> reports) =>
         reports.SelectMany(report => report.Gauges).Where(gauge => gauge.Name == "kvstore_backup_age_seconds")
             .GroupBy(gauge => (gauge.Labels["backup"], gauge.Labels["range"]))

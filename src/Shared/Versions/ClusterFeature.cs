@@ -53,7 +53,10 @@ internal sealed class ClusterFeature(uint version, string name)
 
     public static readonly ClusterFeature BoundedRetries = new(5, "limiting the stored results that an entry returns");
     public static readonly ClusterFeature LockSurvival = new(5, "giving locks the strongest survival goal");
-    /// <summary>Only the node that restarts the group needs this version, because it uses earlier commands.</summary>
+    /// <summary>
+    /// Only the node that restarts the group must support this version, because the restart uses commands that earlier
+    /// versions already have.
+    /// </summary>
     public static readonly ClusterFeature AbandoningKeyspaces = new(5, "abandoning a keyspace");
     public static readonly ClusterFeature AvoidingUnreachableGroups = new(5, "avoiding groups that are down");
     public static readonly ClusterFeature RecoveryAfterReplacement = new(5, "a recovery after kvctl node replace");

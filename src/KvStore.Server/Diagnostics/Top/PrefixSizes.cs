@@ -21,7 +21,7 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
     private const double GrowthMax = 1.0 / 32;
     private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>The index may be on a slow disk, which must not hold up the rest of a report.</summary>
+    /// <summary>How long a report waits for the estimate, which may have to read the index from a slow disk.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new();
@@ -39,7 +39,10 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
         }
     }
 
-    /// <summary>Only one estimate runs at a time, so the result may be for another filter.</summary>
+    /// <summary>
+    /// Returns the running estimate or a reusable one, and otherwise starts a new one. Only one estimate runs at a
+    /// time, so the result may be for a different filter.
+    /// </summary>
     private Estimate FindOrBegin(TopKeyFilter filter)
     {
         var keys = KeyBounds.Prefix(filter.Prefix.Span);

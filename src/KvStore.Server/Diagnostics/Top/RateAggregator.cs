@@ -4,10 +4,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Diagnostics.Top;
 
 /// <summary>Adds up the rates of samples by one of their properties.</summary>
-/// <param name="samplesMin">
-/// Rows with fewer samples are omitted, unless one of them was certain to be taken. Under an even load, such rows would
-/// show arbitrary keys with rates that are much too high.
-/// </param>
+/// <param name="samplesMin">Rows with fewer samples are omitted, unless one of their samples had a probability of 1.
+/// Under an even load, such rows would show arbitrary keys with rates that are much too high.</param>
 internal sealed class RateAggregator<T>(int samplesMin)
     where T : notnull
 {

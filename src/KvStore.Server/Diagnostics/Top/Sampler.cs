@@ -39,7 +39,9 @@ internal sealed class Sampler(MonotonicTime started)
         return new SystematicSampler(threshold, Random.Shared.NextInt64() & (threshold - 1));
     }
 
-    /// <summary>Adds the event that the selection has just taken, or a part of it.</summary>
+    /// <summary>
+    /// Stores a sample for the event that the systematic sampler has just selected, or for a part of that event.
+    /// </summary>
     public void Add(in SystematicSampler selection, CallOrigin origin, KeyspaceId keyspace, ReadOnlySpan<byte> key,
         float count,
         float amount)
@@ -57,7 +59,10 @@ internal sealed class Sampler(MonotonicTime started)
         }
     }
 
-    /// <summary>Returns the time that <see cref="Visit"/> covers, because it visits whole periods.</summary>
+    /// <summary>
+    /// Returns the time span that <see cref="Visit"/> actually covers. It differs from the requested window, because
+    /// only whole periods are visited.
+    /// </summary>
     public TimeSpan Covered(TimeSpan window, MonotonicTime now)
     {
         var begin = new MonotonicTime(Math.Max(started.Nanoseconds, FirstPeriod(window, now) * PeriodNanoseconds));

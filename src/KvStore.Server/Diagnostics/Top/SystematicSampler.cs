@@ -7,12 +7,14 @@ namespace KvStore.Server.Diagnostics.Top;
 /// </summary>
 internal struct SystematicSampler(long threshold, long offset)
 {
-    /// <summary>The weight of an event without an amount. An amount of this size doubles the weight.</summary>
+    /// <summary>
+    /// The minimum weight. An event's weight is this constant plus the event's amount, such as its size in bytes.
+    /// </summary>
     public const long BaseWeight = 1024;
 
     private long _offset = offset;
 
-    /// <summary>A power of two.</summary>
+    /// <summary>The weight at which an event is always selected. It is a power of two.</summary>
     public readonly long Threshold => threshold;
 
     /// <summary>The weight of the last event that <see cref="Takes"/> has looked at.</summary>
@@ -21,7 +23,7 @@ internal struct SystematicSampler(long threshold, long offset)
     /// <summary>Returns false if none of the next events, with this amount in total, would be taken.</summary>
     public readonly bool MayTake(int events, long amount) => _offset < events * BaseWeight + amount;
 
-    /// <summary>Decides on the next event.</summary>
+    /// <summary>Advances past the next event, and returns whether it is selected.</summary>
     public bool Takes(long amount)
     {
         Weight = BaseWeight + amount;

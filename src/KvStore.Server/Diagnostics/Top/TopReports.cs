@@ -48,7 +48,8 @@ internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes si
         var name = RangeResolver.OrDefault(request.Keyspace);
         var keyspace = node.Map?.FindKeyspace(name)
             ?? throw Errors.ToRpc(new NodeError(NodeErrorCode.NotFound, $"keyspace: '{name}' does not exist"));
-        // Otherwise a caller could find a hidden key byte by byte, by trying which prefixes include its row.
+        // A prefix filter requires read permission. Otherwise a caller could reconstruct a hidden key byte by byte, by
+        // testing which prefixes include its row.
         if (!request.Prefix.IsEmpty && names.CheckPrefix(name, request.Prefix) is { } refusal)
             throw Errors.ToRpc(refusal);
         return new TopKeyFilter(keyspace.Id, request.Prefix, depth);

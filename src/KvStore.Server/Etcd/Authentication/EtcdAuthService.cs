@@ -176,7 +176,7 @@ internal sealed class EtcdAuthService(EtcdKeyspaces keyspaces, EtcdHeaders heade
     private async Task<ResponseHeader> EditAsync(EtcdKeyspace keyspace, ServerCallContext context,
         Action<EtcdAuthEdits> edit)
     {
-        // After the change, the caller may no longer be allowed to learn the revision.
+        // Create the header first, because the change may revoke the caller's permission to see the revision.
         var header = headers.Of(keyspace);
         await accounts.ChangeAsync(keyspace.Name, context, auth => edit(new EtcdAuthEdits(auth))).ConfigureAwait(false);
         return header;

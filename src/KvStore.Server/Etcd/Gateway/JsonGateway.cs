@@ -14,7 +14,10 @@ namespace KvStore.Server.Etcd.Gateway;
 /// <summary>Serves the etcd API as JSON over HTTP, by calling the same handlers as gRPC does.</summary>
 internal sealed class JsonGateway(GatewayMethods methods, EtcdProbes probes, EtcdMetrics metrics)
 {
-    /// <summary>HTTP/1.1 has one request per connection at a time, so closing it affects no other call.</summary>
+    /// <summary>
+    /// The minimum rate at which a client must read a response. Closing a slower HTTP/1.1 connection affects no other
+    /// call, because it carries one request at a time.
+    /// </summary>
     private static readonly MinDataRate SlowestReader = new(bytesPerSecond: 240, TimeSpan.FromSeconds(30));
 
     public void MapTo(IEndpointRouteBuilder routes, MetricReader reader, MetricsAccess access)

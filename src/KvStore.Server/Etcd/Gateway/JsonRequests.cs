@@ -102,7 +102,9 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
         }
     }
 
-    /// <summary>Waits for memory for a whole request, once it has turned out to be long.</summary>
+    /// <summary>
+    /// Reserves memory for the whole request once the received part exceeds LongBytes, and waits if none is available.
+    /// </summary>
     private async ValueTask ReserveAsync(long received, long bytes, CancellationToken cancellationToken)
     {
         if (received <= LongBytes) return;

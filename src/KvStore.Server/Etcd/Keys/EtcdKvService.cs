@@ -17,7 +17,8 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
 {
     private const string Service = "kvstore.v1.Kv";
     /// <summary>
-    /// The memory that a write reserves if it returns an interval. A write cannot be repeated once its size is known.
+    /// The memory that a write reserves in advance if it returns the keys of an interval. The maximum is reserved,
+    /// because a write, unlike a read, cannot be repeated once the size of its result is known.
     /// </summary>
     private const long IntervalResultBytes = RangeCommandsApplier.AnswerBytesMax;
 

@@ -10,9 +10,15 @@ namespace KvStore.Server.Etcd.Keys;
 /// <summary>Serves etcd's Range with a native get, or with the pages of a native scan at one revision.</summary>
 internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
 {
-    /// <summary>Half of the memory that an entry's objects take, since the budget counts a response twice.</summary>
+    /// <summary>
+    /// The overhead that is counted per entry. It is half of the real size of the entry's objects, because the memory
+    /// budget counts each response twice.
+    /// </summary>
     private const int EntryOverheadBytes = 128;
-    /// <summary>Each page costs a round trip to the leader. Only the parts of a stream need to be small.</summary>
+    /// <summary>
+    /// The page sizes for a single response and for a streamed one. The first is large, because each page costs a round
+    /// trip to the leader.
+    /// </summary>
     private const uint JoinedPageBytes = 6 << 20, PartBytes = 1 << 20;
 
     private readonly UnaryServerMethod<Native.GetRequest, Native.GetResponse> _get =
@@ -38,7 +44,8 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
             }
             catch (RpcException e) when (request.Revision <= 0 && IsCompacted(e))
             {
-                // The first page's revision was compacted before the last page, but the caller wants the newest one.
+                // The first page's revision was compacted before the last page was read. The caller asked for the
+                // newest revision, so the read starts again.
                 context.CancellationToken.ThrowIfCancellationRequested();
             }
         }
@@ -86,8 +93,8 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
     }
 
     /// <summary>
-    /// Yields at least one page, with an upper bound on the keys of the later pages. Only the last one has the header,
-    /// the count and <c>more</c>.
+    /// Yields at least one page, each with an upper bound on the number of keys that remain. Only the last page has the
+    /// header, the count and <c>more</c>.
     /// </summary>
     private async IAsyncEnumerable<(RangeResponse Part, long KeysLeft)> PagesAsync(EtcdKeyspace keyspace,
         RangeRequest request, uint pageBytes, ServerCallContext context)

@@ -92,7 +92,7 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
         await foreach (var ids in KeepAliveBatches.ReadAsync(requestStream, context.CancellationToken)
             .ConfigureAwait(false))
         {
-            // Until the cut-over, a migrated lease would seem to have expired.
+            // Refuse renewals until the cut-over of a migration, because a migrated lease would be reported as expired.
             revisions.RequireOpen(keyspace);
             var renewed = await _renewals.RenewAsync(keyspace, ids, context).ConfigureAwait(false);
             // A native renewal does not return the TTL, and the lease id may have been reused with a different TTL.
@@ -139,7 +139,8 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
     }
 
     /// <summary>
-    /// Keep-alive streams are not relayed, so a node without a replica asks another node for the revision.
+    /// Returns a header with a recent revision. Keep-alive streams are not relayed, so this node may have no replica,
+    /// in which case it asks another node for the revision.
     /// </summary>
     private async ValueTask<ResponseHeader> RecentAsync(EtcdKeyspace keyspace, ServerCallContext context)
     {

@@ -10,7 +10,10 @@ internal sealed class ClientRequestCounts
 {
     public const string VersionHeader = "client-api-version";
 
-    /// <summary>Callers choose the label, so further versions and malformed ones count as unknown.</summary>
+    /// <summary>
+    /// The limits for the version label, whose value callers control. Malformed versions, and versions beyond these
+    /// limits, are counted as unknown.
+    /// </summary>
     private const int SeriesMax = 64, VersionLengthMax = 16;
     private const string Unknown = "unknown";
 

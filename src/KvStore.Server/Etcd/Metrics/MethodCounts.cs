@@ -18,7 +18,9 @@ internal sealed class MethodCounts(IMethod method)
     public long ReceivedBytes => Interlocked.Read(ref _receivedBytes);
     public long SentBytes => Interlocked.Read(ref _sentBytes);
 
-    /// <summary>The handled calls are read first, so that the result is never negative.</summary>
+    /// <summary>
+    /// The number of calls in progress. Finished calls are read before started calls, so the result is never negative.
+    /// </summary>
     public long Running => -Enum.GetValues<StatusCode>().Sum(Handled) + Started;
 
     public long Handled(StatusCode code) => Interlocked.Read(ref _handled[(int)code]);

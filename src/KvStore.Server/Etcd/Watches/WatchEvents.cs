@@ -11,7 +11,10 @@ internal static class WatchEvents
     private const int BytesMax = 1 << 20;
     private const int EntryOverheadBytes = 64;
 
-    /// <summary>Each response comes with the revision for its header. Only fragments split a revision.</summary>
+    /// <summary>
+    /// Yields each response with the revision for its header. The events of one revision are split across responses
+    /// only if the watch allows fragments.
+    /// </summary>
     /// <param name="previousFrom">The first revision whose events include the previous value.</param>
     public static IEnumerable<(WatchResponse Response, long Revision)> Pack(WatchBatch batch, EtcdWatch watch,
         long previousFrom)
