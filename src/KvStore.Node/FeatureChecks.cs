@@ -7,8 +7,9 @@ namespace KvStore.Node;
 internal static class FeatureChecks
 {
     /// <summary>
-    /// The retry delay of a refusal that the SDK retries, because it has checked the version itself and this node's map
-    /// may lag behind an upgrade. SDKs up to release 0.4.0 recognize such a refusal only by this delay.
+    /// The retry delay of a refusal that the SDK should retry. The SDK has already checked the cluster version, so the
+    /// cause may be that this node's map lags behind an upgrade. SDKs up to release 0.4.0 recognize such a refusal only
+    /// by this delay.
     /// </summary>
     public static readonly TimeSpan OutdatedMapDelay = TimeSpan.FromMilliseconds(100);
 

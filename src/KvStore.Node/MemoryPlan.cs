@@ -66,7 +66,9 @@ internal sealed record MemoryPlan
         WatchesMax = (int)Math.Min(options.WatchesMax, LimitBytes / BytesPerWatch),
     };
 
-    /// <summary>A setting that the operator has raised above its default is not reduced.</summary>
+    /// <summary>
+    /// Reduces a setting to its share of the memory limit, unless the operator has raised it above its default.
+    /// </summary>
     private static long Reduce(long configured, long byDefault, long share) =>
         configured > byDefault ? configured : Math.Min(configured, share);
 }

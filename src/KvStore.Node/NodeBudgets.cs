@@ -36,8 +36,8 @@ internal sealed class NodeBudgets(NodeOptions options)
 
     /// <summary>
     /// Reduces a per-group limit so that no node of the group needs more than
-    /// <see cref="NewGroupPlanner.ReplicasPerNode"/> times the limit for all its replicas. The fullest node decides,
-    /// because sessions and leases are replicated.
+    /// <see cref="NewGroupPlanner.ReplicasPerNode"/> times the limit for all its replicas. The node with the most
+    /// replicas determines the result, because every replica stores the same sessions and leases.
     /// </summary>
     public long LimitOf(GroupId group, long configured) =>
         _division.Crowded.TryGetValue(group, out var replicas)

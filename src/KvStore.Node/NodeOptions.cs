@@ -57,7 +57,10 @@ public sealed record NodeOptions
     public ScrubOptions? Scrub { get; init; }
     /// <summary>The node's memory limit, and the budgets that have no option of their own.</summary>
     internal MemoryPlan Memory { get; init; } = MemoryPlan.Unlimited;
-    /// <summary>The limit on one group's unacknowledged entries to a follower, and also to this node.</summary>
+    /// <summary>
+    /// The size limit for one group's unacknowledged entries, both those that this node sends to a follower and those
+    /// that a leader sends to this node.
+    /// </summary>
     internal long InFlightBytesMax => Memory.GroupBytes / 4;
     public int ReplicaLoops { get; init; } = 1;
     public int ApplyWorkers { get; init; } = 1;

@@ -266,7 +266,10 @@ internal sealed class NodeRuntime
         : !map.Supports(ClusterFeature.ChangingMap) ? [configured.PeerAddress]
         : [node.PeerAddress, configured.PeerAddress];
 
-    /// <summary>The map may already assign a new replica of the same group to this node.</summary>
+    /// <summary>
+    /// Unregisters a removed replica, and creates its replacement if the map already assigns a new replica of the same
+    /// group to this node.
+    /// </summary>
     private void ReplicaRemoved(GroupReplica replica)
     {
         Registry.Remove(replica.Group);

@@ -27,10 +27,15 @@ public abstract class WriteBatch
     /// <summary>Set when the batch first waits for a hand-off, so that repeated waits share one limit.</summary>
     internal MonotonicTime? WaitsForHandOffUntil { get; set; }
 
-    /// <summary>Set by <see cref="DeletionAdmission.Admit"/>.</summary>
+    /// <summary>
+    /// The deletion budget that <see cref="DeletionAdmission.Admit"/> has reserved for the batch, if any.
+    /// </summary>
     internal DeletionReservation? Deletion { get; set; }
 
-    /// <summary>Must be called before an admitted batch reports its outcome or is proposed again.</summary>
+    /// <summary>
+    /// Releases the reserved deletion budget. It must be called before an admitted batch reports its outcome or is
+    /// proposed again.
+    /// </summary>
     internal void ReleaseDeletion()
     {
         if (Deletion is not { } reservation) return;
@@ -41,7 +46,9 @@ public abstract class WriteBatch
     public abstract void Applied(ReadOnlySpan<CommandResult> results);
     public abstract void Failed(NodeError error);
 
-    /// <summary>Replaces <see cref="Applied"/> when the results of other batches may follow at once.</summary>
+    /// <summary>
+    /// Called instead of <see cref="Applied"/> when the results of other batches may follow immediately.
+    /// </summary>
     /// <returns>The buffer that holds the results until the node flushes it, or null if they were delivered.</returns>
     internal virtual IResponseBuffer? BufferResults(ReadOnlySpan<CommandResult> results)
     {

@@ -68,8 +68,8 @@ public sealed class RaftNode
     public long UncommittedBytes => _replica.Log.UncommittedBytes;
 
     /// <summary>
-    /// Whether a leader sends each new commit index at once, even ahead of a follower's acknowledgement. This costs
-    /// messages, and saves a distant follower up to a round trip.
+    /// Whether a leader sends each new commit index immediately, even to a follower that has not acknowledged those
+    /// entries yet. This costs extra messages, but saves a distant follower up to one round trip.
     /// </summary>
     public bool SendsCommitEagerly
     {

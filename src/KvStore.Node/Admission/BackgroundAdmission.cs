@@ -12,7 +12,9 @@ internal sealed class BackgroundAdmission
     internal const double BytesPerSecondMin = 22 << 20;
     private const double BytesPerSecondMax = 1 << 30;
 
-    /// <summary>The growth of the rate per window, before the first window with slow writes and after it.</summary>
+    /// <summary>
+    /// The factors by which the rate grows per window, before and after the first window with slow writes.
+    /// </summary>
     private const double GrowthAtStart = 1.15, Growth = 1.05;
 
     /// <summary>
@@ -44,7 +46,7 @@ internal sealed class BackgroundAdmission
     /// </summary>
     private static readonly TimeSpan PieceTimeMin = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>A task may start its next piece this much too late without losing throughput.</summary>
+    /// <summary>The longest delay with which a task may start its next piece without losing throughput.</summary>
     private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(10);
 
     private readonly Lock _lock = new();
@@ -58,7 +60,7 @@ internal sealed class BackgroundAdmission
     private TimeSpan _slowest;
 
     /// <summary>Records client writes that were replicated and applied together.</summary>
-    /// <param name="latency">Null if all of them belong to a bulk load.</param>
+    /// <param name="latency">The latency of the writes, or null if all of them belong to a bulk load.</param>
     public void ObserveWrites(TimeSpan? latency, int bytes, MonotonicTime now)
     {
         lock (_lock)
@@ -129,7 +131,7 @@ internal sealed class BackgroundAdmission
             _rate = Math.Clamp(Math.Min(_rate * _growth, 2 * usedRate), _rate, BytesPerSecondMax);
             return;
         }
-        // If writes are slow although the rate cannot fall, the cause is the load or the hardware.
+        // If writes are slow even at the minimum rate, the cause is the load or the hardware, so raise the baseline.
         if (_rate <= BytesPerSecondMin) _usual.Raise(_slowest);
         var kept = Math.Max(0.5, 1 - ReductionPerSlowShare * _slowWrites / _writes);
         (_rate, _growth) = (Math.Max(Math.Clamp(usedRate, _rate / 2, _rate) * kept, BytesPerSecondMin), Growth);

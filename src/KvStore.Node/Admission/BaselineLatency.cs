@@ -16,7 +16,10 @@ internal sealed class BaselineLatency
     private readonly Queue<TimeSpan> _percentiles = new(BlocksKept);
     private int _count;
 
-    /// <summary>Zero before the first write. Until a block is complete, it is twice the fastest write.</summary>
+    /// <summary>
+    /// The estimated p99. It is zero before the first write, and twice the latency of the fastest write until the first
+    /// block is complete.
+    /// </summary>
     public TimeSpan Value { get; private set; }
 
     public void Add(TimeSpan latency)

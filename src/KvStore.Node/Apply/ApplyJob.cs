@@ -62,8 +62,8 @@ internal readonly struct ApplyJob
     public static ApplyJob BacklogStep(ReplicaApplier applier) => new(ApplyJobKind.BacklogStep, applier);
 
     /// <summary>
-    /// Runs an action on the state at one applied index. It also runs in a stopped replica, so the action must check
-    /// for that.
+    /// Runs an action on the state at one applied index. The job runs even if the replica has stopped, so the action
+    /// must check whether it has.
     /// </summary>
     public static ApplyJob Inspect(ReplicaApplier applier, Action<ReplicaApplier> inspect) =>
         new(ApplyJobKind.Inspect, applier, inspect);

@@ -7,8 +7,8 @@ namespace KvStore.Node.Apply;
 
 /// <summary>
 /// Detects divergence by comparing state hashes with the other replicas (docs/internals/promises.md). Each replica
-/// reports its hash every <see cref="IndexesBetween"/> entries. A replica that a majority contradicts stops, and a
-/// difference without a majority raises an alarm.
+/// reports its hash every <see cref="IndexesBetween"/> entries. A replica stops if a majority agrees on a hash that
+/// differs from its own. If the hashes differ and none has a majority, the replica raises an alarm.
 /// </summary>
 internal sealed class HashComparison(GroupReplica replica, ILogger logger)
 {

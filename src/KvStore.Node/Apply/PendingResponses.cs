@@ -8,7 +8,9 @@ internal sealed class PendingResponses
 {
     private readonly List<IResponseBuffer> _buffers = [];
 
-    /// <summary>A buffer may be listed more than once, because a repeated flush does nothing.</summary>
+    /// <summary>
+    /// Adds a buffer to the next flush. Duplicates are harmless, because a repeated flush does nothing.
+    /// </summary>
     public void Add(IResponseBuffer? buffer)
     {
         if (buffer is not null && (_buffers.Count == 0 || _buffers[^1] != buffer)) _buffers.Add(buffer);

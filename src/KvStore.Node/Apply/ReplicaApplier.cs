@@ -194,12 +194,14 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         {
             _lastHandOff = _machine.HandOffs.LastEnded;
             services.HandOffChanged();
-            // A node that starts without a quorum reports the ranges in its checkpoint to a recovery.
+            // Checkpoint the new map. If the node restarts without a quorum, a recovery sees only the checkpointed
+            // ranges.
             if (services.Options.CheckpointsEachMap) Checkpoint.Request(this);
         }
         if (_machine.Users.Version > _usersVersion)
         {
-            // A node that starts without a quorum authorizes status calls with the users in its checkpoint.
+            // Checkpoint the new users. If the node restarts without a quorum, it authorizes status calls against the
+            // users in its checkpoint.
             _usersVersion = _machine.Users.Version;
             Checkpoint.Request(this);
         }

@@ -23,7 +23,8 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
     private const int NameLengthMax = 64;
 
     /// <summary>
-    /// The time before the deadline that is reserved for the second release, after waiting for hand-offs.
+    /// The time that is reserved before the deadline for proposing the release of a retention hold a second time, after
+    /// the running hand-offs have ended.
     /// </summary>
     private static readonly TimeSpan SecondReleaseTime = TimeSpan.FromSeconds(1.5);
 
@@ -66,7 +67,8 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
         var map = Require(ClusterFeature.HoldingHistory);
         var results = await ProposeToAllAsync(Holders(map), command, deadline);
         var isRefused = results.Exists(IsRefused);
-        // A range that was closed before the command reached it takes the hold to its new group.
+        // A range that was closed before the release reached it carries the retention hold to its new group, so the
+        // release must be repeated.
         if (Map is { } now && (HandOffs(now).Any() || HasRangeMoved(map)))
         {
             var until = deadline + SecondReleaseTime.Negate();

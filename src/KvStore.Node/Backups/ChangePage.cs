@@ -18,7 +18,9 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
     /// <summary>The number of values per read. It is small, because each value may be as large as a page.</summary>
     private const int ReadTogether = 16;
 
-    /// <summary>For each change, the earliest timestamp of that change and all later requested writes.</summary>
+    /// <summary>
+    /// For each change, the lowest timestamp among that change and all later writes in the requested revisions.
+    /// </summary>
     public ulong[] EarliestSeconds { get; private init; } = [];
 
     /// <summary>The newest timestamp with which a transaction across ranges has written to the range.</summary>

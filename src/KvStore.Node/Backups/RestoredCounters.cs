@@ -13,7 +13,10 @@ internal readonly record struct RestoredCounters(ulong Number, ulong LeaseNumber
     /// <summary>The minimum margin above the highest known revision, in case the wall clock is wrong.</summary>
     private const ulong RevisionGap = 1UL << 32;
 
-    /// <summary>Covers 10,000 leases per second for 39 days. A lease id has room for about 250 such gaps.</summary>
+    /// <summary>
+    /// The number of lease ids to skip, which covers 10,000 leases per second for 39 days. The counter in a lease id is
+    /// large enough to skip this many ids about 250 times.
+    /// </summary>
     private const ulong LeaseGap = 1UL << 35;
 
     private const ulong LeaseNumberMask = (1UL << LeaseId.NumberBits) - 1;

@@ -120,7 +120,10 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
         }));
     }
 
-    /// <summary>The round lasts until its steps are in the map, so the next one does not plan them again.</summary>
+    /// <summary>
+    /// Proposes the plan's steps. The round ends only when they are in the map, so that the next round does not plan
+    /// them again.
+    /// </summary>
     private void BeginSteps(LeaderTermState termState, BalanceReport report, int index)
     {
         // A former leader's plan could duplicate the work of its successor.

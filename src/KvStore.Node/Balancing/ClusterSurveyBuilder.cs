@@ -7,7 +7,7 @@ namespace KvStore.Node.Balancing;
 
 /// <summary>
 /// Turns successive reports into surveys, and remembers for how long each condition has lasted. A new leader of the
-/// meta group starts with a new surveyor, which can only delay hand-offs.
+/// meta group starts with a new builder and measures these durations from zero, which can only delay hand-offs.
 /// </summary>
 internal sealed class ClusterSurveyBuilder(BalancingPolicy policy)
 {
@@ -84,7 +84,8 @@ internal sealed class ClusterSurveyBuilder(BalancingPolicy policy)
             if (isUneven && Math.Abs(bytes - share) <= tolerated) (isUneven, isTooSmall) = (false, true);
             trend.UnevenSince = isUneven ? trend.UnevenSince ?? now : null;
             var isBusy = trend.Load > loadLimit;
-            // A short dip must not restart the wait, and separate bursts must not add up.
+            // A short dip in the load must not reset the time that the group has been busy, and separate bursts must
+            // not add up.
             if (trend.Obstacle is null)
                 trend.BusyFor = TimeSpan.FromTicks(Math.Clamp(
                     (trend.BusyFor + elapsed * (isBusy ? 1 : -2)).Ticks, 0, (policy.LoadDelay * 1.5).Ticks));

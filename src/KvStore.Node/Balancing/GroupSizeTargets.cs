@@ -11,7 +11,9 @@ internal static class GroupSizeTargets
 {
     private const double WeightMin = 0.7, WeightMax = 1.3;
 
-    /// <summary>The tolerances aim to keep every node below this multiple of the mean.</summary>
+    /// <summary>
+    /// The multiple of the mean node size that the tolerances aim to keep every node below, and the minimum tolerance.
+    /// </summary>
     private const double NodeHigh = 1.25, ToleranceMin = 0.06;
 
     /// <summary>The weight of an imbalance between nodes, relative to an imbalance between groups.</summary>

@@ -17,7 +17,7 @@ internal sealed class HandOffHistory
 
     private static readonly TimeSpan Retention = TimeSpan.FromHours(1);
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The ended hand-offs with their end times, oldest first.</summary>
     private readonly ImmutableArray<(HandOff HandOff, MonotonicTime EndedAt)> _entries;
 
     /// <summary>The ended hand-offs of the last map; null before the first one.</summary>

@@ -27,7 +27,9 @@ internal sealed class PlanDraft(ClusterSurvey survey, BalancingPolicy policy)
     /// </summary>
     public bool IsFull => survey.Map.HandOffs.Count + _steps.Count >= Math.Max(2, survey.Map.Nodes.Count / 4);
 
-    /// <summary>Larger clusters move larger parts, because the number of ranges is limited.</summary>
+    /// <summary>
+    /// The preferred maximum size of a move. It grows with the cluster's data, because the number of ranges is limited.
+    /// </summary>
     public double MoveBytes => Math.Max(policy.MoveBytes, survey.MeanBytes * survey.Groups.Count / 256);
 
     /// <summary>

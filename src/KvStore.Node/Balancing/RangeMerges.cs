@@ -8,7 +8,10 @@ namespace KvStore.Node.Balancing;
 /// </summary>
 internal static class RangeMerges
 {
-    /// <summary>With more ranges per group, a small range also moves to its neighbour's group to be merged.</summary>
+    /// <summary>
+    /// The number of ranges per group above which a small range is also moved to its neighbour's group to be merged
+    /// there.
+    /// </summary>
     private const int RangesPerGroup = 4;
 
     /// <summary>

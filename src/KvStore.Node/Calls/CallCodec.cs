@@ -39,7 +39,10 @@ internal static class CallCodec
         };
     }
 
-    /// <summary>The response is never null, because a message with only default values has no bytes.</summary>
+    /// <summary>
+    /// Decodes the result in a reply. An empty response becomes an empty array and not null, because a message with
+    /// only default values is serialized to zero bytes.
+    /// </summary>
     public static CommandResult Result(GroupCallReply reply) =>
         new((CommandStatus)reply.Status, new Revision(reply.Revision), reply.Flag, reply.Number)
         {

@@ -214,7 +214,8 @@ internal sealed class GroupCalls : NodeWorker
             Complete(call, LogIndex.None, default, error);
             return;
         }
-        // At the deadline, a remote caller has stopped listening and would never learn the cause.
+        // Report the error now if a retry could run into the deadline. A remote caller stops listening at the deadline,
+        // and would never learn the cause.
         if (error.Code == NodeErrorCode.ResourceExhausted
             && _time.Now + error.RetryAfter + RetryAfterMax >= call.Deadline)
         {

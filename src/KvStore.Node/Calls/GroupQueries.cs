@@ -11,7 +11,9 @@ namespace KvStore.Node.Calls;
 /// </summary>
 internal static class GroupQueries
 {
-    /// <summary>Reads a range's revision, and whether the intervals are unchanged since an earlier one.</summary>
+    /// <summary>
+    /// Reads a range's revision, and checks whether the intervals are unchanged since an earlier revision.
+    /// </summary>
     public static void CheckRange(this GroupCalls calls, GroupId group, RangeCheck check, MonotonicTime deadline,
         Completion completed) => calls.Query(group, check, deadline, completed);
 
@@ -33,7 +35,7 @@ internal static class GroupQueries
     public static void ReadMapRevision(this GroupCalls calls, MonotonicTime deadline, Completion completed) =>
         calls.Query(GroupId.Meta, new RangeCheck { MapRevisionOfLeader = true }, deadline, completed);
 
-    /// <summary>The node answers when its cluster map has reached the revision.</summary>
+    /// <summary>Waits until the given node's cluster map has reached the revision.</summary>
     public static void AwaitMapRevision(this GroupCalls calls, NodeId node, ulong revision, MonotonicTime deadline,
         Completion completed) =>
         calls.QueryNode(node, new RangeCheck { AwaitedMapRevision = revision }, deadline, completed);

@@ -22,7 +22,10 @@ internal sealed class AppendedProposals(LogIndex index, Term term, List<WriteBat
 
     public int BatchBytes => Batches.Sum(static batch => batch.Commands.Bytes.Length);
 
-    /// <summary>Known once the entry is applied. Null if it has only group commands and bulk loads.</summary>
+    /// <summary>
+    /// The time from appending the entry to applying it, which is valid once the entry is applied. It is null if the
+    /// entry has only group commands and bulk loads.
+    /// </summary>
     public TimeSpan? ForegroundLatency =>
         Batches.Exists(static batch => !batch.IsBulk) ? Times.Applied - Times.Appended : null;
 

@@ -11,7 +11,7 @@ internal sealed class CatchingUpFollowers
 {
     /// <summary>A follower has caught up when it has everything that was committed this long ago.</summary>
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
-    /// <summary>No log is retained for a follower that has been unresponsive for longer.</summary>
+    /// <summary>How long a follower may be unresponsive before the log is no longer retained for it.</summary>
     private static readonly TimeSpan GoneAfter = TimeSpan.FromMinutes(1);
 
     private readonly SortedDictionary<ReplicaId, CatchUpState> _returns = [];

@@ -110,8 +110,9 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
     }
 
     /// <summary>
-    /// Returns the commands that give a restarted group the ranges that the map assigns to it, empty and above their
-    /// lost revisions. Each needs its own log entry, and changes nothing if the replica has the range.
+    /// Returns the commands that recreate the ranges which the map assigns to a restarted group. The ranges start
+    /// empty, at a revision above all their lost revisions. Each command needs its own log entry, and changes nothing
+    /// if the replica already has the range.
     /// </summary>
     /// <param name="map">The current cluster map.</param>
     /// <param name="hasState">Whether the replica was a learner of the lost group. It then gets the ranges that have
@@ -134,8 +135,8 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
     }
 
     /// <summary>
-    /// Returns an upper bound for the lost lease counter, which a restore may have raised, and which each recovery may
-    /// have raised by one gap.
+    /// Returns an upper bound for the lost replicas' lease id counter. A restore may have raised that counter, and each
+    /// recovery may have advanced it by <c>LeaseGap</c>.
     /// </summary>
     private static ulong LeaseNumberBound(ClusterMap map) =>
         map.Floors.LeaseNumber + ((ulong)map.Recoveries.Count + 1) * LeaseGap is var bound

@@ -9,19 +9,23 @@ using Case = KvStore.StateMachine.Protos.Commands.GroupCommand.CommandOneofCase;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// Protects the replica of a group that has the least memory left. Every replica applies what the leader admits, so
-/// each message carries its sender's level, and the leader follows the highest level among the voters. The meta group
-/// is exempt, because it is small and administration needs it. Owned by the group's loop.
+/// Keeps a group from exhausting the memory of any of its replicas. Every replica applies what the leader admits, so
+/// each message carries its sender's memory level, and the leader admits writes according to the worst level among the
+/// voters. The meta group is exempt, because it is small and administration needs it. Owned by the group's loop.
 /// </summary>
 internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, FollowerProgress followers,
     DriverServices services)
 {
     /// <summary>A follower that lacks more committed entries than this is catching up.</summary>
     private const ulong LagEntriesMax = 64;
-    /// <summary>The memory that applying an entry can take, as a multiple of its size. Small keys take most.</summary>
+    /// <summary>
+    /// The memory that applying an entry can take, as a multiple of its size. Small keys are the worst case.
+    /// </summary>
     private const int MemoryPerEntryByte = 8;
 
-    /// <summary>The members that report a shortage or a limit, with the time of their last report.</summary>
+    /// <summary>
+    /// The members that report a memory shortage or a deletion limit, with the time of their last report.
+    /// </summary>
     private readonly Dictionary<ReplicaId, (MemoryLevel Level, int DeletableKeys, MonotonicTime At)> _short = [];
     /// <summary>
     /// The followers that are behind, each with its log position and the time since which it has been stuck there.
@@ -69,8 +73,9 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
     }
 
     /// <summary>
-    /// A replica applies every committed entry in its log, and stores entries much faster than it applies them. It must
-    /// therefore not accept more than its share of the free memory can hold. The leader sends the rest again.
+    /// Counts the message's entries as unapplied backlog, or returns false if the backlog would exceed this replica's
+    /// share of the free memory. The leader then sends the entries again. The limit is needed because a replica applies
+    /// every committed entry in its log, and stores entries much faster than it applies them.
     /// </summary>
     private bool TryAddToBacklog(RaftMessage message, long bytes)
     {
@@ -148,11 +153,16 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
         return usable > voters.Count / 2;
     }
 
-    /// <summary>Leases and locks may use the memory between the last two levels, but no more.</summary>
+    /// <summary>
+    /// Whether the command is permitted even at the memory level Full. New leases and locks are still permitted at
+    /// NearlyFull, but not at Full.
+    /// </summary>
     private static bool NeedsNoMemory(GroupCommand command) =>
         command.CommandCase is not (Case.GrantLease or Case.AcquireLock) && StoresNoData(command);
 
-    /// <summary>The commands that a nearly full disk permits, and those of backups and administration.</summary>
+    /// <summary>
+    /// Whether the command is one that a nearly full disk permits, or belongs to backups or administration.
+    /// </summary>
     private static bool StoresNoData(GroupCommand command) => command.CommandCase switch
     {
         Case.CreateRange or Case.CompareHash or Case.SetKeyspaceQuota or Case.StartAbove => true,

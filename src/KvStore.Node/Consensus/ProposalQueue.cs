@@ -53,7 +53,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
                 RefuseWaiting(replica.NotLeaderError());
                 break;
             }
-            // One entry may exceed the limit, because a large one would otherwise starve beside small ones.
+            // One entry may exceed the limit. Otherwise a stream of small entries would starve a large entry.
             if (raft.UncommittedBytes >= uncommittedBytesMax || !AppendBatchedEntry(raft, clock, now)) break;
         }
         return null;

@@ -10,7 +10,10 @@ namespace KvStore.Node.Disk;
 /// </summary>
 internal static class DiskReserveRules
 {
-    /// <summary>A batch is refused as a whole if any of its commands may store a value.</summary>
+    /// <summary>
+    /// Whether a batch may be proposed at this disk level. On a nearly full disk, the whole batch is refused if any of
+    /// its commands may store a value.
+    /// </summary>
     public static bool Permits(DiskLevel level, in ValidatedCommands commands) =>
         level == DiskLevel.Roomy || (level == DiskLevel.NearlyFull && !commands.StoresValues);
 
@@ -36,8 +39,8 @@ internal static class DiskReserveRules
     private static bool StoresNoData(GroupCommand command) => command.CommandCase switch
     {
         Case.OpenSession or Case.RegisterFence or Case.AdmitFence => true,
-        // A worker needs a lock before it can complete and delete a job. Both tables have size limits. As in etcd, an
-        // etcd keyspace grants no lease without space.
+        // A job queue's worker needs a lock before it can complete and delete a job, and the lock and lease tables have
+        // size limits. As in etcd, an etcd keyspace grants no lease while space is short.
         Case.AcquireLock => true,
         Case.GrantLease => command.GrantLease.KeyspaceId == 0,
         Case.KeepLeasesAlive or Case.RevokeLease or Case.AdvanceLeases or Case.EndLeases or Case.ReleaseLeases => true,

@@ -158,7 +158,7 @@ internal sealed class WalWriter : NodeWorker
         Wake();
     }
 
-    /// <summary>The loops that wait for acknowledgements fail their own callers.</summary>
+    /// <summary>Fails no callers, because the loops that wait for acknowledgements fail their own callers.</summary>
     protected override void Abandon(NodeError error)
     {
     }

@@ -4,6 +4,9 @@ namespace KvStore.Node.HandOffs;
 internal enum CopyThrottling
 {
     Limited,
-    /// <summary>Callers are waiting. The bytes still count, so later copies are delayed instead.</summary>
+    /// <summary>
+    /// The copy is not throttled, because callers are waiting for it. Its bytes still count against the rate, so later
+    /// copies are delayed instead.
+    /// </summary>
     Unlimited,
 }

@@ -38,7 +38,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
 
     public ulong Id => begun.Id;
 
-    /// <summary>Thread-safe.</summary>
+    /// <summary>The current progress of the hand-off. Thread-safe.</summary>
     public CopyProgress Progress
     {
         get
@@ -209,7 +209,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     }
 
     /// <summary>
-    /// Only the meta group can end the write pause, so the range is not closed while that group has no leader.
+    /// Fails if the meta group has no leader. Only that group can end the write pause, so the range must not be closed
+    /// in that case.
     /// </summary>
     private void RequireMetaLeader()
     {

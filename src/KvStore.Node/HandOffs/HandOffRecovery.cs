@@ -33,7 +33,8 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
     /// </summary>
     public static async Task<bool> WasCommittedAsync(HandOff handOff, HandOffStepSender steps, ClusterMap map)
     {
-        // The target may have lost its Finish, so that no group owns the range that the map gives to it.
+        // The map proves the commit even if the target has lost its Finish step, in which case no group owns the range
+        // yet.
         if (map.Find(handOff.Moved.Id) is { } listed && listed.Epoch == handOff.Moved.Epoch
             && listed.Group == handOff.TargetGroup) return true;
         var hasEnded = false;

@@ -24,14 +24,16 @@ internal sealed class HandOffWorker : NodeWorker
 
     public MonotonicTime Now => _time.Now;
 
-    /// <summary>Thread-safe.</summary>
+    /// <summary>Queues an action to run on this worker. Thread-safe.</summary>
     public void Post(Action work)
     {
         _inbox.Post(work);
         if (Interlocked.Exchange(ref _isStarted, 1) == 0) StartOn(_host);
     }
 
-    /// <summary>Call it on this worker.</summary>
+    /// <summary>
+    /// Returns a task that completes on this worker after the given time. Call it only on this worker.
+    /// </summary>
     public Task DelayAsync(TimeSpan time)
     {
         var delay = new TaskCompletionSource();
@@ -47,6 +49,8 @@ internal sealed class HandOffWorker : NodeWorker
         return _delays.TryPeek(out _, out var next) ? new MonotonicTime(next) : null;
     }
 
-    /// <summary>No caller waits for this worker, and the next leader continues its hand-offs.</summary>
+    /// <summary>
+    /// Discards the queued work. No caller waits for this worker, and the next leader continues its hand-offs.
+    /// </summary>
     protected override void Abandon(NodeError error) => _inbox.Drain();
 }

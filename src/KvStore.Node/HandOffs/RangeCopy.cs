@@ -31,13 +31,16 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
     private LogIndex _targetIndex;
     private long _bytesCopied;
 
-    /// <summary>The writers may add one byte per this many copied bytes. Zero while they are not throttled.</summary>
+    /// <summary>
+    /// The throttling ratio: the number of bytes that must be copied for each byte that clients may write to the range.
+    /// It is zero while writes are not throttled.
+    /// </summary>
     private int _slowdown;
 
     /// <summary>How long the target may leave a step unanswered.</summary>
     public required TimeSpan TimeLimit { get; set; }
 
-    /// <summary>Thread-safe.</summary>
+    /// <summary>The number of bytes copied so far. Thread-safe.</summary>
     public long BytesCopied => Volatile.Read(ref _bytesCopied);
 
     private HandOff HandOff => source.HandOff;
@@ -51,7 +54,10 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
         await _guard.AwaitCopiesAsync(_targetIndex, TimeLimit);
     }
 
-    /// <summary>Copies in rounds until one round is so small that the next one fits into the write pause.</summary>
+    /// <summary>
+    /// Copies the range in rounds, until a round is so small that the remaining writes can be copied during the write
+    /// pause.
+    /// </summary>
     public async Task CatchUpAsync()
     {
         var previous = long.MaxValue;

@@ -40,7 +40,8 @@ internal sealed class RedundancyGuard(OutgoingHandOff source, HandOffStepSender 
         var map = services.View().Map!;
         var voters = map.Find(source.HandOff.SourceGroup)!.Replicas
             .Count(replica => replica.Kind == ReplicaKind.Voter && !map.IsLost(replica));
-        // A group has a surplus voter while one of its replicas moves, and the keyspace's policy may ask for fewer.
+        // Require no more copies than the keyspace's placement policy asks for. The source may have more voters, for
+        // example while one of its replicas is moving.
         var wanted = map.VotersOf(map.Find(source.HandOff.Source.Keyspace)?.Placement ?? PlacementPolicy.None);
         return wanted == 0 ? voters : Math.Min(voters, wanted);
     }

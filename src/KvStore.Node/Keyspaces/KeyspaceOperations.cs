@@ -128,7 +128,7 @@ public sealed class KeyspaceOperations
         Succeeded = await _waits.WaitAsync(() => _replicas.View.Map?.Revision >= revision, _time.Now + NodeTimeout),
     };
 
-    /// <summary>Returns when this node's map has the change.</summary>
+    /// <summary>Proposes a change of the cluster map, and waits until this node's map includes it.</summary>
     private async Task<KeyspaceId> ChangeAsync(ChangeClusterMap change, MonotonicTime deadline)
     {
         Map.Require(ClusterFeature.Keyspaces);

@@ -73,7 +73,10 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
             now + 2 * CallTimeout, CallRetry.UntilAnswered, static (_, _, _) => { });
     }
 
-    /// <summary>The target of a hand-off gets the quota during the copy, before it opens the range.</summary>
+    /// <summary>
+    /// Copies new quotas from the cluster map into the group's state. The target of a hand-off gets the quota during
+    /// the copy, before it opens the range.
+    /// </summary>
     private void CopyQuotas(ClusterMap map, GroupStateMachine machine, MonotonicTime now)
     {
         foreach (var keyspace in map.Keyspaces)
@@ -116,7 +119,10 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
         }
     }
 
-    /// <summary>A step that fails is still missing from the applied state, so a later run sends it again.</summary>
+    /// <summary>
+    /// Sends one step to a group. If the step fails, it is still missing from the applied state, so a later run sends
+    /// it again.
+    /// </summary>
     private void Send(KeyspaceId keyspace, GroupId group, GroupCommand command, MonotonicTime now,
         Action<CommandResult>? succeeded = null)
     {

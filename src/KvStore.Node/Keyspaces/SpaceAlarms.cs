@@ -25,7 +25,9 @@ internal sealed class SpaceAlarms(ReplicaRegistry replicas)
             || (machine.Owned.Find(range.Id) is { } owned
                 && machine.Keyspaces.IsRefusing(range.Keyspace, owned.Store.Bytes)));
 
-    /// <summary>Forgets the refused write, which may be too large ever to fit into the quota.</summary>
+    /// <summary>
+    /// Clears the record that the quota has refused a write, because that write may be too large ever to fit.
+    /// </summary>
     public void Disarm(RangeDescriptor range) => Find(range.Group)?.Machine?.Keyspaces.ForgetRefusal(range.Keyspace);
 
     private GroupReplica? Find(GroupId group) => replicas.View.Find(group);

@@ -19,7 +19,10 @@ internal sealed class HistoryCompaction(NodeOptions options)
 {
     private const int SamplesMax = 60;
 
-    /// <summary>A group may retain as many revisions as this many ranges, however often its ranges are split.</summary>
+    /// <summary>
+    /// A group's minimum budget of revisions, as a multiple of the limit for one range. Splitting a range does not
+    /// increase the budget.
+    /// </summary>
     private const int RangesBudgeted = 2;
 
     /// <summary>How many revisions one entry of a requested compaction discards. Writes wait for each entry.</summary>
@@ -65,7 +68,7 @@ internal sealed class HistoryCompaction(NodeOptions options)
 
     private static ulong RevisionsRetained(OwnedRange range)
     {
-        // Both revisions grow, so this order keeps the difference from being negative.
+        // Both revisions only grow, so reading the compacted revision first keeps the difference from being negative.
         var compacted = range.Store.CompactRevision.Value;
         return range.Store.Revision.Value - compacted;
     }

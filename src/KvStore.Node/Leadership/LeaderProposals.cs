@@ -36,8 +36,8 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
 
     public void Run(RaftNode raft, ProposalQueue proposals, MonotonicTime now)
     {
-        // A former leader would otherwise keep alive the key indexes of ranges that were moved or replaced by a
-        // snapshot.
+        // Clear the cache on a former leader. It would otherwise keep the key indexes of ranges in memory after they
+        // were moved or replaced by a snapshot.
         if (raft.Role != RaftRole.Leader) _complete = default;
         if (now < _next || raft.Role != RaftRole.Leader || replica.Machine is not { } machine) return;
         _next = now + Interval;
@@ -130,7 +130,9 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
     /// </summary>
     private const ulong FirstEpoch = 1;
 
-    /// <summary>The outcome is ignored, because a proposal that had no effect is repeated.</summary>
+    /// <summary>
+    /// Proposes a command and ignores the outcome, because a proposal that had no effect is repeated.
+    /// </summary>
     private static void Propose(ProposalQueue proposals, GroupCommand command, MonotonicTime now) =>
         proposals.Add(new GroupProposal(command, now + TimeLimit, static (_, _, _) => { }));
 }

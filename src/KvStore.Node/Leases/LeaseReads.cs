@@ -13,7 +13,7 @@ namespace KvStore.Node.Leases;
 /// </summary>
 internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
 {
-    /// <summary>Returns null if the group knows nothing of the lease.</summary>
+    /// <summary>Describes a lease, or returns null if the group has no record of it.</summary>
     /// <param name="cover">The sorted intervals that decide <see cref="LeaseView.IsCovered"/>, or null.</param>
     public async Task<LeaseView?> FindAsync(GroupId group, LeaseId id, int keysMax, CancellationToken cancellationToken,
         IReadOnlyList<KeyBounds>? cover = null)

@@ -53,7 +53,10 @@ internal sealed class LeaseRegistrations(GroupCalls calls, Func<ClusterMap?> map
         else Announce(group, lease, deadline);
     }
 
-    /// <summary>The owner may have been added in a map that has not reached this node yet.</summary>
+    /// <summary>
+    /// Announces the lease if the group that owns it exists. That group may have been added in a cluster map that has
+    /// not reached this node yet.
+    /// </summary>
     private async Task AnnounceIfOwnerExistsAsync(GroupId group, LeaseId lease, MonotonicTime deadline)
     {
         try

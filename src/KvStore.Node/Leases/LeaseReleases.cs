@@ -17,7 +17,7 @@ internal sealed class LeaseReleases(GroupReplica replica, GroupCalls calls)
     protected override GroupId GroupOf(LeaseRelease task) => task.User;
     protected override GroupCommand CommandFor(LeaseRelease task) =>
         new() { EndLeases = new EndLeases { Leases = { Ids(task) } } };
-    /// <summary>The call is repeated until the other group has deleted the last key.</summary>
+    /// <summary>Whether the other group has deleted the last key. The call is repeated until it has.</summary>
     protected override bool IsDone(in CommandResult answer) =>
         answer is { Status: CommandStatus.Ok, AreAllGone: true };
     protected override GroupCommand Confirmation(LeaseRelease task) =>

@@ -66,7 +66,9 @@ internal sealed class LockWaits : ILockListener
         }
     }
 
-    /// <summary>Derives the lock events that the snapshot has skipped from the new lock table.</summary>
+    /// <summary>
+    /// Uses the lock table of an installed snapshot to derive the lock events that this replica has skipped.
+    /// </summary>
     public void Replaced(GroupId group, LogIndex index, LockTable locks)
     {
         List<LockWait> waiting;

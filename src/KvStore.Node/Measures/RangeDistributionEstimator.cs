@@ -3,7 +3,10 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Measures;
 
-/// <summary>Derives a range's profile from its size histogram and from sampled requests. Pure functions.</summary>
+/// <summary>
+/// Estimates how a range's bytes and load are distributed over its keys, from its size histogram and from sampled
+/// requests. All methods are pure functions.
+/// </summary>
 internal static class RangeDistributionEstimator
 {
     private const int PrefixesMax = 8, LoadSteps = 16;
@@ -31,7 +34,7 @@ internal static class RangeDistributionEstimator
         Comparer<byte[]>.Create((a, b) => a.AsSpan().SequenceCompareTo(b));
 
     /// <summary>
-    /// Builds a profile without sampled requests, assuming that the load is proportional to the bytes.
+    /// Estimates the distribution without sampled requests, assuming that the load is proportional to the bytes.
     /// </summary>
     public static RangeDistribution OfSize(ShardingRule rule, IReadOnlyList<KeyBucket> buckets)
     {
@@ -97,7 +100,10 @@ internal static class RangeDistributionEstimator
             ? new RangeAdvice(RangeAdviceKind.BusyPrefix, unit) : null;
     }
 
-    /// <summary>Selects the border that is closest to each step. Both sequences are ascending.</summary>
+    /// <summary>
+    /// For each fraction in <c>steps</c>, selects the candidate split key that is closest to it. Both sequences are
+    /// ascending.
+    /// </summary>
     private static IEnumerable<(byte[] Key, double Below)> Nearest(List<(byte[] Key, double Below)> borders,
         IEnumerable<double> steps)
     {

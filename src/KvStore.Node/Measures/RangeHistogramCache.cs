@@ -17,7 +17,10 @@ internal sealed class RangeHistogramCache
     /// <summary>A histogram is outdated once the size has changed by this fraction.</summary>
     private const double GrowthMax = 1.0 / 32;
 
-    /// <summary>Keys can be replaced by others without a change in size, so writes also outdate a histogram.</summary>
+    /// <summary>
+    /// The number of revisions after which a histogram is outdated, because writes can replace keys without changing
+    /// the range's size.
+    /// </summary>
     private const ulong RevisionsMax = 1000;
 
     private readonly Lock _lock = new();
@@ -27,7 +30,9 @@ internal sealed class RangeHistogramCache
     private sealed record Sample(long Number, long Bytes, Revision Revision, int SpreadPrefixes,
         List<KeyBucket> Buckets, RangeDistribution Profile);
 
-    /// <summary>Returns the profiles of the sampled ranges. A range that never moves has an empty profile.</summary>
+    /// <summary>
+    /// Returns the distributions of the sampled ranges. A range that never moves has an empty distribution.
+    /// </summary>
     public Dictionary<RangeId, RangeDistribution> Of(OwnedRanges owned, ClusterMap map, RangeLoadTracker loads)
     {
         var movable = owned.All.Where(range => !HandOffRules.IsPinned(map, range.Descriptor)).ToList();

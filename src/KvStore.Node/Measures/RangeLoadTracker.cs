@@ -36,10 +36,10 @@ internal sealed class RangeLoadTracker
         /// <summary>The value of <see cref="Operations"/> at the last update of the rate.</summary>
         public long OperationsRated;
 
-        /// <summary>Negative until the first sample.</summary>
+        /// <summary>The average operations per second. It is negative until the first sample.</summary>
         public double PerSecond = -1;
 
-        /// <summary>Null while the range has little load.</summary>
+        /// <summary>The sampled request keys, or null while the range has little load.</summary>
         public volatile RequestSamples? Requests;
 
         /// <summary>The number of the next operation whose key is sampled.</summary>
@@ -117,7 +117,7 @@ internal sealed class RangeLoadTracker
         foreach (var range in owned.All) _ranges.GetOrAdd(range.Descriptor.Id, static _ => new Load());
     }
 
-    /// <summary>A transaction's load is attributed to its first key.</summary>
+    /// <summary>Returns a transaction's first key, to which its load is attributed.</summary>
     private static ReadOnlySpan<byte> KeyOf(Transaction transaction) =>
         transaction.Compares.Count > 0 ? transaction.Compares[0].Key.Span
         : (transaction.Success.FirstOrDefault() ?? transaction.Failure.FirstOrDefault()) switch

@@ -31,7 +31,10 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
             CallRetry.UntilAnswered, (_, result, error) => Answered(map, result, error));
     }
 
-    /// <summary>An empty setting keeps the stored value, because a node needs the settings only to join.</summary>
+    /// <summary>
+    /// Returns the change that updates this node's region and zone, or null if none is needed. An empty setting keeps
+    /// the stored value, because a node needs these settings only to join.
+    /// </summary>
     private static ChangeClusterMap? NewLocation(ClusterMap map, InitialNode own, NodeDescriptor known)
     {
         var region = own.Region.Length > 0 ? own.Region : known.Region;

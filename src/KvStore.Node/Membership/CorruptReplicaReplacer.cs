@@ -87,7 +87,10 @@ internal sealed class CorruptReplicaReplacer(
         if (running.View.Configuration.Voters.Count > 1) Ask(running.Group, running.Id, NodeId.None, now);
     }
 
-    /// <summary>A stopped replica handles no Raft messages, so only the map can reveal its removal.</summary>
+    /// <summary>
+    /// Requests a replacement for a stopped replica, and deletes the replica once the map no longer lists it. A stopped
+    /// replica handles no Raft messages, so only the map can reveal its removal.
+    /// </summary>
     private void Repair(GroupReplica stopped, GroupDescriptor group, ReplicaId lastGiven, MonotonicTime now)
     {
         if (stopped.Id == ReplicaId.None || stopped.Id > lastGiven) return;
@@ -95,7 +98,9 @@ internal sealed class CorruptReplicaReplacer(
         else if (group.Wanted.All(each => each.Id != stopped.Id)) removal.Begin(stopped);
     }
 
-    /// <summary>The outcome is ignored, because a rejected request is repeated.</summary>
+    /// <summary>
+    /// Asks the meta group to rebuild a replica. The outcome is ignored, because a rejected request is repeated.
+    /// </summary>
     private void Ask(GroupId group, ReplicaId replica, NodeId leader, MonotonicTime now)
     {
         if (_asked.TryGetValue(replica, out var asked) && now - asked < AskAgainAfter) return;

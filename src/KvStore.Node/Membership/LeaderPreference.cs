@@ -10,7 +10,9 @@ namespace KvStore.Node.Membership;
 /// </summary>
 internal sealed class LeaderPreference(DriverServices services, FollowerProgress followers)
 {
-    /// <summary>Writes wait during a transfer, so a transfer that fails must not be repeated at once.</summary>
+    /// <summary>
+    /// The delay before a failed leadership transfer is retried. It is needed because writes wait during a transfer.
+    /// </summary>
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(5);
 
     private MonotonicTime _next;
@@ -30,7 +32,10 @@ internal sealed class LeaderPreference(DriverServices services, FollowerProgress
         if (successor is not null && raft.TransferLeadership(successor.Id, now)) _next = now + RetryAfter;
     }
 
-    /// <summary>Lower is better. A node that is not active ranks last, because it must not lead.</summary>
+    /// <summary>
+    /// Ranks a node as the group's leader; lower is better. A node that is not active ranks last, because it must not
+    /// lead.
+    /// </summary>
     private static int RankOf(ClusterMap map, GroupDescriptor group, NodeId id) =>
         map.Find(id) is { State: NodeState.Active } node ? group.Placement.RankOf(node.Region) : int.MaxValue;
 }

@@ -28,7 +28,9 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
     private readonly FollowerReports _reports = new(replica, services, followers);
     private MonotonicTime _next;
     private MonotonicTime _nextResignation;
-    /// <summary>Cleared by the worker that receives the response.</summary>
+    /// <summary>
+    /// Whether a report to the meta group is in flight. The worker that receives the response clears it.
+    /// </summary>
     private volatile bool _isReporting;
 
     public void Run(RaftNode raft, MonotonicTime now)
@@ -157,7 +159,8 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
         }
         var voters = wanted.Where(member => member.Kind == ReplicaKind.Voter).Select(member => member.Id).ToList();
         var coming = voters.Where(current.IsLearner).Order().ToList();
-        // A learner may delete itself as long as it has no configuration that includes it.
+        // Promote a learner only after it has stored a configuration that includes it. Until then, it may delete
+        // itself.
         var configured = raft.ConfigurationIndexAt(raft.Commit);
         if (coming.Exists(learner => !_marks.IsCloseBehind(followers.Of(learner), configured, now))) return;
         // Voters that must be demoted or removed, and learners that are no longer wanted.

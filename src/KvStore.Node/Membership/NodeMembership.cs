@@ -27,7 +27,9 @@ public sealed class NodeMembership
     /// If set, the next message from the meta group's leader creates this node's replica of that group.
     /// </summary>
     private volatile bool _acceptsMetaReplica;
-    /// <summary>The replica of the meta group is being rebuilt, so its removal does not remove the node.</summary>
+    /// <summary>
+    /// Whether the replica of the meta group is being rebuilt. If so, its removal does not remove the node.
+    /// </summary>
     private volatile bool _rebuildsMetaReplica;
     private volatile ReadinessFailure? _refusal;
 
@@ -148,7 +150,10 @@ public sealed class NodeMembership
             + $"replaced it: start this node with an empty data directory, then run kvctl node replace {_options.Id}"));
     });
 
-    /// <summary>Without a map, the node knows only the initial members. A joining node knows no other node.</summary>
+    /// <summary>
+    /// Bootstraps a node that has no cluster map. An initial member knows only the other initial members, and a joining
+    /// node knows no other node.
+    /// </summary>
     private void Bootstrap()
     {
         var meta = InitialClusterMap.MetaGroup(_options.Founders);

@@ -108,7 +108,8 @@ internal sealed class PlacementTasks(GroupReplica replica, DriverServices servic
     }
 
     /// <summary>
-    /// Every node has a replica of the meta group, so its heartbeat responses show whether the node is alive.
+    /// Returns how long a node has been unresponsive. Every node has a replica of the meta group, so that group's
+    /// heartbeat responses show whether the node is alive.
     /// </summary>
     private TimeSpan SilenceOf(ClusterMap map, NodeId node, MonotonicTime now) =>
         node == services.Options.Id ? TimeSpan.Zero

@@ -8,8 +8,8 @@ namespace KvStore.Node.Reads;
 internal static class MigrationAccessGuard
 {
     /// <summary>
-    /// The error is transient, so a client that is redirected here before the cut-over retries until the cut-over is
-    /// done.
+    /// Returns the error for a range that is being migrated. It is transient, so a client that is redirected here
+    /// before the cut-over retries until the cut-over is done.
     /// </summary>
     public static NodeError Migrating() =>
         new(NodeErrorCode.Unavailable, "the keyspace is closed while it is migrated from etcd; complete the migration "

@@ -261,7 +261,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
             held?.Dispose();
             held = null;
             Owned(replica, route, ReadConsistency.Follower).ForClients();
-            // A cancelled wait would leave the pin without an owner.
+            // This wait cannot be cancelled, because nothing would then dispose the pinned history.
             held = await InspectAsync(replica,
                 (machine, _) => machine.Owned.Find(route.Range) is { IsMigrating: false } owned
                     ? new PinnedHistory(replica, owned, machine.Leases) : null, CancellationToken.None);

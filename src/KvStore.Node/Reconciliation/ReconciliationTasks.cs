@@ -69,7 +69,9 @@ internal sealed class ReconciliationTasks(GroupReplica replica, GroupCalls calls
         });
     }
 
-    /// <summary>A step that fails stays on the agenda and is repeated.</summary>
+    /// <summary>
+    /// Sends one step to a group. A step that fails remains pending in the applied state and is repeated.
+    /// </summary>
     private void Call(GroupId group, Reconcile step, MonotonicTime deadline, Action<CommandResult>? then = null)
     {
         Interlocked.Increment(ref _callsInFlight);

@@ -15,7 +15,7 @@ namespace KvStore.Node.Replicas;
 /// </summary>
 internal sealed class DeletionAdmission
 {
-    /// <summary>The value that stands for a node that reports no limit.</summary>
+    /// <summary>The value that a node reports if it does not limit deletions.</summary>
     public const int NoLimit = 0;
 
     /// <summary>The size of the pieces in which the SDK deletes a large interval.</summary>
@@ -23,15 +23,19 @@ internal sealed class DeletionAdmission
     /// <summary>Even a node without free memory deletes this many keys in each window.</summary>
     private const int KeysMin = 1000;
     private const int BytesPerKey = DeletionMemory.BytesPerKey;
-    /// <summary>Within this time, the voters have applied a deletion and reported its effect.</summary>
+    /// <summary>
+    /// The time within which the voters are expected to apply a deletion and report their remaining memory.
+    /// </summary>
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
     private MonotonicTime _windowEnd;
     private long _admitted;
-    /// <summary>The keys of the admitted batches that have neither been applied nor failed.</summary>
+    /// <summary>The number of keys reserved for admitted batches that have neither been applied nor failed.</summary>
     private long _reserved;
-    /// <summary>Set from the refusal of a batch until an interval deletion arrives alone.</summary>
+    /// <summary>
+    /// Set when a batch of several commands is refused, and cleared when an interval deletion arrives on its own.
+    /// </summary>
     private volatile bool _hasRefusedBatch;
 
     /// <summary>Returns how many keys a node with this much free memory can delete at once.</summary>
@@ -79,10 +83,11 @@ internal sealed class DeletionAdmission
             if (level == MemoryLevel.Normal || TryTake(keys, room, time.Now)) return null;
             batch.ReleaseDeletion();
         }
-        // A batch is always retried, and the server then proposes each of its commands alone.
+        // The refusal of a batch of several commands is always retryable. On the retry, the server proposes each
+        // command separately.
         if (commands.Count > 1) _hasRefusedBatch = true;
         var isFinal = commands.Count == 1 && keys > finalAbove;
-        // Without a delay, the SDK does not repeat the request, and splits it if it can.
+        // If the error has no retry delay, the SDK does not repeat the request, but splits it if it can.
         var retryAfter = commands.Count == 1 && keys > room ? default : Window / 4;
         var remedy = keys <= room ? "try again later"
             : $"delete at most {room} keys at once (fewer if they exceed {DeletionMemory.ShortKeyBytes} bytes, or if "

@@ -90,7 +90,9 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
         set => Volatile.Write(ref _fullNode, value.Value);
     }
 
-    /// <summary>The memory level that the group's leader follows, as last reported.</summary>
+    /// <summary>
+    /// The worst memory level among the group's voters, as last reported. The leader admits writes according to it.
+    /// </summary>
     public MemoryLevel GroupMemoryLevel { get => _groupMemoryLevel; set => _groupMemoryLevel = value; }
 
     /// <summary>On a leader, the lowest limit of <see cref="DeletionAdmission"/> among the voters.</summary>
@@ -152,7 +154,9 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// <summary>Whether the replica has been up to date with its group at least once since the node started.</summary>
     public bool HasCaughtUp => FreshSince.Nanoseconds != long.MinValue;
 
-    /// <summary>Whether it has since been out of date for longer than <see cref="Readiness.BehindMax"/>.</summary>
+    /// <summary>
+    /// Whether the replica, after catching up, has been out of date for longer than <see cref="Readiness.BehindMax"/>.
+    /// </summary>
     public bool IsBehind { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Whether the replica had no term and no log when it started.</summary>

@@ -8,9 +8,13 @@ namespace KvStore.Node.Replicas;
 /// </summary>
 internal interface IClusterEvents
 {
-    /// <summary>The previous leader is unset if this node has seen no leader since its start.</summary>
+    /// <summary>
+    /// Reports a new leader. The previous leader is unset if this node has seen no leader since its start.
+    /// </summary>
     void LeaderElected(GroupId group, Term term, NodeId leader, NodeId previous);
 
-    /// <summary>One log entry has changed the cluster map, so all nodes see the same two maps.</summary>
+    /// <summary>
+    /// Reports the cluster map before and after one log entry. All nodes therefore see the same pair of maps.
+    /// </summary>
     void MapChanged(ClusterMap before, ClusterMap after);
 }

@@ -8,10 +8,16 @@ internal static class Readiness
 {
     private const int VotersToSpareOne = 3;
 
-    /// <summary>A group cannot spare another voter while one is further behind, for example without memory.</summary>
+    /// <summary>
+    /// How long a replica may be out of date, for example for lack of memory, before its node is no longer ready. While
+    /// a voter lags longer, its group cannot afford to lose another voter.
+    /// </summary>
     public static readonly TimeSpan BehindMax = TimeSpan.FromSeconds(30);
 
-    /// <summary>A replica proves its freshness once per <see cref="NodeOptions.RecoveryPointInterval"/>.</summary>
+    /// <summary>
+    /// The maximum staleness of a replica that counts as current. A replica confirms that it is up to date once per
+    /// <see cref="NodeOptions.RecoveryPointInterval"/>.
+    /// </summary>
     private static readonly TimeSpan LagMax = TimeSpan.FromSeconds(3);
 
     /// <summary>
@@ -66,8 +72,9 @@ internal static class Readiness
     }
 
     /// <summary>
-    /// A group that was just added for balancing or for a placement policy serves no keys. Waiting for its first
-    /// election would take healthy nodes out of their load balancers.
+    /// Whether the group was just added for balancing or for a placement policy, and serves no keys yet. Readiness
+    /// ignores such a group, because waiting for its first election would take healthy nodes out of their load
+    /// balancers.
     /// </summary>
     private static bool IsBeingAdded(GroupDescriptor group, NodeId self, NodeView view) =>
         (view.Map!.Balancing != BalancingMode.Off || view.Map.Policies.Misplaced.Count > 0) && group.Id != GroupId.Meta

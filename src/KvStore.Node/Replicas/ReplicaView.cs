@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Replicas;
 
 /// <summary>
-/// What request threads see of a replica's role: immutable, published by its loop when it changes. The leader is a
-/// node; none when unknown.
+/// An immutable view of a replica's role for request threads. The replica's loop publishes a new view after each
+/// change. The leader is given as a node id, or as none if it is unknown.
 /// </summary>
 internal sealed record ReplicaView(RaftRole Role, Term Term, NodeId Leader, Configuration Configuration)
 {

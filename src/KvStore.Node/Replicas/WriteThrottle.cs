@@ -16,7 +16,10 @@ internal sealed class WriteThrottle(RangeId range)
 
     public void Allow(long bytes) => Interlocked.Add(ref _allowance, bytes);
 
-    /// <summary>A write may exceed the allowance. Later writes wait until the deficit is repaid.</summary>
+    /// <summary>
+    /// Charges a write against the allowance, or returns false if the write must wait. One write may exceed the
+    /// allowance, and later writes wait until the deficit is repaid.
+    /// </summary>
     public bool TryTake(int bytes)
     {
         if (!HasAllowance) return false;

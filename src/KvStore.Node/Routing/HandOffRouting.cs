@@ -62,7 +62,8 @@ internal static class HandOffRouting
         };
 
     /// <summary>
-    /// Distinguishes a range that has left its group from a range that the group has not created yet.
+    /// Whether the source group has started or ended the hand-off. This distinguishes a range that has left its group
+    /// from a range that the group has not created yet.
     /// </summary>
     private static bool HasBegun(GroupStateMachine source, HandOff handOff) =>
         source.HandOffs is var status && (status.Outgoing?.HandOff.Id == handOff.Id || status.LastEnded >= handOff.Id);

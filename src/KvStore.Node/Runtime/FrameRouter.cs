@@ -63,7 +63,10 @@ internal sealed class FrameRouter(
         registry.View.FindApplier(new GroupId(group)) is { } applier && applier.Replica.Id.Value == replica
             ? applier : null;
 
-    /// <summary>Runs for every frame, so it avoids an enumerator.</summary>
+    /// <summary>
+    /// Returns the replica that the meta group's leader addresses in the frame, or null. It runs for every frame, so it
+    /// avoids an enumerator.
+    /// </summary>
     private static ReplicaId? AddresseeOfMetaLeader(PeerFrame frame)
     {
         ulong addressee = 0;

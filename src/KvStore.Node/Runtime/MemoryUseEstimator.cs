@@ -7,7 +7,9 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Runtime;
 
-/// <summary>Estimates a node's memory by use from the counters of its parts. Thread-safe.</summary>
+/// <summary>
+/// Estimates how much memory a node uses for each purpose, from the counters of its components. Thread-safe.
+/// </summary>
 internal sealed class MemoryUseEstimator(Func<NodeView> view, IRecordStoreFactory stores, WatchHub watches,
     ITransport transport)
 {

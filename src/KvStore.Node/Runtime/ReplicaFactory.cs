@@ -83,14 +83,18 @@ internal sealed class ReplicaFactory(
     }
 
     /// <summary>
-    /// A directory that was rolled back to a time before a group was added has lost that group's votes without a trace.
-    /// Replica ids only increase, so every such replica is older than the rebuilt replica of the meta group.
+    /// Whether the replica may have voted before the data directory was rolled back. A rollback to a time before a
+    /// group was added loses that group's votes without a trace. Replica ids only increase, so every such replica has a
+    /// lower id than the rebuilt replica of the meta group.
     /// </summary>
     private bool MayHaveRunBeforeRollback(ReplicaDescriptor own) =>
         !own.Joins && outdated.Last != ReplicaId.None && own.Id > outdated.Last
         && own.Id < registry.View.Find(GroupId.Meta)?.Id;
 
-    /// <summary>The tombstone makes <see cref="CorruptReplicaReplacer"/> request a replica with a new id.</summary>
+    /// <summary>
+    /// Records the replica as removed. Its tombstone makes <see cref="CorruptReplicaReplacer"/> request a replica with
+    /// a new id.
+    /// </summary>
     private void Abandon(GroupId group, ReplicaId id)
     {
         directory.Removed.Add(group, id);
@@ -106,8 +110,8 @@ internal sealed class ReplicaFactory(
         }, null);
 
     /// <summary>
-    /// The replica must not vote or store entries until its empty store has a checkpoint, because a restart would not
-    /// find it otherwise.
+    /// Creates a new replica. It must not vote or store entries until its empty store has a checkpoint, because a
+    /// restart would not find the replica otherwise.
     /// </summary>
     private void Create(GroupDescriptor group, ReplicaDescriptor own)
     {
@@ -147,7 +151,8 @@ internal sealed class ReplicaFactory(
         var now = services.Time.Now;
         var isNew = start.HardState.Term == Term.None && start.SnapshotTerm == Term.None;
         var leadsFirst = isNew && start.Configuration.Voters is [var lowest, ..] && lowest == id;
-        // Nodes create their replicas tens of milliseconds apart. The others wait, so that the lowest replica wins.
+        // Nodes create their replicas tens of milliseconds apart. All replicas but the one with the lowest id delay
+        // their first election, so that this replica wins it.
         if (isNew && !leadsFirst) start = start with { FirstTimeoutExtra = options.ElectionTimeoutMax };
         var raft = new RaftNode(RaftOptionsOf(group, id), start, now);
         var view = new ReplicaView(raft.Role, raft.Term, NodeId.None, raft.Configuration);

@@ -97,8 +97,9 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
     }
 
     /// <summary>
-    /// The replica keeps running: stopping it could cost the group its quorum, and every read checks its record anyway.
-    /// The group's leader removes it only while all other voters respond.
+    /// Requests a rebuild of a corrupt replica, and returns the remedy for the operator. The replica keeps running,
+    /// because stopping it could cost the group its quorum, and every read checks its record anyway. The group's leader
+    /// removes it only while all other voters respond.
     /// </summary>
     private string Reseed(GroupReplica replica)
     {

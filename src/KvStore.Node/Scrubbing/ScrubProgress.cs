@@ -15,7 +15,9 @@ internal sealed record ScrubProgress(long Started, long Completed, string? Item,
     public const string FirstItem = "-";
     private const string FileName = "SCRUB", FirstLine = "kvstore-scrub 1";
 
-    /// <summary>Null if the file is missing or unusable, which only makes the next pass start early.</summary>
+    /// <summary>
+    /// Reads the file. Returns null if it is missing or unusable, which only makes the next pass start early.
+    /// </summary>
     public static ScrubProgress? Read(IFileSystem fileSystem, string directory)
     {
         try

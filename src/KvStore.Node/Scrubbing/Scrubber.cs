@@ -221,7 +221,9 @@ internal sealed class Scrubber : NodeWorker
         }
     }
 
-    /// <summary>Nothing depends on the file being durable: without it, a restart only repeats some work.</summary>
+    /// <summary>
+    /// Writes the progress file. It need not be durable, because without it a restart only repeats some work.
+    /// </summary>
     private void Save(ScrubProgress progress)
     {
         _nextSave = _services.Time.Now + SaveInterval;

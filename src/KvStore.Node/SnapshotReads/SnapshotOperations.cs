@@ -39,7 +39,10 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
 
     private const int OptimisticAttempts = 2;
 
-    /// <summary>Writers wait at most this long for the key locks of a node that fails during a snapshot.</summary>
+    /// <summary>
+    /// The maximum lifetime of a snapshot's key locks. It bounds how long writers wait if the node that took the locks
+    /// fails.
+    /// </summary>
     private static readonly TimeSpan LockLifetimeMax = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns a revision for each range that has keys of the scope, in the order of the map.</summary>

@@ -11,7 +11,10 @@ namespace KvStore.Node.Snapshots;
 /// <param name="admission">The background budget.</param>
 internal sealed class CopyRateLimiter(long bytesPerSecondMax, BackgroundAdmission admission)
 {
-    /// <summary>The longest delay that later chunks may make up for, because a busy worker sends late.</summary>
+    /// <summary>
+    /// The longest delay that the following chunks may make up for by being sent sooner. A busy worker often sends a
+    /// chunk late.
+    /// </summary>
     private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();

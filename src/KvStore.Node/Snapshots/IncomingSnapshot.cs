@@ -12,7 +12,10 @@ namespace KvStore.Node.Snapshots;
 /// <summary>A Raft snapshot that is being received. Its chunks are written in order into a new store.</summary>
 internal sealed class IncomingSnapshot : IDisposable
 {
-    /// <summary>The state exists in its parsed form and in the copies that its checkpoint makes.</summary>
+    /// <summary>
+    /// The memory that the group state needs, as a multiple of its serialized size. It covers the parsed state and the
+    /// copies that its checkpoint makes.
+    /// </summary>
     private const int StateCopies = 4;
     /// <summary>The memory of a key in the expiry index, in addition to its length.</summary>
     private const int ExpiringKeyBytes = 96;
@@ -34,7 +37,10 @@ internal sealed class IncomingSnapshot : IDisposable
         (LastChunk, Node, _install, State, LastChunkAt, _loggedAt, _bytesExpected) = (first, node, install, first.State,
             now, now, (long)first.RecordBytes);
 
-    /// <summary>The state from the stream's newest part. While its pieces arrive, it has only an index.</summary>
+    /// <summary>
+    /// The group state from the stream's newest part. Until all its pieces have arrived, it has only the group id and
+    /// the applied index.
+    /// </summary>
     public GroupState State { get; private set; }
     public NodeId Node { get; }
     public SnapshotChunk LastChunk { get; private set; }
@@ -182,7 +188,10 @@ internal sealed class IncomingSnapshot : IDisposable
         _newest[incarnation] = position;
     }
 
-    /// <summary>Runs before the old store is closed, while the snapshot can still be refused.</summary>
+    /// <summary>
+    /// Validates the ranges' revisions against the received records. It runs before the old store is closed, while the
+    /// snapshot can still be refused.
+    /// </summary>
     private void CheckRevisions()
     {
         if (State.Ranges.DistinctBy(range => range.Incarnation).Count() != State.Ranges.Count)

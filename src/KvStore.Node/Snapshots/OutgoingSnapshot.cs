@@ -37,9 +37,11 @@ internal sealed class OutgoingSnapshot : IDisposable
     private Queue<SnapshotChunk> _presumedLost = new();
     private readonly long _bytes;
     private GroupState? _state;
-    /// <summary>The unsent rest of a state that travels in pieces.</summary>
+    /// <summary>The unsent bytes of a group state that is sent in pieces.</summary>
     private ReadOnlyMemory<byte> _statePieces;
-    /// <summary>The size of the current part's records, less the size of its state if that is large.</summary>
+    /// <summary>
+    /// The size of the current part's records, minus the size of its group state if that fills at least one chunk.
+    /// </summary>
     private long _surplusBytes;
     private ulong _next;
     private bool _done;
@@ -170,7 +172,7 @@ internal sealed class OutgoingSnapshot : IDisposable
             chunk.StatePiece = UnsafeByteOperations.UnsafeWrap(_statePieces[..Math.Min(bytesMax, _statePieces.Length)]);
             _statePieces = _statePieces.Length > bytesMax ? _statePieces[bytesMax..] : default;
         }
-        // A large state travels alone, because a large record beside it could exceed the size limit of a frame.
+        // A large group state is sent without records, because adding a large record could exceed the frame size limit.
         else if (BytesOf(chunk) < ChunkBytes) AddRecords(chunk, bytesMax, now);
         chunk.Crc = ChunkChecksum.Of(chunk);
         return chunk;
@@ -196,7 +198,8 @@ internal sealed class OutgoingSnapshot : IDisposable
         {
             if (!_records.MoveNext())
             {
-                // Each part repeats the whole state, which is worthwhile only beside at least as many records.
+                // Each part repeats the whole group state, so another part is worthwhile only if this part's records
+                // were at least as large as the state.
                 WantsMore = FollowerTakesMore && _surplusBytes >= 0 && _parts < PartsMax && now - _partBegan >= PartMin;
                 _done = chunk.Done = !WantsMore;
                 break;

@@ -168,8 +168,9 @@ internal sealed class SnapshotReceiver
     }
 
     /// <summary>
-    /// Each new store has its own index in addition to the old store's. If the indexes might not fit into memory
-    /// together, the streams run one at a time, because each would otherwise be dropped before it completes.
+    /// Whether the stream must wait for other incoming streams. Each new store has its own index in addition to the old
+    /// store's. If the indexes might not fit into memory together, the streams run one at a time, because each would
+    /// otherwise be dropped before it completes.
     /// </summary>
     private bool MustWaitForOthers(GroupId group, SnapshotChunk chunk)
     {
@@ -240,7 +241,7 @@ internal sealed class SnapshotReceiver
         var store = _unattached[applier.Replica.Group] = stream.Commit();
         Loader.Value.Post(() =>
         {
-            // With leases or TTLs, this takes a pass over all keys.
+            // If keys have leases or TTLs, creating the state machine scans all keys.
             var machine = new GroupStateMachine(applier.Replica.Group, store, stream.State);
             _background.Post(() => Attach(stream, applier, store, machine));
         });

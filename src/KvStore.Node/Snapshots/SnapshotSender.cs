@@ -21,7 +21,9 @@ namespace KvStore.Node.Snapshots;
 /// </summary>
 internal sealed class SnapshotSender
 {
-    /// <summary>After this time without progress, a stream gives way to others that wait for memory.</summary>
+    /// <summary>
+    /// The time without progress after which a stream gives way to other streams that are waiting for memory.
+    /// </summary>
     public static readonly TimeSpan StalledAfter = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan SendAgainAfter = TimeSpan.FromMilliseconds(500);
@@ -107,7 +109,10 @@ internal sealed class SnapshotSender
         }
     }
 
-    /// <summary>One stream at a time may always run, because the memory limit leaves a margin for it.</summary>
+    /// <summary>
+    /// Whether there is enough free memory to start the stream. A single stream may always run, because the memory
+    /// limit leaves a margin for it.
+    /// </summary>
     private bool HasMemoryFor(Request request)
     {
         List<ReplicaApplier> all = [request.Applier, .. _beginning.Values, .. _streams.Values.Select(s => s.Applier)];
@@ -119,7 +124,7 @@ internal sealed class SnapshotSender
     private bool IsPaused(Request request, MonotonicTime now) =>
         _pausedUntil.TryGetValue(request.Key, out var until) && now < until;
 
-    /// <summary>Runs on the apply worker.</summary>
+    /// <summary>Pins the replica's state for a new stream. Runs on the apply worker.</summary>
     private void Pin(ReplicaApplier pinned, Request request)
     {
         if (pinned.Replica.StoppedReason is not null)

@@ -40,7 +40,10 @@ internal static class ClusterSeparation
         return Read(directory, fileSystem);
     }
 
-    /// <summary>Every address that a node has in any of the maps is relocated, because each may take effect.</summary>
+    /// <summary>
+    /// Separates the directory. It relocates every address that a node has in any of the maps, because each of these
+    /// maps may still take effect.
+    /// </summary>
     private static void Separate(
         NodeOptions options, DataDirectory directory, IReadOnlyList<ClusterMap> maps, IFileSystem fileSystem)
     {
@@ -72,7 +75,7 @@ internal static class ClusterSeparation
         {
             var lines = ChecksummedText.Decode(FirstLine, content);
             if (lines is not [["cluster", var cluster], ..]) throw new InvalidDataException("it names no cluster");
-            // Another id means that the separation was interrupted before IDENTITY changed.
+            // If the file names a different cluster id, the separation was interrupted before IDENTITY was rewritten.
             return cluster == Convert.ToHexStringLower(directory.Identity.ClusterId.Span)
                 ? [.. lines.Skip(1).Select(Parse)] : [];
         }

@@ -55,7 +55,8 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
         }
         if (token == Token.Unknown && IsFounder)
         {
-            // An earlier release wrote the directory. Nodes move one at a time, but a copy has moved as a whole.
+            // An earlier release wrote the directory, so the token cannot be verified. Nodes change addresses one at a
+            // time, so a directory in which all addresses have changed is a copy.
             if (moved > 1 && moved == known.Count) throw Refusal();
             IdentityLogMessages.TokenAdopted(logger, Cluster);
         }
@@ -67,7 +68,8 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
         var mapped = map?.Nodes.Select(node => new InitialNode(node.Id, node.ClientAddress, node.PeerAddress)).ToList();
         if (GivesClusterId(options.Founders) || (mapped is not null && GivesClusterId(mapped))) return Token.Same;
         if (stored is not null) return stored.Token == Current.Token ? Token.Same : Token.Changed;
-        // A map that cannot change still has the first addresses.
+        // At cluster versions where the map cannot change, it still has the original addresses, so the token must have
+        // changed.
         return IsFounder && map?.Supports(ClusterFeature.ChangingMap) == false ? Token.Changed : Token.Unknown;
     }
 

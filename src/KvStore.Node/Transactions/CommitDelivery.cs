@@ -22,7 +22,8 @@ internal sealed class CommitDelivery(Participants participants, TornTransactions
     private readonly HashSet<AttemptId> _confirmed = [];
 
     /// <summary>
-    /// Sends the Finish commands immediately, because the participants hold their locks until they receive them.
+    /// Sends the Finish commands of a committed transaction. This happens immediately, because each participant holds
+    /// its locks until it receives its Finish.
     /// </summary>
     public void Deliver(GroupReplica replica, AttemptId id,
         IReadOnlyList<(GroupId Group, GroupCommand Command)> finishes)

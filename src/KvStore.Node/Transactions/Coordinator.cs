@@ -35,7 +35,10 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
     /// <summary>Whether this node may still propose, or still awaits, the Decide of the attempt.</summary>
     public bool IsRunning(AttemptId id) => _running.Contains(id);
 
-    /// <summary>The request's batch has reserved space in its group's queue, which it keeps until the answer.</summary>
+    /// <summary>
+    /// Starts the transaction. Its batch must have reserved space in its group's queue, and keeps that space until the
+    /// caller is answered.
+    /// </summary>
     public void Begin(CrossRangeRequest request) => AdmitLeases(request, 0);
 
     private void AdmitLeases(CrossRangeRequest request, int from)
@@ -216,7 +219,7 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         /// </summary>
         public int PartsAsked { get; set; }
 
-        /// <summary>Null until the Decide is proposed.</summary>
+        /// <summary>The proposal of the Decide command, or null until it is proposed.</summary>
         public GroupProposal? Decision { get; set; }
     }
 }

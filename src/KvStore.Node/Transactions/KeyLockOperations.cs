@@ -36,8 +36,8 @@ public sealed class KeyLockOperations
     }
 
     /// <summary>
-    /// Keeps other writers away from the keys until a transaction with the token takes the locks over, or for a second.
-    /// The call waits for locked keys in order of arrival.
+    /// Locks the keys against other writers until a transaction with the reservation's token takes the locks over, or
+    /// for one second at most. Calls wait for locked keys in order of arrival.
     /// </summary>
     /// <exception cref="NodeException">The keys are invalid, or could not be locked before the deadline.</exception>
     public Task<KeyReservation> ReserveAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,

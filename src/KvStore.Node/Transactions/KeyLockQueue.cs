@@ -258,8 +258,9 @@ internal sealed class KeyLockQueue
     }
 
     /// <summary>
-    /// A hand-off has spread a parked transaction over several groups. It starts again outside the queue, because its
-    /// own Prepare would otherwise wait behind it. It is the only command of its batch, so nothing has been applied.
+    /// Restarts a parked transaction whose keys a hand-off has spread over several groups. The transaction leaves the
+    /// queue first, because its own Prepare would otherwise wait behind it. It is the only command of its batch, so
+    /// nothing has been applied.
     /// </summary>
     private void Withdraw(ParkedWrite write)
     {
@@ -283,7 +284,8 @@ internal sealed class KeyLockQueue
     }
 
     /// <summary>
-    /// The write now waits for the keys of its next command, so the waiters behind it may be able to proceed.
+    /// Re-evaluates a write that now needs the keys of its next command, and the waiters behind it, which may be able
+    /// to proceed.
     /// </summary>
     private void Reconsider(ParkedWrite write)
     {

@@ -97,7 +97,8 @@ internal sealed class ParkedWrite : LockWaiter
 
     public override void Fail(NodeError error)
     {
-        // A definite error would misreport the commands that were applied. The others keep their retryable status.
+        // If some commands were applied, an error that promises no effect would be wrong. In that case the caller gets
+        // the results, and the unapplied commands keep their retryable status.
         if (error.OutcomeUnknown || _results.All(result => result.Status == CommandStatus.KeyLocked))
         {
             ReportWait();

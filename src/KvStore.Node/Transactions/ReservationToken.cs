@@ -29,7 +29,9 @@ internal static class ReservationToken
         return UnsafeByteOperations.UnsafeWrap(token);
     }
 
-    /// <summary>The token comes from a caller, so the groups need not exist.</summary>
+    /// <summary>
+    /// Returns the groups that a token lists. The token comes from a caller, so the groups may not exist.
+    /// </summary>
     public static IEnumerable<GroupId> GroupsOf(ByteString token) =>
         Enumerable.Range(0, Math.Clamp((token.Length - IdBytes) / sizeof(uint), 0, GroupsMax))
             .Select(i => BinaryPrimitives.ReadUInt32LittleEndian(token.Span[(IdBytes + i * sizeof(uint))..]))

@@ -28,7 +28,7 @@ internal sealed class TornTransactions(Func<DateTimeOffset> wallClock, ILogger l
 
     private ImmutableList<(GroupId Group, string Description)> _listed = [];
 
-    /// <summary>Thread-safe.</summary>
+    /// <summary>Returns the descriptions of a group's torn transactions. Thread-safe.</summary>
     public IReadOnlyList<string> Of(GroupId group) =>
         [.. Volatile.Read(ref _listed).Where(each => each.Group == group).Select(each => each.Description)];
 

@@ -51,7 +51,10 @@ internal sealed class OutgoingFrames(ITransport transport)
         public NodeId Node => node;
         public PeerFrame Frame { get; } = new();
 
-        /// <summary>Calls and replies are added to the frame directly, so the new ones are counted here.</summary>
+        /// <summary>
+        /// Whether the frame is full. Calls and replies are added to the frame directly, so this method first counts
+        /// the new ones.
+        /// </summary>
         public bool IsFull()
         {
             while (_callsCounted < Frame.Calls.Count) _bytes += Frame.Calls[_callsCounted++].CalculateSize();

@@ -13,7 +13,7 @@ internal sealed class RoundTrips
     /// <summary>On a high-latency link, the interval between overlapping log entries or read rounds.</summary>
     public static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(2);
 
-    /// <summary>A timeout lasts at least this many round trips.</summary>
+    /// <summary>The minimum length of a timeout, in round trips.</summary>
     private const int PerTimeout = 4;
 
     /// <summary>
@@ -24,7 +24,7 @@ internal sealed class RoundTrips
 
     private volatile RoundTripSummary _measured = new([], TimeSpan.Zero, TimeSpan.Zero, []);
 
-    /// <summary>Sorted by node.</summary>
+    /// <summary>The measured round trip to each peer, sorted by node id.</summary>
     public IReadOnlyList<PeerRoundTrip> Peers => _measured.Peers;
 
     /// <summary>The nodes that have not answered their last three pings.</summary>

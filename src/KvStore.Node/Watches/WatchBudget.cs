@@ -19,7 +19,8 @@ internal sealed class WatchBudget(int bytesPerWatch, long bytesMax, MemoryPressu
     public int BytesPerWatch { get; } = bytesPerWatch;
 
     /// <summary>
-    /// Whether queues that are not empty may grow. Events that a stream has taken count until it can send them.
+    /// Whether non-empty queues may grow. Events that a stream has dequeued count against the budget until the stream
+    /// can send them.
     /// </summary>
     public bool HasRoom => Volatile.Read(ref _bytes) + memory.UnsentBytes < bytesMax;
 
@@ -29,7 +30,10 @@ internal sealed class WatchBudget(int bytesPerWatch, long bytesMax, MemoryPressu
     /// </summary>
     public bool IsExhausted => memory.Level >= MemoryLevel.Tight && !HasRoom;
 
-    /// <summary>An estimate of the queued events. It is capped, because shared events count many times.</summary>
+    /// <summary>
+    /// The estimated size of the queued events. It is capped at the budget, because a shared event is counted once per
+    /// queue.
+    /// </summary>
     public long Bytes => Math.Min(Volatile.Read(ref _bytes), bytesMax);
 
     /// <summary>Returns an error with the code Unavailable, which makes clients resume the watch.</summary>

@@ -45,7 +45,10 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
         hub.WantProgress(watch, owned.Store.Revision);
     }
 
-    /// <summary>A transaction that still locks a watched key may have been acknowledged before the call.</summary>
+    /// <summary>
+    /// Returns the watched keys, whose write locks the call must wait for. A transaction that still holds such a lock
+    /// may already have been acknowledged to its client.
+    /// </summary>
     private AwaitedKeys KeysOf(WatchQuery query) => reads.Awaited(KeySpan.Interval(query.Start, query.End));
 
     private ValueTask<OwnedRange> OwnedAsync(RangeRoute route, AwaitedKeys keys, CancellationToken cancellationToken)

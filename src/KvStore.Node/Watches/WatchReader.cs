@@ -19,7 +19,7 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
     private readonly int[] _foundEnds = new int[WriteCursor.PageWritesMax];
     private readonly KeyValue[] _values = new KeyValue[WriteCursor.PageWritesMax];
     private int _selectedCount;
-    /// <summary>The selected writes whose records are in <see cref="_values"/>.</summary>
+    /// <summary>The bounds of the selected writes whose records are currently in <see cref="_values"/>.</summary>
     private int _readFrom, _readTo;
     private long _gatheredBytes;
     private int _gatheredEvents;
@@ -48,7 +48,8 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
             var more = Cursor.ReadPage(through);
             Select(matcher);
             var goesOn = Gather(matcher, page < pagesMax ? ReadStopMode.WhenUnwanted : ReadStopMode.AtNextBorder);
-            // A watcher that waits for its consumer would otherwise keep a page of values outside every budget.
+            // Clear the values. Otherwise a watcher that waits for its consumer would retain a page of values that no
+            // memory budget accounts for.
             _values.AsSpan(0, _selectedCount).Clear();
             if (!goesOn) return false;
             if (more) continue;
@@ -74,7 +75,9 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
         Read(from: 0);
     }
 
-    /// <summary>Reads the selected writes together, but the largest records one at a time.</summary>
+    /// <summary>
+    /// Reads the records of the next selected writes in one batch, which contains at most one very large record.
+    /// </summary>
     private void Read(int from)
     {
         _readFrom = _readTo = from;

@@ -36,6 +36,8 @@ internal sealed class BackgroundWorker : NodeWorker
         return again;
     }
 
-    /// <summary>No caller waits for this worker. The replica loops report the failure to callers.</summary>
+    /// <summary>
+    /// Discards the queued work. No caller waits for this worker, and the replica loops report the failure to callers.
+    /// </summary>
     protected override void Abandon(NodeError error) => _inbox.Drain();
 }

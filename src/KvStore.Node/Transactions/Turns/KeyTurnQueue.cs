@@ -40,7 +40,10 @@ internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
 
     public bool IsEmpty => _holder is null && _waiters.Count == 0 && _pending.Count == 0;
 
-    /// <summary>Readers alone must not keep a key contended, because they can run concurrently.</summary>
+    /// <summary>
+    /// Whether the majority of recent commits wrote the key. Readers alone must not keep a key contended, because they
+    /// can run concurrently.
+    /// </summary>
     public bool IsContended => _writeLead > 0;
 
     public void Add(KeyTurn turn)

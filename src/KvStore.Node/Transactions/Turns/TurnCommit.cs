@@ -9,7 +9,7 @@ namespace KvStore.Node.Transactions.Turns;
 /// <summary>Wraps the batch of a transaction that names a turn, so that the turn's queue learns the outcome.</summary>
 internal sealed class TurnCommit : WriteBatch
 {
-    /// <summary>The values of a larger commit are not passed to the next turn.</summary>
+    /// <summary>The size limit for a commit whose values are passed to the next turn.</summary>
     private const int BytesMax = 64 << 10;
 
     private readonly WriteBatch _batch;
@@ -49,7 +49,10 @@ internal sealed class TurnCommit : WriteBatch
 
     public bool IsDecided => _isDecided;
 
-    /// <summary>Valid once <see cref="IsDecided"/> is set. An unknown outcome counts as a failure.</summary>
+    /// <summary>
+    /// Whether the commit has succeeded. It is valid once <see cref="IsDecided"/> is set. An unknown outcome counts as
+    /// a failure.
+    /// </summary>
     public bool HasSucceeded { get; private set; }
 
     public override void Applied(ReadOnlySpan<CommandResult> results)
