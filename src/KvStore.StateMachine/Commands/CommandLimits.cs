@@ -20,8 +20,8 @@ public sealed record CommandLimits
     public const int OrdinaryValueBytesMax = 3 << 20;
 
     /// <summary>
-    /// The highest allowed value of the size setting, which is also the maximum key length in an etcd keyspace. It must
-    /// never change, because apply checks key lengths.
+    /// The highest value that a node's maximum value size can be set to. It is also the maximum key length in an etcd
+    /// keyspace. It must never change, because apply checks key lengths.
     /// </summary>
     public const int EtcdBytesMax = 10 << 20;
 

@@ -9,6 +9,6 @@ namespace KvStore.StateMachine.Commands;
 /// <param name="Keys">For <see cref="CommandStatus.NotColocated"/>, the two keys that are not colocated.</param>
 public sealed record CommandRefusal(CommandStatus Status, string Message, NonColocatedKeys? Keys = null)
 {
-    /// <summary>The cause, if a rule of transactions was broken.</summary>
+    /// <summary>The refusal code, if the batch was refused because a transaction violates a rule.</summary>
     internal RefusalCode Cause { get; init; }
 }

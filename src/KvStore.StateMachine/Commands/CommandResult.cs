@@ -111,7 +111,7 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     /// <summary>AnnounceLease: the owner has already confirmed the lease.</summary>
     internal bool IsConfirmed { get => Flag; init => Flag = value; }
 
-    /// <summary>AnnounceLease: the ticket that the confirmation must name.</summary>
+    /// <summary>AnnounceLease: the id of the announcement, which the later confirmation must match.</summary>
     internal ulong Ticket { get => (ulong)Number; init => Number = (long)value; }
 
     /// <summary>EndLeases: the leases have no keys left in the group.</summary>

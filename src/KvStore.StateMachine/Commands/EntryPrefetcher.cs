@@ -44,7 +44,9 @@ internal sealed class EntryPrefetcher(RangeTable ranges)
         count = 0;
     }
 
-    /// <summary>The loops are short, so that the CPU waits for the cache misses of several keys at once.</summary>
+    /// <summary>
+    /// Prefetches the collected keys. Each loop body is short, so that the cache misses of several keys overlap.
+    /// </summary>
     private void FetchCollected(int count)
     {
         for (var i = 0; i < count; i++)

@@ -26,7 +26,10 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     /// <summary>The ranges written since the last Publish, in order. A range may be listed more than once.</summary>
     private readonly List<HostedRange> _written = [];
 
-    /// <summary>A recovered group applies no writes while it may still hold keys of leases that have expired.</summary>
+    /// <summary>
+    /// Whether writes are refused. After a recovery, a group applies no writes while it may still hold keys of expired
+    /// leases.
+    /// </summary>
     public bool IsBlocked { get; set; }
 
     public void Apply(ReadOnlySpan<byte> bytes, ulong groupTime, List<CommandResult>? results)

@@ -65,10 +65,10 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
     }
 
     /// <summary>
-    /// Whether all participants still hold their key locks. A participant releases a part only after the coordinator's
-    /// log has told it to abort. <see cref="Resolve"/> does that either by raising the abort floor, or in an entry of
-    /// an earlier term. In the second case, the attempt's leader was elected before that entry was appended, so no
-    /// entry of the attempt's term can follow the entry.
+    /// Whether all participants still hold their key locks. A participant releases a part only after
+    /// <see cref="Resolve"/> has reported an abort in the coordinator's log. Such an entry either raises the abort
+    /// floor, or has an earlier term than the attempt. In the second case, the attempt's leader was elected before that
+    /// entry was appended, so no entry of the attempt's term can follow it in the log.
     /// </summary>
     private bool HoldsAllLocks(AttemptId id) => id.CompareTo(commits.Floor) > 0 && id.Term == entry.Term.Value;
 

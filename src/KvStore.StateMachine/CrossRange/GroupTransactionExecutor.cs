@@ -32,8 +32,8 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
     }
 
     /// <summary>
-    /// Divides the transaction among the group's open ranges. The leader's cluster map may not show yet that a range is
-    /// closed, has left the group or has yet to arrive.
+    /// Divides the transaction among the group's open ranges. A key outside them can cause EpochNotMatch, because the
+    /// leader's cluster map may not show yet that a range is closed, has left the group or has yet to arrive.
     /// </summary>
     private TransactionPlan Cut(KeyspaceId keyspace, Transaction transaction)
     {
@@ -49,9 +49,10 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
     }
 
     /// <summary>
-    /// Ranges are published one after the other. Readers therefore see a lock until the entry ends, so that none of
-    /// them finds the new state in one range and then the old state in the next. The lock also covers the keys that
-    /// were only read, because an earlier command of the entry may have written them.
+    /// Writes the shares while holding a temporary lock on the transaction's keys. Ranges are published one after the
+    /// other, so readers see the lock until the entry ends. Otherwise a reader could find the new state in one range
+    /// and then the old state in the next. The lock also covers the keys that were only read, because an earlier
+    /// command of the entry may have written them.
     /// </summary>
     private void Write(List<PartExecutor.RangeOperations> shares, ByteString path, KeyLocks locks)
     {

@@ -44,7 +44,8 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
         if (_answerBytes >= RangeCommandsApplier.AnswerBytesMax) return Full;
         if (parts.Find(AttemptId.From(command.Attempt)) is { } earlier)
         {
-            // A coordinator that has lost its log in a recovery can use the id of an orphaned part again.
+            // The shares are compared too, because a coordinator that has lost its log in a recovery can reuse the
+            // attempt id of an orphaned part.
             var isRepeated = earlier.Kind == command.Kind && earlier.Command.Shares.Equals(command.Shares);
             return isRepeated ? Report(earlier, command, shares) : CommandResult.LockedBy(earlier.Number);
         }

@@ -71,7 +71,10 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
         Ticket = new TicketRecord { Term = entry.Term.Value, Index = entry.Index.Value },
     }, locks);
 
-    /// <summary>An empty table admits any part, so that every valid request can succeed.</summary>
+    /// <summary>
+    /// Whether the part fits within the size limit. An empty table admits any part, so that every valid request can
+    /// succeed.
+    /// </summary>
     public bool HasRoomFor(PreparedPart part) => IsEmpty || _bytes + part.Bytes <= BytesMax;
 
     /// <summary>The size of the open parts. Other threads may read it as an estimate.</summary>

@@ -78,7 +78,10 @@ internal sealed class PreparedPart(PartState state, KeyLocks locks)
     /// <summary>The command that releases the part without applying it.</summary>
     public GroupCommand Abort() => new() { FinishPart = new FinishPart { Attempt = Command.Attempt, Ticket = Ticket } };
 
-    /// <summary>Whether this part blocks the Prepare of another part, which may take over a reservation.</summary>
+    /// <summary>
+    /// Whether this part blocks the Prepare of another part. A reservation does not block the Prepare that takes it
+    /// over.
+    /// </summary>
     public bool BlocksPrepare(KeyLocks wanted, ByteString takesOver) =>
         Locks.ConflictsWith(wanted) && !IsReservation(takesOver);
 

@@ -85,7 +85,10 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
     public IEnumerable<(RangeDescriptor Range, Revision Revision)> Revisions(int part) =>
         plan.Parts[part].Ranges.Zip(ResultOf(part).Revisions, (range, revision) => (range, new Revision(revision)));
 
-    /// <summary>The parts whose dry run took branches that a later part has ruled out.</summary>
+    /// <summary>
+    /// Returns the parts whose dry run must be repeated, because the conditions of a later part have changed which
+    /// branches run.
+    /// </summary>
     public IReadOnlyList<int> PartsToRerun()
     {
         var path = Path;

@@ -149,7 +149,8 @@ internal ref struct CommandView
     }
 
     /// <summary>
-    /// Protobuf merges repeated occurrences of a message field, which is the same as parsing their concatenated bytes.
+    /// Reads one occurrence of the transaction field. Repeated occurrences are concatenated, because parsing the
+    /// concatenated bytes merges them as protobuf requires.
     /// </summary>
     private void ReadTransaction(ReadOnlySpan<byte> bytes, scoped ref ArrayBufferWriter<byte>? merged)
     {

@@ -25,8 +25,8 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
     /// <summary>An upper bound on the indexes of the client sessions that have left this group with a range.</summary>
     private ulong _lastDeparture;
     /// <summary>
-    /// The incoming hand-off whose Finish and later writes a recovery may have lost, or zero. Its range must not reuse
-    /// the revisions of those writes.
+    /// The id of the incoming hand-off whose Finish step and later writes may have been lost in a recovery, or zero.
+    /// When its range opens again, the range must not reuse the revisions of those writes.
     /// </summary>
     private ulong _recoveredArrival;
 

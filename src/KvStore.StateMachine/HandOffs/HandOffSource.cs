@@ -35,7 +35,10 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         return StepResults.Changed;
     }
 
-    /// <summary>Closes the whole range even in a split, so that both parts continue from one revision.</summary>
+    /// <summary>
+    /// Stops the writes to the source ranges. A split closes the whole range too, so that both parts continue from the
+    /// same revision.
+    /// </summary>
     public CommandResult Close(HandOff handOff)
     {
         if (Current is null) return entry.Refuse(new(RefusalCode.HandOffNotStarted, handOff.Id, group));
@@ -143,7 +146,8 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
     {
         if (handOff.Phase == HandOffPhase.Committed) return null;
         if (Current is { IsInterrupted: true }) return new(RefusalCode.CopyInterrupted);
-        // A closed range cannot change, and its hand-off may have been committed.
+        // The hand-off is not refused after Close, because the range can no longer change and the hand-off may already
+        // have been committed.
         if (Current is { Phase: SourcePhase.Closed }) return null;
         if (leaving.SelectMany(range => range.Held.Holds).FirstOrDefault(hold => !hold.IsLost && !hold.FollowsMoves)
             is { } old)

@@ -203,15 +203,15 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
     }
 
     /// <summary>
-    /// Keys of leases that have ended are deleted before any reader sees the range, because the revocation may already
-    /// have been acknowledged.
+    /// Attaches each staged key to its lease, or deletes the key if the lease has expired or was revoked. The deletion
+    /// happens before any reader sees the range, because the revocation may already have been acknowledged.
     /// </summary>
     private void AttachOrDelete(HostedRange range, StagedLeases staged)
     {
         var ended = new List<AttachedKey>();
         foreach (var (key, lease) in staged.Keys)
         {
-            // An etcd client may have chosen the id of a lease that has ended.
+            // The keyspace is checked too, because an etcd client may have chosen the ended lease's id for a new lease.
             if (leases.IsUsableIn(lease, range.Descriptor.Keyspace)) leases.Attach(lease, key);
             else ended.Add(key);
         }

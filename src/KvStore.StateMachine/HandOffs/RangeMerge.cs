@@ -16,7 +16,7 @@ namespace KvStore.StateMachine.HandOffs;
 /// </summary>
 internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, EntryContext entry)
 {
-    /// <summary>False if this entry has already created a range.</summary>
+    /// <summary>Whether the current entry can run a merge. It cannot if it has already created a range.</summary>
     public bool CanRunNow => ranges.IsUnused(NewIncarnation);
 
     /// <summary>
@@ -50,7 +50,8 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
         if (Refusal(handOff, pair) is { } reason) return entry.Refuse(reason);
         var revision = pair.Max(range => range.Revision);
         if (LiveHolds(pair).All(hold => hold.Saved == revision)) return null;
-        // A backup has one position per range, so it must reach the revision of the merged range in both.
+        // A backup has only one position in the merged range, so it must first save both ranges up to the merged
+        // range's revision.
         AlignRevisions(pair);
         return StepResults.TryAgain;
     }

@@ -14,8 +14,8 @@ internal sealed record RetainedHistory
     public const int HoldsMax = 8;
 
     /// <summary>
-    /// The maximum number of distinct seconds with unsaved writes, which is more than a day. The limit is needed
-    /// because every checkpoint stores the marks.
+    /// The maximum number of timestamp marks. Each distinct second with unsaved writes needs one mark, so the limit
+    /// covers more than a day. It is needed because every checkpoint stores the marks.
     /// </summary>
     public const int MarksMax = 100_000;
 

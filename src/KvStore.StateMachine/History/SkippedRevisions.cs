@@ -50,7 +50,8 @@ internal sealed class SkippedRevisions
     public SkippedRevisions RaisedTo(Revision revision, KeyBounds range, Revision newest)
     {
         if (revision == newest) return this;
-        // A skip from before a split also covers keys of other ranges, which may have been written since.
+        // Clip the skips to the range. A skip from before a split also covers keys of other ranges, which may have been
+        // written since.
         var extended = (newest == _through ? _skips : [])
             .Select(skip => skip with { Keys = skip.Keys.Within(range) }).Where(skip => !skip.Keys.IsEmpty);
         return Of([.. extended, new Skip(range, newest)], revision);

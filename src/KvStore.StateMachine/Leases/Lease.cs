@@ -73,8 +73,8 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     public SortedSet<GroupId> Users => _users ?? NoUsers;
 
     /// <summary>
-    /// Whether all keys, which must be of one keyspace, lie in the sorted intervals. It takes at most one lookup per
-    /// interval, however many keys the lease has.
+    /// Whether all attached keys lie in the sorted intervals. The keys must belong to one keyspace. The check takes at
+    /// most one lookup per interval, however many keys the lease has.
     /// </summary>
     public bool HasKeysOnlyIn(IReadOnlyList<KeyBounds> intervals)
     {

@@ -106,7 +106,8 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         var lease = FindIn(command.KeyspaceId, command.Lease);
         if (command.Continues)
         {
-            // The id may have been granted again since the last key was deleted.
+            // Do not revoke a live lease here, because the id may have been granted again since the revoked lease's
+            // last key was deleted.
             if (lease is not { Phase: LeasePhase.Ending }) return Done;
         }
         else if (lease is not { IsOwn: true, Phase: LeasePhase.Live })

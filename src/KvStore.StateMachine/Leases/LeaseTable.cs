@@ -212,7 +212,7 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
 
     // ---- leases of other groups ----
 
-    /// <summary>Skips the tickets that lost entries may have issued.</summary>
+    /// <summary>Skips the announcement tickets that may have been issued by entries lost in a recovery.</summary>
     public void SkipTickets(ulong count) => _lastTicket += count;
 
     /// <summary>

@@ -19,7 +19,10 @@ public sealed record LeaseView(LeaseId Id, TimeSpan TimeToLive, TimeSpan Remaini
     /// <inheritdoc cref="Lease.Keyspace"/>
     public KeyspaceId Keyspace { get; init; }
 
-    /// <summary>Whether the read named intervals, and all keys in this group lie in them.</summary>
+    /// <summary>
+    /// Whether all of the lease's keys in this group lie in the intervals that the caller passed. False if the caller
+    /// passed no list of intervals.
+    /// </summary>
     public bool IsCovered { get; init; }
 }
 

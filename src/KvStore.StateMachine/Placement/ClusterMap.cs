@@ -158,7 +158,7 @@ public sealed class ClusterMap
     /// <summary>Whether the group is reserved for one etcd keyspace, so that it takes no other ranges.</summary>
     public bool IsDedicated(GroupId group) => _dedicatedGroups.Contains(group);
 
-    /// <summary>Which groups and ranges must change to follow the placement policies of the keyspaces.</summary>
+    /// <summary>The changes to groups and ranges that the placement policies of the keyspaces require.</summary>
     internal GroupPolicies Policies => _policies ??= new GroupPolicies(this);
 
     /// <summary>The number of voters of a data group with this policy, or 0 if it is not known yet.</summary>

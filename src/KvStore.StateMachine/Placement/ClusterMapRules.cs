@@ -9,7 +9,7 @@ namespace KvStore.StateMachine.Placement;
 /// </summary>
 internal static class ClusterMapRules
 {
-    /// <summary>Returns a one-line description of the first violation, or null if the map is valid.</summary>
+    /// <summary>Returns the first violation as a refusal, or null if the map is valid.</summary>
     public static Refusal? FirstProblem(ReadOnlySpan<byte> clusterId, IReadOnlyList<NodeDescriptor> nodes,
         IReadOnlyList<GroupDescriptor> groups,
         IReadOnlyList<RangeDescriptor> ranges, IReadOnlyList<KeyspaceDescriptor> keyspaces)

@@ -23,7 +23,9 @@ internal static class GroupChanges
     public static GroupId NextId(ClusterMap map) =>
         new(Math.Max(map.Groups[^1].Id.Value, (ulong)map.Recoveries.Count * IdsPerRecovery) + 1);
 
-    /// <summary>Whether a newer map could add this group, even after one more recovery.</summary>
+    /// <summary>
+    /// Whether a later revision of the map could assign this group id, allowing for one more recovery from quorum loss.
+    /// </summary>
     public static bool MayBeAddedLater(ClusterMap map, GroupId group) =>
         map.Supports(ClusterFeature.MovingRanges) && group >= NextId(map)
         && group.Value < NextId(map).Value + IdsPerRecovery + DataGroupsMax;

@@ -44,11 +44,16 @@ internal sealed class GroupPolicies
     /// <summary>The ranges that must move to a group with the policy of their keyspace.</summary>
     public IReadOnlyList<RangeDescriptor> Misplaced => _misplaced;
 
-    /// <summary>Whether a misplaced range needs a new group that the cluster cannot have.</summary>
+    /// <summary>
+    /// Whether a misplaced range needs a new group, but the cluster already has the maximum number of groups.
+    /// </summary>
     public bool IsOutOfGroups => _map.Groups.Count - 1 >= GroupChanges.DataGroupsMax
         && Needed.Count(policy => !_map.Groups.Any(group => Serves(group, policy))) > _map.Groups.Count(IsSpare);
 
-    /// <summary>The policy that the locks, and the leases that are not granted near a key, will have.</summary>
+    /// <summary>
+    /// The intended policy of the group that owns the locks. It also applies to leases that are granted without
+    /// `near_key`.
+    /// </summary>
     public PlacementPolicy OfLocks => IntendedFor(_map.Find(LockGroup)!);
 
     private GroupId LockGroup => _map.Resolve(KeyspaceId.System, default)!.Group;
@@ -86,7 +91,8 @@ internal sealed class GroupPolicies
     }
 
     /// <summary>
-    /// Whether the group's leases allow a policy. <see cref="PolicyRules"/> checks the policy of the locks' group.
+    /// Whether the group can adopt the policy without endangering the keys of its leases. The group that owns the locks
+    /// always can, because <see cref="PolicyRules"/> checks its policy.
     /// </summary>
     public bool MayAdopt(GroupDescriptor group, PlacementPolicy policy, Func<GroupId, bool> ownsLeases) =>
         group.Id == LockGroup || LeaseSurvival.AllowsChange(_map, group.Placement, policy) || !ownsLeases(group.Id);

@@ -90,8 +90,8 @@ internal static class KeyspaceChanges
     }
 
     /// <summary>
-    /// Chooses the group with the fewest ranges, and breaks ties by the hash ring. Groups with a placement policy are
-    /// chosen only if there is no other, and so are the avoided groups.
+    /// Chooses the group with the fewest ranges, and breaks ties by the hash ring. A group that has a placement policy,
+    /// or that the caller wants to avoid, is chosen only if there is no other group.
     /// </summary>
     private static GroupId? ChooseGroup(ClusterMap map, RangeId range, IReadOnlyList<ulong> avoided)
     {

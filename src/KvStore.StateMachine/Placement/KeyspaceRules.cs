@@ -11,8 +11,8 @@ internal static class KeyspaceRules
     private const int NameLengthMax = 63;
 
     /// <summary>
-    /// The id follows from the map revision that creates the keyspace. A recovery from quorum loss skips revisions, so
-    /// no id is used twice even if the meta group has lost a creation.
+    /// Returns the id of the keyspace that is created at this map revision. A recovery from quorum loss skips
+    /// revisions, so no id is used twice even if the meta group has lost the creation of a keyspace.
     /// </summary>
     public static KeyspaceId IdAt(ulong mapRevision) => new(KeyspaceId.System.Value + mapRevision);
 

@@ -10,12 +10,14 @@ internal static class LeaseSurvival
     public static bool AllowsChange(ClusterMap map, PlacementPolicy from, PlacementPolicy to) =>
         Covers(map, to, from) || Policies(map).All(policy => Covers(map, to, policy));
 
-    /// <summary>The strongest survival goal of any keyspace, which the group of the locks must meet.</summary>
+    /// <summary>
+    /// The strongest survival goal of any keyspace. The group that owns the locks must meet this goal.
+    /// </summary>
     public static SurvivalGoal StrongestGoal(ClusterMap map) => Policies(map).Max(policy => policy.Survive);
 
     /// <summary>
-    /// The failure that the policy's voters survive. Without a goal they are spread over all regions, except that they
-    /// avoid read regions.
+    /// Returns the largest kind of failure that the policy's voters survive. If the policy has no survival goal, its
+    /// voters are spread over all regions, but avoid its read regions.
     /// </summary>
     public static SurvivalGoal GoalOf(ClusterMap map, PlacementPolicy policy) =>
         map.VotersOf(policy) is > 0 and < PolicyRules.ReplicasToSurvive ? SurvivalGoal.None

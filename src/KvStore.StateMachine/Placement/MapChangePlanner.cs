@@ -114,13 +114,16 @@ internal static class MapChangePlanner
             ? only : NodeId.None;
     }
 
-    /// <summary>Replaces the first voter that should move, given the best node for its successor.</summary>
+    /// <summary>
+    /// Returns a move for the first voter that the predicate selects, or null. The predicate receives each voter and
+    /// the best node for its replacement.
+    /// </summary>
     private static MoveReplica? Replace(ClusterMap map, GroupDescriptor group,
         Func<ReplicaDescriptor, NodeId, bool> shouldMove, ReplicaTargets targets, NodeLiveness silence)
     {
         foreach (var leaving in group.Voters)
         {
-            // A live voter stays while another voter is unresponsive.
+            // Do not move a live voter while another voter is unresponsive.
             if (silence.IsLive(leaving, map) && group.Voters.Any(voter => !silence.IsLive(voter, map))) continue;
             if (targets.For(group, leaving) is { } target && shouldMove(leaving, target))
                 return ReplicaTargets.Move(group, leaving, target);

@@ -22,7 +22,8 @@ internal sealed class MetaVoters
     {
         var strongest = map.Keyspaces.Select(keyspace => keyspace.Placement).MaxBy(policy => policy.Survive);
         if (strongest is not { Survive: not SurvivalGoal.None }) return null;
-        // The voters are not confined to the leader region, because other keyspaces may outlive that region.
+        // The voters are not confined to the leader region, because other keyspaces may have to survive the loss of
+        // that region.
         var goal = new PlacementPolicy
         {
             Survive = strongest.Survive, LeaderRegions = [.. strongest.LeaderRegions.Take(1)],

@@ -9,8 +9,8 @@ namespace KvStore.StateMachine.Placement;
 public sealed record QuorumRecovery(IReadOnlyList<NodeId> LostNodes, long UnixTimeMilliseconds)
 {
     /// <summary>
-    /// If a group starts again after its nodes were replaced, its newest voter. This id identifies a recovery that
-    /// gives up no node.
+    /// The greatest voter id of a group that is restarted after its nodes were replaced, and otherwise none. This id
+    /// identifies a recovery that declares no node lost.
     /// </summary>
     public ReplicaId LostVoter { get; init; }
 }

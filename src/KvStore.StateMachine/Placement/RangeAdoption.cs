@@ -6,14 +6,17 @@ namespace KvStore.StateMachine.Placement;
 
 /// <summary>
 /// Repairs a cluster map that has lost committed hand-offs in a recovery from quorum loss. A group owns a range only
-/// after its Commit, so an owned range with a higher epoch than the map's proves such a loss.
+/// after the hand-off was committed, so an owned range with a higher epoch than the map's proves such a loss.
 /// </summary>
 internal static class RangeAdoption
 {
     public static bool Overlap(RangeDescriptor a, RangeDescriptor b) =>
         a.Keyspace == b.Keyspace && (a.Contains(b.Start.Span) || b.Contains(a.Start.Span));
 
-    /// <summary>Returns the owned ranges whose epoch is higher than that of any other claim to their keys.</summary>
+    /// <summary>
+    /// Returns the owned ranges whose epoch is higher than that of the map's overlapping ranges, unless an overlapping
+    /// owned range has an even higher epoch.
+    /// </summary>
     public static List<RangeDescriptor> FindNewer(ClusterMap map, IReadOnlyList<RangeDescriptor> owned) =>
     [
         .. owned.Where(range => map.Find(range.Id)?.Epoch != range.Epoch
@@ -22,14 +25,18 @@ internal static class RangeAdoption
             && !owned.Any(other => other.Epoch > range.Epoch && Overlap(other, range))),
     ];
 
-    /// <summary>The result's number is the count of adopted ranges.</summary>
+    /// <summary>
+    /// Replaces outdated ranges in the map with the newer ones that groups own. The result's number is the count of
+    /// adopted ranges.
+    /// </summary>
     public static MapChange Apply(ClusterMap map, RangeList owned)
     {
         if (!map.Supports(ClusterFeature.MovingRanges)) return MapChange.Refused(new(RefusalCode.UnknownMapChange));
         var newer = FindNewer(map, [.. owned.Ranges.Select(RangeDescriptorCodec.FromRecord)]);
         if (newer.Count == 0) return MapChange.None(0);
         List<RangeDescriptor> ranges = [.. map.Ranges.Where(range => !IsReplaced(range)), .. newer];
-        // The source of a split may not have applied the outcome yet. The leader then proposes the change again.
+        // The new map can be invalid if the source of a split has not applied the outcome yet. The leader then proposes
+        // the change again.
         if (ClusterMapRules.FirstProblem(map.ClusterId.Span, map.Nodes, map.Groups, ranges, map.Keyspaces) is { } gap)
             return MapChange.Refused(new(RefusalCode.AdoptionBreaksMap, gap));
         var handOffs = map.HandOffs.Select(handOff => handOff.Phase == HandOffPhase.Copying && IsReplaced(handOff.Moved)

@@ -17,7 +17,8 @@ internal static class ReadReplicas
     /// <summary>Returns the next read replica to remove or to add, or null.</summary>
     public static MoveReplica? Next(ClusterMap map, GroupDescriptor group, ReplicaTargets targets, NodeLiveness silence)
     {
-        // While a voter is unresponsive, the leader would postpone the removal, and the map would cancel it.
+        // No removal is planned while a voter is unresponsive, because the group's leader would postpone it and it
+        // would then be cancelled in the map.
         if (group.Voters.All(voter => silence.IsLive(voter, map))
             && group.Replicas.FirstOrDefault(replica => replica.IsReadReplica && MustGo(replica)) is { } surplus)
             return ReplicaTargets.Move(group, surplus, NodeId.None);

@@ -25,7 +25,7 @@ internal sealed class VoterLayout(ClusterMap map, PlacementPolicy policy, int co
         Home = policy is { Survive: SurvivalGoal.Zone, LeaderRegions: [var home, ..] } ? home : null,
     };
 
-    /// <summary>The cost of adding the node to the other voters. Earlier terms outweigh later ones.</summary>
+    /// <summary>The cost of adding the node to the other voters. Costs are compared lexicographically.</summary>
     public (int Breaches, bool IsForReads, int InRegion, int Rank, int InZone) CostOf(NodeId node,
         IEnumerable<NodeId> others)
     {

@@ -25,7 +25,8 @@ internal sealed class RangeTable
     /// <summary>The ranges, in order of keyspace and start key.</summary>
     private HostedRange[] _byKey = [];
     /// <summary>
-    /// The newest range incarnation. Its id is the index of the entry that created it, so an entry can create only one.
+    /// The newest range incarnation. Its id is the index of the entry that created it, so an entry can create only one
+    /// range.
     /// </summary>
     private RangeIncarnation _lastIncarnation;
     private OwnedRanges _owned = new(new Dictionary<RangeId, OwnedRange>());
@@ -289,7 +290,9 @@ internal sealed class RangeTable
         else _ranges.Add(range.Descriptor.Id, range);
     }
 
-    /// <summary>Scans the key index only if the state says that some keys have a TTL.</summary>
+    /// <summary>
+    /// Rebuilds a range's expiry index. The key index is scanned only if the stored state has keys with a TTL.
+    /// </summary>
     private static ExpiryIndex RestoreExpiries(RangeStore store, ulong expected)
     {
         if (expected == 0) return new ExpiryIndex([]);

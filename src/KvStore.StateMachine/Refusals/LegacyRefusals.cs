@@ -10,14 +10,19 @@ internal static class LegacyRefusals
     /// <summary>The abort reason that a drop stores in a hand-off's record, at every cluster version.</summary>
     public const string AbortedByDrop = "the keyspace is being dropped";
 
-    /// <summary>The codes that callers distinguish. Each has a text with a unique ending.</summary>
+    /// <summary>
+    /// The codes that callers must recognize in a stored text. The text of each code has a unique suffix.
+    /// </summary>
     private static readonly RefusalCode[] Recognized =
     [
         RefusalCode.DuplicateKey, RefusalCode.NoValueToKeep, RefusalCode.NoLeaseToKeep, RefusalCode.LeaseTableFull,
         RefusalCode.Migrating,
     ];
 
-    /// <summary>Returns the cause of a stored text, or <see cref="RefusalCode.Text"/> if no caller needs it.</summary>
+    /// <summary>
+    /// Returns the refusal code of a stored text, or <see cref="RefusalCode.Text"/> if it is not one of the codes that
+    /// callers distinguish.
+    /// </summary>
     public static RefusalCode Recognize(string text)
     {
         var suffix = EndingOf(RefusalCode.NothingChanged);

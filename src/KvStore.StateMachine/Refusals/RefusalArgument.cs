@@ -27,7 +27,9 @@ internal readonly struct RefusalArgument
     public static implicit operator RefusalArgument(string? name) => new(name ?? "");
     public static implicit operator RefusalArgument(Refusal inner) => new(inner);
 
-    /// <summary>Keeps one byte more than a message shows, so that the message can mark a truncated key.</summary>
+    /// <summary>
+    /// Converts a key. One byte more than a message shows is kept, so that the message can mark the key as truncated.
+    /// </summary>
     public static implicit operator RefusalArgument(ReadOnlySpan<byte> key) =>
         new(key[..Math.Min(key.Length, KeyText.ShownMax + 1)].ToArray());
 }

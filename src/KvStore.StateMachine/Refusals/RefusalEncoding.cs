@@ -34,7 +34,10 @@ internal static class RefusalEncoding
         return Read(reader);
     }
 
-    /// <summary>A newer code has no text. It arises only from a feature that every node supports.</summary>
+    /// <summary>
+    /// Whether the refusal and all nested refusals have a legacy text. A newer code has none and needs none, because it
+    /// arises only from a feature that every node supports.
+    /// </summary>
     private static bool HasLegacyText(Refusal refusal) => LegacyRefusals.TemplateOf(refusal.Code) is not null
         && refusal.Arguments.All(argument => argument.Value is not Refusal inner || HasLegacyText(inner));
 

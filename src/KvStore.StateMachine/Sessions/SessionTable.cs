@@ -61,8 +61,8 @@ internal sealed class SessionTable(StateHasher hash)
     public ClientSession? Use(SessionId id, HostedRange range, ulong now) => Renew(Find(id, range), now);
 
     /// <summary>
-    /// Returns the copy of the session that has all its results for the range's keys, or null. Any other copy with that
-    /// id could apply a retry a second time.
+    /// Returns the copy of the session that has all of the session's results for the range's keys, or null. Using any
+    /// other copy with that id could apply a retried command twice.
     /// </summary>
     public ClientSession? Find(SessionId id, HostedRange range)
     {

@@ -35,7 +35,10 @@ internal sealed class StagedWrites
     private readonly SortedSet<StagedWrite> _byKey = new(new ByKey());
     private int _sorted;
 
-    /// <summary>Every read of the transaction searches all staged intervals, so their number is limited.</summary>
+    /// <summary>
+    /// The maximum number of staged intervals. It is limited because every read of the transaction searches all of
+    /// them.
+    /// </summary>
     public const int IntervalsMax = 64;
     private StagedInterval[] _intervals = [];
 

@@ -56,7 +56,9 @@ internal static class TransactionFields
         _ => false,
     };
 
-    /// <summary>A nested transaction cannot set `across_ranges`, `reservation` or `turn`.</summary>
+    /// <summary>
+    /// Whether the field is `across_ranges`, `reservation` or `turn`, which only the outermost transaction may set.
+    /// </summary>
     private static bool IsKnownAtTop(Message message, uint tag) =>
         message == Message.Transaction && tag is (8 << 3 | V) or (9 << 3 | B) or (10 << 3 | V);
 

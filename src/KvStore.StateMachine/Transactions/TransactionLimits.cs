@@ -9,7 +9,7 @@ public static class TransactionLimits
     public const int DepthMax = 8;
     /// <summary>
     /// The maximum nesting depth in an etcd keyspace. Each level uses two nested messages, and protobuf parsers accept
-    /// 100.
+    /// at most 100 nested messages.
     /// </summary>
     public const int EtcdDepthMax = 48;
     /// <summary>

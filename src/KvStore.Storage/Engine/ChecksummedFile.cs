@@ -13,7 +13,10 @@ internal static class ChecksummedFile
 {
     private const ulong Magic = 0x31304C41_4553564BUL; // "KVSEAL01" read as little-endian
     private const int HeaderBytes = 16, TrailerBytes = 4;
-    /// <summary>Larger content is not copied merely to save two writes.</summary>
+    /// <summary>
+    /// Content up to this size is joined with its header and trailer into one write. Larger content is written
+    /// separately, to avoid copying it.
+    /// </summary>
     private const int JoinedBytesMax = 1 << 20;
 
     public static void Write(IFileSystem fileSystem, string directory, string name, ReadOnlySpan<byte> content)

@@ -1,14 +1,15 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Remembers which history the steps of a <see cref="LogSweep"/> may have copied. A step can copy a deleted value to a
-/// place behind its tombstone, as long as the deletion has not been compacted. If the tombstone left the log before
-/// that copy, the key would reappear at the next start.
+/// Tracks which history the steps of a <see cref="LogSweep"/> may have copied. While a deletion is not compacted, a
+/// step can copy the deleted value to a later log position than its tombstone. If the tombstone were then reclaimed
+/// before that copy, the key would reappear at the next startup.
 /// </summary>
 internal sealed class CopiedHistory
 {
     /// <summary>
-    /// Oldest first. The copies before <c>End</c> include no value that was deleted at or before <c>Dropped</c>.
+    /// The steps that have copied records, oldest first. A step's copies lie before <c>End</c>, and include no value
+    /// that was deleted at or before <c>Dropped</c>.
     /// </summary>
     private readonly Queue<(long End, RangeIncarnation Incarnation, Revision Dropped)> _steps = new();
 
@@ -25,8 +26,9 @@ internal sealed class CopiedHistory
     }
 
     /// <summary>
-    /// Returns the revision up to which the compacted tombstones of each range incarnation hide no copy. An incarnation
-    /// without copies is missing, and all of its compacted tombstones may be dropped.
+    /// Returns, for each range incarnation, the revision up to which compacted tombstones may be dropped, because no
+    /// copy of the values that they deleted remains in the log. An incarnation without copies is omitted, and all of
+    /// its compacted tombstones may be dropped.
     /// </summary>
     public Dictionary<RangeIncarnation, Revision> DroppableTombstones(long logStart)
     {

@@ -53,7 +53,10 @@ internal static class DiskThreads
         while (true) RunNext();
     }
 
-    /// <summary>This is a separate method so that a waiting thread holds no reference to its last action.</summary>
+    /// <summary>
+    /// Waits for the next action and runs it. This is a separate method so that a waiting thread holds no reference to
+    /// its last action.
+    /// </summary>
     private static void RunNext()
     {
         Action? transfer;

@@ -37,7 +37,10 @@ public sealed class FilteredScan(RangeSnapshot snapshot, ReadOnlyMemory<byte> st
         ? snapshot.Scan(from, to).Select(entry => (entry, entry.Value.Length))
         : snapshot.KeysWithValueLengths(from, to, order);
 
-    /// <summary>A key outside the interval is ignored, because the caller may lack permission to read it.</summary>
+    /// <summary>
+    /// Looks up a key in the snapshot. Returns null for a key outside the interval, because the caller may lack
+    /// permission to read it.
+    /// </summary>
     private KeyValue? Find(ReadOnlyMemory<byte> key) =>
         key.IsEmpty || key.Span.SequenceCompareTo(start.Span) < 0
         || !KeyBounds.IsBefore(key.Span, end.Span)

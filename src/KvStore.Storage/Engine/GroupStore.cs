@@ -49,7 +49,7 @@ public sealed class GroupStore : IDisposable
     /// <inheritdoc cref="IRecordStore.ScrubCheckpoint"/>
     public IScrubTarget? CheckpointScrub { get; }
 
-    /// <summary>Verifies the records on disk. Null if the checkpoint's files hold them.</summary>
+    /// <summary>Verifies the records on disk. Null if the records are stored in the checkpoint's files.</summary>
     public IScrubTarget? RecordScrub { get; }
 
     /// <summary>Verifies the index pages on disk.</summary>

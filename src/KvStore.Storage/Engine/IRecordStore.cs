@@ -114,7 +114,9 @@ public interface IRecordStore : IDisposable
     /// <summary>The least amount of garbage that is worth reclaiming, in bytes.</summary>
     long ReclaimBytesMin => 4 << 20;
 
-    /// <summary>The size of the log's files, which free their space only as a whole. 1 if there are none.</summary>
+    /// <summary>
+    /// The size of one log file. Space is freed only in whole files. The value is 1 if the log has no files.
+    /// </summary>
     long FileBytes => 1;
 
     /// <summary>The address at which the log begins. It never decreases.</summary>
@@ -135,7 +137,7 @@ public interface IRecordStore : IDisposable
     /// <summary>Verifies the files of the last checkpoint. Null if the store cannot verify them.</summary>
     IScrubTarget? ScrubCheckpoint() => null;
 
-    /// <summary>Verifies the records on disk. Null if the checkpoint's files hold them.</summary>
+    /// <summary>Verifies the records on disk. Null if the records are stored in the checkpoint's files.</summary>
     /// <param name="isNeeded">Whether readers may still ask for a record.</param>
     IScrubTarget? ScrubRecords(IsLive isNeeded) => null;
 }
@@ -177,7 +179,7 @@ public interface IRecordStoreFactory
     {
     }
 
-    /// <summary>The records that all open stores hold in their record memory, in bytes. Thread-safe.</summary>
+    /// <summary>The total size of the records that all open stores hold in memory, in bytes. Thread-safe.</summary>
     long RecordBytes => 0;
 
     /// <summary>

@@ -10,7 +10,7 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 public sealed class IndexBudget(long limitBytes)
 {
-    /// <summary>Longer keys stay in memory.</summary>
+    /// <summary>The maximum length of a key in index pages. Longer keys stay in memory.</summary>
     internal const int PagedKeyBytesMax = 1024;
 
     private const int HistoryShare = 4, CacheShareMin = 16, SettledShare = 16;
@@ -80,8 +80,8 @@ public sealed class IndexBudget(long limitBytes)
     }
 
     /// <summary>
-    /// How much memory a further copy of a range may use to sort its record ids. All copies share a quarter of the
-    /// budget, and each leaves half of the remainder to later ones.
+    /// The memory that one more operation that copies a range may use to sort its record ids. All such operations share
+    /// a quarter of the budget, and each leaves half of the remainder to later ones.
     /// </summary>
     internal long SortBytesMax => Math.Max(limitBytes / SortShareMin, (limitBytes / SortShare - ReservedBytes) / 2);
 

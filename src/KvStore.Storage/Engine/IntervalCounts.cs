@@ -7,7 +7,10 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 internal sealed class IntervalCounts
 {
-    /// <summary>Smaller intervals are counted quickly, and would only displace the large ones.</summary>
+    /// <summary>
+    /// The smallest key count that is cached. Smaller intervals are counted quickly, and would only displace the large
+    /// ones.
+    /// </summary>
     internal const int KeysMin = 1000;
     private const int Capacity = 16;
 

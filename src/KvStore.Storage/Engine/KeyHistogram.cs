@@ -12,7 +12,8 @@ public static class KeyHistogram
     private const int Samples = 256;
 
     /// <summary>
-    /// With more partitions than this, their sizes are accurate enough, and sampling would have to wait for the disk.
+    /// The maximum number of partitions for which index pages are sampled if some pages are not cached. With more
+    /// partitions, the partition sizes are accurate enough, and sampling would have to wait for the disk.
     /// </summary>
     private const int SampledPartitionsMax = 16;
 

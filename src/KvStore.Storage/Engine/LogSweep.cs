@@ -21,12 +21,13 @@ public sealed class LogSweep
     private long _checkpointedEnd;
 
     /// <summary>
-    /// The part of <see cref="SlackBytes"/> in which the last sweep has found no garbage so far. What remains at its
-    /// end is unused space in pages. If that counted as garbage, sweeps would repeat forever.
+    /// The part of <see cref="SlackBytes"/> that the latest sweep has not yet found to be garbage. Whatever remains
+    /// when the sweep finishes is unused space in log pages. If that space counted as garbage, sweeps would repeat
+    /// forever.
     /// </summary>
     private long _slackLeft;
 
-    /// <param name="ranges">Returns the store's ranges, as another instance whenever they have changed.</param>
+    /// <param name="ranges">Returns the store's ranges. It returns a new dictionary whenever they have changed.</param>
     internal LogSweep(IRecordStore records, Func<IReadOnlyDictionary<RangeIncarnation, RangeStore>> ranges,
         ILogger logger)
     {
@@ -87,8 +88,8 @@ public sealed class LogSweep
 
     private ReclaimStep? Reclaim(long until)
     {
-        // Each range's compaction revision is read once. Records that a later compaction drops therefore stay live
-        // for this step, which is what the step reports about its copies.
+        // Each range's dropped revision is read only once. Records that a later compaction drops therefore stay live
+        // for this step, so the revisions that the step records for its copies are accurate.
         var ranges = _ranges();
         var owners = ranges.Values.Select(range => (Range: range, Dropped: range.DroppedThrough)).ToArray();
         var droppable = _copies.DroppableTombstones(_records.LogStart);

@@ -129,10 +129,13 @@ public abstract class RangeReader
             ? new ValueTask<KeyValue?>(Read(record, found.Id, key.Span)) : GetAsync(key, at, found, default);
     }
 
-    /// <summary>How the thread of an asynchronous get may read index pages.</summary>
+    /// <summary>Whether the calling thread of an asynchronous get may wait for the disk to read index pages.</summary>
     private DiskAccess RequestAccess => Index.Budget.ReadsInBackground ? DiskAccess.CachedOnly : DiskAccess.Wait;
 
-    /// <summary>The whole lookup runs on a disk thread, because a page may be evicted as soon as it is read.</summary>
+    /// <summary>
+    /// Gets a key whose index page is not cached. The whole lookup runs on a disk thread, because a page may be evicted
+    /// as soon as it is read.
+    /// </summary>
     private async ValueTask<KeyValue?> GetColdAsync(ReadOnlyMemory<byte> key, Revision? at)
     {
         var lookup = DiskThreads.RunAsync<FoundVersion?>(() => TryFind(key.Span, at, out var each) ? each : null);
@@ -208,7 +211,10 @@ public abstract class RangeReader
         FindMany(keys.Span, values.Span, bytesMax, at, RequestAccess) is { } found
             ? ReadManyAsync(keys, values, found) : GetManyColdAsync(keys, values, bytesMax, at);
 
-    /// <summary>Reads the missing pages in parallel. If some are evicted again, a disk thread finds the keys.</summary>
+    /// <summary>
+    /// Reads the uncached index pages in parallel. If some are evicted before they are used, the keys are looked up on
+    /// a disk thread.
+    /// </summary>
     private async ValueTask<int> GetManyColdAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
         int bytesMax, Revision? at)
     {
@@ -247,7 +253,10 @@ public abstract class RangeReader
     private readonly record struct FoundRecords(int Asked, int Count, RecordId[] Ids, int[] Places, byte[]?[] Records,
         Revision? At);
 
-    /// <summary>Returns null if a key needs a page that <paramref name="access"/> does not allow to read.</summary>
+    /// <summary>
+    /// Looks up the keys in the index. Returns null if a key needs an index page that cannot be read under
+    /// <paramref name="access"/>.
+    /// </summary>
     private FoundRecords? FindMany(ReadOnlySpan<ReadOnlyMemory<byte>> keys, Span<KeyValue?> values, int bytesMax,
         Revision? at, DiskAccess access)
     {

@@ -244,8 +244,9 @@ public sealed class RangeSnapshot : IDisposable
     }
 
     /// <summary>
-    /// The index is ordered by key, so the ids must be sorted. Each pass over the index yields the lowest remaining
-    /// ids, as many as <see cref="IndexBudget.SortBytesMax"/> allows.
+    /// Returns the ids of the records up to the compaction revision, in order of revision. The index is ordered by key,
+    /// so the ids must be sorted. Each pass over the index yields the lowest remaining ids, as many as
+    /// <see cref="IndexBudget.SortBytesMax"/> allows.
     /// </summary>
     private IEnumerable<RecordId[]> RecordsUpTo(Revision compacted, Revision from, ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end)

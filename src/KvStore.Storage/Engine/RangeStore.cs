@@ -12,7 +12,7 @@ public sealed class RangeStore : RangeReader
 {
     private const uint TombstoneFlag = VersionSlot.TombstoneFlag;
     /// <summary>
-    /// Small records are built on the stack, because a buffer per range would not stay in the CPU cache.
+    /// Records up to this size are built on the stack, because a buffer per range would not stay in the CPU cache.
     /// </summary>
     private const int StackRecordBytesMax = 512;
     private const int KeptBufferBytesMax = 8 << 20;
@@ -248,7 +248,8 @@ public sealed class RangeStore : RangeReader
         Invariant.That(revision >= Revision && revision >= _written);
         _written = revision;
         Volatile.Write(ref _published, revision.Value);
-        // One entry can publish many revisions, so a range in the backlog takes no step here.
+        // A range in the compaction backlog is left to the backlog. One entry can publish many revisions, and would
+        // otherwise run a compaction step for each.
         if (_dropped < _compacted && !_isInBacklog && _endedPinsSeen != _pins.Ended) DropStep(CompactRevision);
     }
 

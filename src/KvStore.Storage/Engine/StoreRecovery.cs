@@ -30,7 +30,9 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
         return TryBuildPaged([], kept: []) ?? Build([], Overflow.InMemory);
     }
 
-    /// <summary>If the saved pages cannot be used, this method deletes them and returns null.</summary>
+    /// <summary>
+    /// Builds the indexes from the saved pages. If those pages cannot be used, it deletes them and returns null.
+    /// </summary>
     private List<RangeIndex>? TryLoadOrReplace(List<SavedPages> saved)
     {
         if (!records.HasRebuiltIndex)
@@ -63,7 +65,10 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
         }
     }
 
-    /// <summary>Returns null if new pages cannot be written. Only the kept files then remain.</summary>
+    /// <summary>
+    /// Builds the indexes with index pages. Returns null if new pages cannot be written, in which case all page files
+    /// except the kept ones are deleted.
+    /// </summary>
     private List<RangeIndex>? TryBuildPaged(List<SavedPages> saved, List<SavedPages> kept)
     {
         try

@@ -10,7 +10,9 @@ internal sealed class GradualDeletion
 {
     internal const long StepBytes = 2 << 20;
 
-    /// <summary>Each waiting file keeps a descriptor open.</summary>
+    /// <summary>
+    /// The maximum number of queued files. It is limited because each of them keeps a descriptor open.
+    /// </summary>
     private const int WaitingFilesMax = 64;
 
     private readonly ulong _freeBytesMin;
@@ -32,10 +34,16 @@ internal sealed class GradualDeletion
             unlinked.Dispose();
     }
 
-    /// <summary>Truncation must never reach a file that still has a hard link or a reader.</summary>
+    /// <summary>
+    /// Whether this descriptor is the only reference to the file. A file that still has a hard link or a reader must
+    /// never be truncated.
+    /// </summary>
     private static bool IsLastReference(LibcHandle file) => HasNoLinks(file) && HasNoOtherDescriptors(file);
 
-    /// <summary>Stops early if the disk fills up or a step fails, because closing the file frees the rest.</summary>
+    /// <summary>
+    /// Truncates the file in steps. It stops early if the disk fills up or a step fails, because closing the file frees
+    /// the rest.
+    /// </summary>
     private void Shrink(LibcHandle file)
     {
         for (long length = LengthOf(file) - StepBytes; length > 0; length -= StepBytes)
@@ -65,8 +73,9 @@ internal sealed class GradualDeletion
     }
 
     /// <summary>
-    /// Linux grants a write lease only to the sole descriptor of a file. An open that races with the lease sends a
-    /// signal, so the default SIGIO, which would terminate the process, is replaced by one that is ignored.
+    /// Whether no other descriptor has the file open. The test takes a write lease, which Linux grants only to a file's
+    /// sole descriptor. A concurrent open sends a signal to the lease holder, so the default SIGIO, which would
+    /// terminate the process, is replaced by a signal that is ignored.
     /// </summary>
     private static bool HasNoOtherDescriptors(LibcHandle file) =>
         Libc.Control(file, Libc.SetSignal, Libc.SignalUrgent) == 0

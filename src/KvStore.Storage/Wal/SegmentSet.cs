@@ -11,8 +11,9 @@ namespace KvStore.Storage.Wal;
 internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : IDisposable
 {
     /// <summary>
-    /// The groups are asked to truncate their logs a quarter of the target size before it is reached, or two segments
-    /// before if that is more. This margin absorbs the writes that arrive until the log has shrunk.
+    /// The divisor for the margin below the target size. The groups are asked to truncate their logs when the WAL is
+    /// within a quarter of that size, or within two segments if that is more. The margin absorbs the writes that arrive
+    /// until the log has shrunk.
     /// </summary>
     private const int MarginPart = 4;
 
@@ -208,8 +209,8 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     }
 
     /// <summary>
-    /// The deletion is not synced. A file that reappears after a crash holds a segment below the floor and is deleted
-    /// again.
+    /// Deletes a segment file. The deletion is not synced, because a file that reappears after a crash holds a segment
+    /// below the floor and is deleted again.
     /// </summary>
     private void Delete(SegmentFile file)
     {

@@ -58,7 +58,7 @@ public sealed class Wal : IDisposable
     private MonotonicTime? _quietDue;
     private bool _isQuietKnown;
     private Exception? _failure;
-    /// <summary>The recovered outline of each group's log. It is null after <see cref="TakeRecovered"/>.</summary>
+    /// <summary>The summary of each group's log from recovery. It is null after <see cref="TakeRecovered"/>.</summary>
     private SortedDictionary<GroupId, RecoveredLogSummary>? _outlines;
     private volatile bool _hasRoom = true;
     private volatile bool _hasRoomForOthers = true;
@@ -229,7 +229,8 @@ public sealed class Wal : IDisposable
     public ILogSource LogOf(GroupId group) => new LogReader(this, group, _seed);
 
     /// <summary>
-    /// The group that pins the oldest segment when the WAL nears its target or retires segments. It should checkpoint.
+    /// The group that should checkpoint because it still needs the oldest segment, while the WAL is near its target
+    /// size or is retiring segments. Otherwise null.
     /// </summary>
     public GroupId? GroupToCheckpoint
     {
@@ -261,8 +262,8 @@ public sealed class Wal : IDisposable
     public bool HasRoom => _hasRoom;
 
     /// <summary>
-    /// False below <see cref="WalOptions.FloorBytes"/>. The node then also refuses deletions and the entries of other
-    /// leaders, because a failed write to the log would stop it.
+    /// False if the free disk space is below <see cref="WalOptions.FloorBytes"/>. The node then also refuses deletions
+    /// and entries from leaders on other nodes, because a failed WAL write would stop the node.
     /// </summary>
     public bool HasRoomForOthers => _hasRoomForOthers;
 

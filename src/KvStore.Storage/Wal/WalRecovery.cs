@@ -93,8 +93,8 @@ internal sealed class WalRecovery(IFileSystem fileSystem, WalOptions options, ul
     }
 
     /// <summary>
-    /// A term is made durable before any entry of that term. An entry with a higher term than the votes file records
-    /// therefore shows that the votes file is outdated.
+    /// Checks that the votes file is not outdated. A term is made durable before any entry of that term, so no entry
+    /// may have a higher term than the votes file records.
     /// </summary>
     private void CheckTerms()
     {

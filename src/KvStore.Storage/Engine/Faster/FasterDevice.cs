@@ -20,12 +20,15 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWrit
     /// FASTER aligns the buffer, offset and length of its writes to this size, as direct I/O requires.
     /// </summary>
     private const uint SectorBytes = 4096;
-    /// <summary>A longer read is a scan's read of a whole page, which always runs on a disk thread.</summary>
+    /// <summary>
+    /// The maximum size of a record read. Anything longer is a scan's read of a whole page, which always runs on a disk
+    /// thread.
+    /// </summary>
     private const int RecordBytesMax = 128 << 10;
     private const uint Failed = uint.MaxValue;
     /// <summary>
-    /// Few attempts suffice, because the kernel has already retried a failed read at length. Only a new request may
-    /// still succeed.
+    /// The number of attempts per read. It is small, because the kernel has already retried a failed read at length.
+    /// Only a new request may still succeed.
     /// </summary>
     private const int ReadAttempts = 3;
     /// <summary>

@@ -36,7 +36,10 @@ internal sealed unsafe class FasterHashImage : StorageDeviceBase
 
     public long EndAddress { get; }
 
-    /// <summary>FASTER ignores metadata that it cannot parse, so the store checks that the image was used.</summary>
+    /// <summary>
+    /// Whether FASTER has read the image. The store checks this, because FASTER silently ignores metadata that it
+    /// cannot parse.
+    /// </summary>
     public bool WasRead { get; private set; }
 
     /// <summary>Makes the record the newest of its chain. Records must be added in the order of the log.</summary>
@@ -86,13 +89,15 @@ internal sealed unsafe class FasterHashImage : StorageDeviceBase
     public override void ReadAsync(int segmentId, ulong sourceAddress, IntPtr destinationAddress, uint readLength,
         DeviceIOCompletionCallback callback, object context)
     {
-        // FASTER asks for whole pages of overflow buckets, and its memory is zero already.
+        // FASTER requests whole pages of overflow buckets. The unused remainder is not copied, because FASTER's memory
+        // is already zeroed.
         var length = Math.Min(readLength, (_buckets + _overflowBuckets) * BucketBytes - (long)sourceAddress);
         for (long done = 0; done < length; done += CopyStepBytes)
         {
             var (from, bytes) = ((long)_words + (long)sourceAddress + done, Math.Min(CopyStepBytes, length - done));
             Buffer.MemoryCopy((void*)from, (byte*)destinationAddress + done, bytes, bytes);
-            // FASTER reads each part once. Keeping both copies would double the table's memory during a start.
+            // FASTER reads each part only once, so the copied part is freed. Keeping both copies would double the
+            // table's memory during startup.
             FasterLogMemory.GiveBack(from, from + bytes);
         }
         WasRead = true;

@@ -11,8 +11,8 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
     IFileSystem fileSystem, string directory, FasterOptions options, Func<long> appendedRecords, Action requireUsable)
 {
     /// <summary>
-    /// The maximum number of records in one step. Each may need an index page from the disk, and a file of small
-    /// records has ten times as many.
+    /// The maximum number of records in one step. The limit is needed because checking a record may read an index page
+    /// from the disk, and a log file of small records contains ten times this many.
     /// </summary>
     internal const int StepRecords = 64 << 10;
 
@@ -48,14 +48,15 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
         // FASTER hangs on a full disk. The next checkpoint also needs a little space.
         var room = fileSystem.AvailableBytes(directory) - options.ReserveBytes - options.PageBytes;
         var mayNotFit = room < options.SegmentBytes;
-        // Only an emptied file frees space, so a step may leave a part of it only if that part is sure to fit later.
+        // Space is freed only when a whole file is emptied. A step may therefore stop in the middle of a file only if
+        // the disk is sure to have room for copying the rest later.
         var recordsMax = room < 2L * options.SegmentBytes ? int.MaxValue : StepRecords;
         using var records = store.Log.Scan(store.Log.BeginAddress, until, ScanBufferingMode.SinglePageBuffering);
         for (var count = 0; room >= 0 && records.GetNext(out _); count++)
         {
             requireUsable();
             if (count == recordsMax) return records.CurrentAddress;
-            // Large records leave up to half of a page empty.
+            // Each live record counts twice, because large records can leave up to half of a page empty.
             if (mayNotFit && isLive(in records.GetKey(), FasterFunctions.Bytes(ref records.GetValue())))
                 room -= 2 * (records.NextAddress - records.CurrentAddress);
         }
@@ -76,7 +77,8 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
 
         bool Keeps(in RecordId id, ReadOnlySpan<byte> record)
         {
-            // Half of the log is live, so a sweep keeps up with the writer only if it is twice as fast.
+            // Half of the log is live, so a sweep must be twice as fast as the writer to keep up. It pauses only while
+            // it is faster than that.
             if (++visited % RecordsPerPause == 0 && visited > 2 * (appendedRecords() - appendedBefore)) options.Rest();
             requireUsable();
             if (!isLive(id, record))

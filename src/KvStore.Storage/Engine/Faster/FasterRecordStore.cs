@@ -117,7 +117,10 @@ internal sealed class FasterRecordStore : IRecordStore
 
     public long IndexBytes => _disposed ? 0 : (HashBuckets + _store.OverflowBucketCount) * FasterHashImage.BucketBytes;
 
-    /// <summary>The part of the hash table's growth that later records can reuse.</summary>
+    /// <summary>
+    /// The memory that the hash table has gained beyond its minimum size and that no current record needs, so later
+    /// records can reuse it.
+    /// </summary>
     internal long SpareIndexBytes => Math.Max(0, IndexBytes - _options.HashBuckets * FasterHashImage.BucketBytes
         - FasterSizes.HashBytesPerRecord * (_recordCount - _reclaimer.DroppedRecords));
 

@@ -8,7 +8,10 @@ namespace KvStore.Storage.Engine.Faster;
 /// <summary>Opens record stores that use FASTER and the real file system.</summary>
 public sealed class FasterRecordStoreFactory : IRecordStoreFactory
 {
-    /// <summary>Compacting this much of the oldest generation stops the process for about 40 ms.</summary>
+    /// <summary>
+    /// The largest generation 2 heap that gets a blocking, compacting garbage collection. At this size, the collection
+    /// pauses the process for about 40 ms.
+    /// </summary>
     private const long CompactedHeapBytesMax = 128 << 20;
 
     private readonly IFileSystem _fileSystem;

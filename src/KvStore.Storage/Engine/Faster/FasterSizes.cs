@@ -35,14 +35,18 @@ internal static class FasterSizes
     }
 
     /// <summary>
-    /// A table cannot grow while its store is open, so a node with a large index budget gives a sixteenth of it to the
-    /// tables in advance. That shortens their chains during a large load, and their memory is touched only as it fills.
+    /// Returns the initial number of buckets per store. A hash table cannot grow while its store is open, so a node
+    /// with a large index budget assigns a sixteenth of that budget to the tables in advance. This shortens the bucket
+    /// chains during a large load, and a table's memory is touched only as the table fills.
     /// </summary>
     public static long FirstBucketsFor(long indexBytes, int stores) =>
         Math.Min(1L << BitOperations.Log2((ulong)(indexBytes / 16 / stores / FasterHashImage.BucketBytes)),
             SparseBucketsMax);
 
-    /// <summary>By default, the index gets half of the memory, and four stores share the rest as page cache.</summary>
+    /// <summary>
+    /// Returns the largest log size that is likely to fit into the operating system's page cache. By default, the index
+    /// budget is half of the memory, and the logs of four stores share the other half.
+    /// </summary>
     public static long CachedLogBytesMax(FasterOptions options) => (options.Index?.LimitBytes ?? long.MaxValue) / 4;
 
     /// <summary>Returns the maximum number of pages whose writes may be deferred at the same time.</summary>

@@ -9,7 +9,10 @@ namespace KvStore.Storage.Engine.Faster;
 internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory, FasterOptions options,
     FasterLogFiles files, ILogger logger)
 {
-    /// <summary>Checkpoints may use three quarters of the node's disk reserve, but the index uses none of it.</summary>
+    /// <summary>
+    /// The node's whole disk reserve, as a multiple of the space that checkpoints leave free. Checkpoints may use three
+    /// quarters of the reserve, but the stored index uses none of it.
+    /// </summary>
     private const int ReserveFactor = 4;
 
     private readonly StoredIndex _index = new(fileSystem, directory, options.SegmentBytes / options.PageBytes,

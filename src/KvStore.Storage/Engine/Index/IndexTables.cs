@@ -32,7 +32,7 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     public long Records { get; private set; }
     public long RecordBytes { get; private set; }
 
-    /// <summary>Longer keys never leave memory.</summary>
+    /// <summary>The maximum length of a key that can move to index pages. Longer keys always stay in memory.</summary>
     public int PagedKeyBytesMax { get; init; }
 
     /// <summary>The memory of all keys, counting one version each.</summary>

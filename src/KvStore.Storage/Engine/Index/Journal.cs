@@ -12,7 +12,9 @@ internal sealed class Journal
 
     private Chunk _head = new();
     private Chunk _tail;
-    /// <summary>The chunk that gets the next <see cref="Chunk.Far"/>, and the number of chunks after it.</summary>
+    /// <summary>
+    /// The next chunk whose <see cref="Chunk.Far"/> link will be set, and the number of chunks after it.
+    /// </summary>
     private (Chunk Chunk, int Followers) _jumpStart;
 
     public Journal() => (_tail, _jumpStart) = (_head, (_head, 0));

@@ -31,7 +31,10 @@ internal sealed class KeyIndex
     /// <summary>Incremented each time freed slots are released for reuse.</summary>
     private int _reuses;
 
-    /// <summary>Null unless the range was split. Keys outside are invisible and are not counted.</summary>
+    /// <summary>
+    /// The range's bounds after a split, or null if the range was never split. Keys outside the bounds are invisible
+    /// and are not counted.
+    /// </summary>
     private volatile StrongBox<KeyBounds>? _bounds;
     private volatile bool _hasHiddenKeys;
 
@@ -67,7 +70,8 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// Hides the keys outside the bounds, which must lie within the present ones. This takes one pass over those keys.
+    /// Hides the keys outside the new bounds, which must lie within the current bounds. This takes one pass over the
+    /// newly hidden keys.
     /// </summary>
     public void Clip(KeyBounds bounds)
     {
@@ -459,7 +463,10 @@ internal sealed class KeyIndex
     private int VersionAt(int entry, Revision at) =>
         at == Oldest ? Volatile.Read(ref _tables.Entries[entry].Oldest) : _tables.FindVersion(entry, at.Value, out _);
 
-    /// <summary>An entry that has just left the index has no newest version, even before its slot is reused.</summary>
+    /// <summary>
+    /// Classifies the result of a lookup. An entry without a newest version counts as missing, because it has just been
+    /// removed from the index and its slot has not been reused yet.
+    /// </summary>
     private KeyPresence PresenceOf(int entry, bool isFound) => isFound ? KeyPresence.Found
         : entry == 0 || Volatile.Read(ref _tables.Entries[entry].Newest) == 0 ? KeyPresence.NoEntry
         : KeyPresence.NoVersion;

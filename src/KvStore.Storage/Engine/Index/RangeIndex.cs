@@ -43,7 +43,9 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     public PagedKeys? Paged => _paged;
     public IndexBudget Budget { get; } = space.Budget;
 
-    /// <summary>The counts of the whole range are kept here, including those of its paged keys.</summary>
+    /// <summary>
+    /// The tables of the in-memory index. Their totals cover the whole range, including its paged keys.
+    /// </summary>
     public IndexTables Tables { get; private set; } = resident.Tables;
 
     /// <summary>Whether a lookup could have to wait for the disk.</summary>
@@ -57,7 +59,10 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
             : (Tables.SettledBytes >= Math.Max(Budget.SettledBytesMax, Tables.EntryBytes / SettledShare)
                 || IsIdleAndOversized) && _resident.DroppedThrough > (_paged?.Settled ?? Revision.Zero));
 
-    /// <summary>Tables never shrink, so they are emptied and replaced once all of their keys can leave.</summary>
+    /// <summary>
+    /// Whether the tables are oversized and all of their keys can move to the pages. Tables never shrink, so they are
+    /// then emptied and replaced.
+    /// </summary>
     private bool IsIdleAndOversized => Tables.Journal.Count == 0 && Tables.SettledBytes == Tables.EntryBytes
         && Tables.ResidentBytes > Math.Max(2 * Budget.SettledBytesMax, OversizedBytesMin);
 

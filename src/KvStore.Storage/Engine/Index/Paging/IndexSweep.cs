@@ -7,7 +7,9 @@ namespace KvStore.Storage.Engine.Index.Paging;
 /// </summary>
 internal sealed class IndexSweep(KeyIndex resident, PagedKeys paged)
 {
-    /// <summary>A step with nothing to do costs about as much as looking at this many keys.</summary>
+    /// <summary>
+    /// The fixed cost of a step, expressed as the number of keys that could be examined in the same time.
+    /// </summary>
     private const int StepOverhead = 16;
 
     private readonly Revision _began = resident.DroppedThrough;
@@ -18,7 +20,9 @@ internal sealed class IndexSweep(KeyIndex resident, PagedKeys paged)
 
     public bool IsDone => _next is null;
 
-    /// <summary>Works for about a millisecond, and longer if that is needed to look at this many keys.</summary>
+    /// <summary>
+    /// Continues the sweep for about a millisecond, or longer if necessary to examine the given minimum number of keys.
+    /// </summary>
     /// <returns>False if the pages cannot be written. The step can then be repeated later.</returns>
     public bool TryContinue(long keysMin)
     {

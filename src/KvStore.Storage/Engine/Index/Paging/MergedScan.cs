@@ -12,7 +12,9 @@ namespace KvStore.Storage.Engine.Index.Paging;
 internal sealed class MergedScan
 {
     private readonly RunMerge _merge = new();
-    /// <summary>The candidates are ascending, and the keys from memory are in the order of the scan.</summary>
+    /// <summary>
+    /// The candidates from the index pages are in ascending order. The keys from memory are in the order of the scan.
+    /// </summary>
     private readonly IndexPage _candidates = new(), _resident = new();
     private readonly ulong[] _hashes = new ulong[Leaf.Capacity];
 
@@ -58,7 +60,8 @@ internal sealed class MergedScan
         while (true)
         {
             var view = paged.ViewBelow(before);
-            // Pages can be read only forwards, so the read begins where each run has at most one page left.
+            // Pages can be read only forwards, so the read starts at the greatest lower bound of the runs' last pages
+            // in the interval. It then covers at most one page of each run.
             var from = Later(view.Partition.Low, start);
             bool hasKeys = view.Partition.Keys > 0;
             if (hasKeys) foreach (var run in view.Runs) from = Later(from, run.LowOf(run.PageBelow(before)));

@@ -136,8 +136,8 @@ internal sealed class PageCache
     private bool HasRoom(int pageBytes) => _bytes + pageBytes + FrameOverheadBytes <= _limitBytes;
 
     /// <summary>
-    /// Claims a free frame. One that a reader still pins is left to the clock algorithm, which runs only if no frame is
-    /// free.
+    /// Claims a free frame, or returns null. A free frame that a reader still pins is skipped and left to the clock
+    /// algorithm, which runs only if no frame is free.
     /// </summary>
     private PageFrame? ClaimFree()
     {

@@ -14,7 +14,10 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
     public const string NamePrefix = "pages.";
 
     private readonly FreeExtents _extents = new();
-    /// <summary>Released runs that a checkpoint lists, each with the last checkpoint that can list it.</summary>
+    /// <summary>
+    /// The released runs whose space is kept because a checkpoint lists them, each with the number of the last
+    /// checkpoint that can list it.
+    /// </summary>
     private readonly Queue<(RunLocation Run, long Checkpoint)> _released = [];
     /// <summary>Null until the first run is written or loaded.</summary>
     private volatile IFile? _file;
@@ -157,7 +160,8 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
         }
         catch (IOException)
         {
-            // The kernel may have dropped what it could not write, so a later sync would prove nothing.
+            // The kernel may have dropped the data that it could not write, so a later successful sync would not prove
+            // that the file is durable.
             Volatile.Write(ref _isDiscarded, 1);
             throw;
         }

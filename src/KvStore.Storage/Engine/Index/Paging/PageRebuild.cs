@@ -19,7 +19,9 @@ internal sealed class PageRebuild(IndexResources space, RangeDescription range)
     private long _bytes;
     private PagedKeys? _paged;
 
-    /// <summary>Takes note of an entry's kept version. It may write that version and free the entry at once.</summary>
+    /// <summary>
+    /// Adds an entry's kept version to the batch. The call may write the batch and free the entry immediately.
+    /// </summary>
     /// <exception cref="PagesNotWrittenException">The pages cannot be written.</exception>
     public void Add(IndexTables tables, int entry)
     {
@@ -37,7 +39,8 @@ internal sealed class PageRebuild(IndexResources space, RangeDescription range)
         Write(tables);
         var merge = ThreadLocalCache<PartitionMerge>.Take();
         merge.Batch.Clear(space.Budget.PageBytes);
-        // Lookups take the first run that has a key, but the versions have arrived in any order.
+        // Merge each partition into one run. Lookups use the first run that has a key, but the versions have arrived in
+        // any order.
         foreach (var partition in paged.Partitions) Merge(merge, paged.ViewAt(partition.Low), MergeKind.Whole);
         foreach (var partition in paged.Partitions) merge.Recount(partition, paged.Bounds, tables);
         ThreadLocalCache<PartitionMerge>.Return(merge);

@@ -18,10 +18,15 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
     public PageFile File => file;
     public IndexBudget Budget => budget;
 
-    /// <summary>The keys of the range. After a split, runs can have other keys until they are rewritten.</summary>
+    /// <summary>
+    /// The key interval of the range. After a split, runs can still contain keys outside this interval until the runs
+    /// are rewritten.
+    /// </summary>
     public KeyBounds Bounds => _bounds.Value;
 
-    /// <summary>The pages reflect every write up to this revision, apart from those of long keys.</summary>
+    /// <summary>
+    /// The pages reflect every write up to this revision, except for keys that are too long to be paged.
+    /// </summary>
     public Revision Settled { get; set; }
 
     public Partition[] Partitions => _partitions ?? throw new SnapshotEndedException(Settled);
@@ -32,7 +37,9 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
     /// <summary>The partition to which a key belongs.</summary>
     public PartitionView ViewAt(ReadOnlySpan<byte> key) => View(key, orderMax: 0);
 
-    /// <summary>The partition with the last keys before this end, which is unbounded if it is empty.</summary>
+    /// <summary>
+    /// Returns the partition that contains the keys just below an exclusive end. An empty end is unbounded.
+    /// </summary>
     public PartitionView ViewBelow(ReadOnlySpan<byte> end) => View(end, end.IsEmpty ? int.MaxValue : -1);
 
     /// <exception cref="RecordCorruptException">A page is corrupt or unreadable.</exception>

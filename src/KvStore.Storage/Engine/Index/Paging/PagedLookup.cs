@@ -5,6 +5,6 @@ internal enum PagedLookup
 {
     Absent,
     Found,
-    /// <summary>The answer is on a page that is only on disk, and the lookup may not wait.</summary>
+    /// <summary>The lookup needs a page that is not cached, and is not allowed to wait for the disk.</summary>
     Unread,
 }

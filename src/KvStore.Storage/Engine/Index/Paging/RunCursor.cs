@@ -1,8 +1,8 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// Reads the entries of one run in order, from its own copy of their pages. If the run is released meanwhile, the
-/// cursor ends early, which its user notices by <see cref="PartitionView.IsCurrent"/>.
+/// Reads the entries of one run in order, from its own copy of the run's pages. If the run is released meanwhile, the
+/// cursor stops early, which the caller detects through <see cref="PartitionView.IsCurrent"/>.
 /// </summary>
 internal sealed class RunCursor
 {

@@ -1,6 +1,8 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
-/// <summary>Reads several runs as one, in key order. Of the entries of one key, it returns the newest.</summary>
+/// <summary>
+/// Merges several runs in key order. If several runs contain a key, it returns only the newest entry.
+/// </summary>
 internal sealed class RunMerge
 {
     /// <summary>The first <see cref="_count"/> cursors have an entry, and are sorted by its key.</summary>
@@ -12,7 +14,9 @@ internal sealed class RunMerge
     public ReadOnlySpan<byte> State => _cursors[0].State;
     public bool IsTombstone => PagedVersionCodec.IsTombstone(State);
 
-    /// <summary>Starts before the first key of whole runs, which bypass the cache.</summary>
+    /// <summary>
+    /// Reads the runs completely, bypassing the cache, and positions the merge before their first key.
+    /// </summary>
     public void Open(ReadOnlySpan<Run> runs, RunWriter? batch = null)
     {
         Begin(runs.Length + 1);
@@ -21,7 +25,7 @@ internal sealed class RunMerge
             if (_cursors[_count].Open(run)) Include();
     }
 
-    /// <summary>Starts before the first key that is at least this one.</summary>
+    /// <summary>Positions the merge before the first key that is greater than or equal to the given key.</summary>
     public void Seek(ReadOnlySpan<Run> runs, ReadOnlySpan<byte> key)
     {
         Begin(runs.Length);

@@ -1,6 +1,9 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
-/// <summary>Keeps one reusable object per thread. A nested use, or one after an exception, gets a new one.</summary>
+/// <summary>
+/// Keeps one reusable object per thread. A caller gets a new object if the cached one is still in use, or was not
+/// returned because of an exception.
+/// </summary>
 internal static class ThreadLocalCache<T> where T : class, new()
 {
     [ThreadStatic] private static T? _idle;

@@ -6,7 +6,9 @@ namespace KvStore.Storage.Engine.Index.Stored;
 internal sealed class BlockSummaries
 {
     private readonly Dictionary<long, Dictionary<RangeIncarnation, BlockSummary>> _pages = [];
-    /// <summary>The outline of the last record, which the next one usually shares.</summary>
+    /// <summary>
+    /// The summary that the last record was added to. The next record usually belongs to the same summary.
+    /// </summary>
     private (long Page, RangeIncarnation Incarnation, BlockSummary? Outline) _last;
 
     public long Records { get; private set; }

@@ -17,7 +17,10 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
     ILogger logger)
 {
     private const string FilePrefix = "index.";
-    /// <summary>A larger sync would delay the syncs of the write-ahead log on the same disk.</summary>
+    /// <summary>
+    /// An index file is synced once it has this many unsynced bytes. A larger sync would delay the syncs of the
+    /// write-ahead log on the same disk.
+    /// </summary>
     private const int UnsyncedBytesMax = 256 << 10;
     private const int PagesPerProgressLine = 256;
 
