@@ -10,7 +10,10 @@ public sealed class KvJsonSerializer : IKvSerializer
 {
     private const string Guarded = "Trimming and Native AOT disable JsonSerializer.IsReflectionEnabledByDefault.";
 
-    /// <summary>Null in <see cref="Default"/> until its first use, so that untyped clients load no JSON code.</summary>
+    /// <summary>
+    /// The JSON options. In <see cref="Default"/> they are null until first use, so that clients without typed values
+    /// load no JSON code.
+    /// </summary>
     private JsonSerializerOptions? _options;
 
     /// <summary>Creates a serializer with a copy of the given options.</summary>

@@ -88,7 +88,10 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
     /// </summary>
     public string Corruption { get; init; } = "";
 
-    /// <summary>What the group still has to reconcile after a recovery; empty if nothing remains.</summary>
+    /// <summary>
+    /// A description of the reconciliation that the group still needs after a recovery from quorum loss, or empty if
+    /// none remains.
+    /// </summary>
     public string Reconciliation { get; init; } = "";
 
     /// <summary>

@@ -45,6 +45,9 @@ public sealed record KvWriteOptions
     /// </summary>
     public KvFence? Fence { get; init; }
 
-    /// <summary>Whether a refusal for a full disk or full memory ends the call, which otherwise retries.</summary>
+    /// <summary>
+    /// Whether the call fails at once if a node refuses it because its disk or memory is full. By default, the call is
+    /// retried.
+    /// </summary>
     internal bool FailsWithoutSpace { get; init; }
 }

@@ -37,7 +37,8 @@ internal sealed class CloneNemesis : INemesis
         {
             clone.Kill();
         }
-        // If another fault hid the original from its peers, the clone replaced it, and the original was refused.
+        // If another fault hid the original node from its peers, they have accepted the clone and refused the original.
+        // Restart the original in that case.
         if (!node.IsRunning && IsRefusal(node.LastLine()))
         {
             node.ExpectEnd();

@@ -46,7 +46,7 @@ internal sealed class PlacementNemesis : INemesis
     {
         var random = context.Random;
         string[] regions = [.. context.Regions.Names.Distinct().OrderBy(_ => random.Next())];
-        // Only a policy with few voters leaves regions that need a read replica.
+        // Half of the policies have few voters, because only a region without a voter gets a read replica.
         return random.Next(2) == 0
             ? new() { LeaderRegions = regions[..1], Replicas = random.Next(1, 4), ReadRegions = regions[1..] }
             : new()

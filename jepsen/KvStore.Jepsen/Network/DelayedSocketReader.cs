@@ -11,7 +11,9 @@ internal sealed class DelayedSocketReader
 {
     private const int PieceBytes = 64 << 10, PiecesMax = 512;
 
-    /// <summary>Like a router's buffer, the path queues only this much before it slows the sender.</summary>
+    /// <summary>
+    /// The maximum queueing delay. Like a router with a full buffer, the path slows the sender down beyond it.
+    /// </summary>
     private static readonly TimeSpan QueueMax = TimeSpan.FromMilliseconds(20);
 
     private readonly Channel<(byte[] Bytes, TimeSpan Arrives)> _pieces =

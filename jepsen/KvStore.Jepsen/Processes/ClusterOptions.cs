@@ -31,7 +31,9 @@ internal sealed record ClusterOptions
     /// <summary>The network setup for peer and client connections.</summary>
     public NetworkMode Wiring { get; init; }
 
-    /// <summary>Null if the nodes have no regions. The delay between regions requires proxies.</summary>
+    /// <summary>
+    /// The region layout, or null if the nodes have no regions. Simulating the delay between regions requires proxies.
+    /// </summary>
     public RegionLayout? Regions { get; init; }
 
     /// <summary>

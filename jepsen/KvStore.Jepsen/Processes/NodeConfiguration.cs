@@ -50,7 +50,8 @@ internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> p
         {
             foreach (var (i, founder) in founders.Index())
                 (founder!["Region"], founder["Zone"]) = (regions.RegionOf(i), $"zone-{i + 1}");
-            // A replaced node rejoins the cluster, and then ignores the Founders setting.
+            // The node also gets its own region and zone, because a replaced node rejoins the cluster and then ignores
+            // the Founders setting.
             (settings["Region"], settings["Zone"]) = (regions.RegionOf(n), $"zone-{n + 1}");
             var election = (int)(RoundTripsPerElectionTimeout * (regions.RoundTrip + regions.Jitter)).TotalMilliseconds;
             settings["ElectionTimeoutMinMilliseconds"] = Math.Max(election, UsualElectionTimeoutMilliseconds);

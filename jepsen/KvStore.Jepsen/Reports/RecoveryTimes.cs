@@ -13,8 +13,8 @@ namespace KvStore.Jepsen.Reports;
 internal sealed record RecoveryTimes(IReadOnlyList<(TimeSpan Time, Fault Fault)> Times)
 {
     /// <summary>
-    /// The limit covers a restart, an election and the clients' retries. A machine that runs other tests at the same
-    /// time needs longer to restart nodes.
+    /// The longest acceptable recovery time. It allows for a restart, an election and the clients' retries. It is
+    /// higher on a machine that runs other tests at the same time, because nodes restart more slowly there.
     /// </summary>
     public static readonly TimeSpan Allowed =
         TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("KV_BUSY_MACHINE") == "yes" ? 15 : 5);

@@ -20,7 +20,10 @@ internal static class ReplicaHashCheck
         return Difference(replicas);
     }
 
-    /// <summary>A node lists a removed replica until it has deleted it. Such a replica is ignored.</summary>
+    /// <summary>
+    /// Describes the first problem among the replicas, or returns null. Removed replicas are ignored, because a node
+    /// lists them until it has deleted them.
+    /// </summary>
     public static string? Difference(IEnumerable<(int Node, KvReplicaStatus Replica)> replicas)
     {
         var seen = new Dictionary<(ulong Group, ulong Applied), (int Node, string Hash)>();

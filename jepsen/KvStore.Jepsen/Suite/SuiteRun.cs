@@ -20,7 +20,8 @@ internal sealed record SuiteRun(string Group, SuiteCondition Condition, string[]
     ];
 
     /// <summary>
-    /// A run that was to find a violation has failed if it merely could not finish, although its exit code is the same.
+    /// Whether the run had its expected outcome. A run that must find a violation is judged by its last line of output,
+    /// because a run that could not finish has the same exit code.
     /// </summary>
     public bool Accepts(int exitCode, string lastLine) =>
         Condition == SuiteCondition.Violation ? lastLine == nameof(Verdict.NotLinearizable) : exitCode == 0;

@@ -40,7 +40,8 @@ internal sealed class StreamWorkload : IWorkload
     public Task<bool> FinishAsync(RecordingClient actor) =>
         FinalReads.RepeatAsync(() => actor.ReadAsync(Group, ExactlyOnceHistory.Count, async client =>
         {
-            // An append with an unknown outcome can still commit, so only rows from before the last batch count.
+            // An append with an unknown outcome can still commit, so only the rows that existed before the final
+            // consumption must have been handled.
             var before = await client.SnapshotAsync(Rows);
             int handled;
             do handled = await ConsumeAsync(client);
@@ -56,7 +57,8 @@ internal sealed class StreamWorkload : IWorkload
     private static Task<int> ConsumeAsync(KvClient client) => StreamOf(client).ConsumeBatchAsync(Group,
         async (transaction, item) =>
         {
-            // An event without its row is counted under a name that nobody submitted.
+            // If the event's row is missing, the event is counted under a name that was never submitted, which fails
+            // the check.
             var hasRow = await transaction.GetAsync(Rows + item.Data) is not null;
             await transaction.IncrementAsync(Effects + item.Data + (hasRow ? "" : " without its row"));
         }, batchSize: 20);

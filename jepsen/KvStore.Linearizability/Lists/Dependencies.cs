@@ -24,7 +24,10 @@ internal static class Dependencies
         return graph;
     }
 
-    /// <summary>An operation of unknown outcome may take effect at any later time, so it precedes nothing.</summary>
+    /// <summary>
+    /// Adds the real-time edges. An operation of unknown outcome may take effect at any later time, so it precedes no
+    /// other operation.
+    /// </summary>
     private static void AddRealTime(OperationGraph graph, IReadOnlyList<Operation> operations,
         ListObservations observations)
     {

@@ -6,7 +6,7 @@ namespace KvStore.Linearizability.Lists;
 /// <param name="Obstacle">Why the history is not a list-append history, or null if it is one.</param>
 public sealed record ListAppendResult(History History, IReadOnlyList<ListAnomaly> Anomalies, string? Obstacle)
 {
-    /// <summary><see cref="Verdict.Unknown"/> if there is an <see cref="Obstacle"/>.</summary>
+    /// <summary>The verdict, which is <see cref="Verdict.Unknown"/> if there is an <see cref="Obstacle"/>.</summary>
     public Verdict Verdict =>
         Obstacle is not null ? Verdict.Unknown : Anomalies.Count > 0 ? Verdict.NotLinearizable : Verdict.Linearizable;
 

@@ -2,7 +2,8 @@ namespace KvStore.Linearizability.Lists;
 
 /// <summary>
 /// A directed graph whose first nodes are the operations of a history. The other nodes are junctions, which connect m
-/// operations to n others with m + n edges instead of m × n. An edge between junctions leads to the newer one.
+/// operations to n others with m + n edges instead of m × n. An edge between two junctions always leads to the junction
+/// that was added later.
 /// </summary>
 internal sealed class OperationGraph(int operationCount)
 {

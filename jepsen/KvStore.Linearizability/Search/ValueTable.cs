@@ -57,7 +57,8 @@ internal sealed class ValueTable(MemoryAccount memory)
     }
 
     /// <summary>
-    /// Must be called once, after the last <see cref="Intern"/>, before the first <see cref="TryAppend"/>.
+    /// Builds the index that appends need. Call it once, after the last <see cref="Intern"/> and before the first
+    /// <see cref="TryAppend"/>.
     /// </summary>
     public void PrepareAppends()
     {

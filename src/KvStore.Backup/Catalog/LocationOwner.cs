@@ -30,8 +30,9 @@ internal sealed record LocationOwner(string Path, string ClusterId, DateTimeOffs
     }
 
     /// <summary>
-    /// Full backups of several clusters may share a location, because pruning tells them apart. An empty cluster is
-    /// refused, because it is most likely a replacement that has not been restored yet.
+    /// Checks that a full backup of this cluster may be written to the location. Full backups of several clusters may
+    /// share a location, because pruning tells them apart. However, an empty cluster is refused if the newest backup
+    /// belongs to another cluster, because it is most likely a replacement that has not been restored yet.
     /// </summary>
     /// <exception cref="KvBackupException">The new backup would hide the data of another cluster.</exception>
     public static void CheckForFullBackup(BackupCatalog backups, LogCatalog logs, ClusterSurvey cluster,

@@ -20,7 +20,9 @@ internal sealed class LogCatalog
     /// <summary>The recovery windows, ordered by the start of their full backups.</summary>
     public List<RecoveryWindow> Windows { get; private set; } = [];
 
-    /// <summary>The log that a continuous backup would resume, or null if no log has a readable segment.</summary>
+    /// <summary>
+    /// The newest log that has a readable segment, which a continuous backup would resume, or null if there is none.
+    /// </summary>
     public (LogFolder Log, SegmentManifest Last)? Newest =>
         Logs.FindLast(log => log.Last is not null) is (var folder, { } last) ? (folder, last) : null;
 

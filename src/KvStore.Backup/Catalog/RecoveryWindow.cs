@@ -11,7 +11,10 @@ namespace KvStore.Backup.Catalog;
 /// <param name="From">The first recovery point, which is after all writes in the full backup.</param>
 internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long First, SegmentManifest Last, long From)
 {
-    /// <summary>The last recovery point. It precedes <see cref="From"/> just after the full backup finishes.</summary>
+    /// <summary>
+    /// The last recovery point. Just after the full backup finishes, it is earlier than <see cref="From"/>, and the
+    /// window is still empty.
+    /// </summary>
     public long Until => Last.Until;
 
     /// <summary>Drops empty windows, and keeps the longest of the windows that end with the same segment.</summary>
@@ -25,7 +28,10 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
         && !(segment.Definitions?.LastId < full.Definitions?.LastId)
         && Pairs(segment, full).All(pair => pair.Log.Through >= pair.Full.Revision && pair.Log.Second > 0);
 
-    /// <summary>Returns null if the consecutive segments from first to last do not continue the backup.</summary>
+    /// <summary>
+    /// Returns the recovery window of a full backup and the consecutive segments from first to last, or null if those
+    /// segments do not continue the backup.
+    /// </summary>
     public static async Task<RecoveryWindow?> FindAsync(StoredBackup backup, LogFolder log, long first,
         SegmentManifest last,
         CancellationToken cancellationToken)

@@ -11,7 +11,9 @@ internal static class ClusterMapRetry
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Repeats the step with a new map whenever one of its ranges has been replaced.</summary>
+    /// <summary>
+    /// Runs a step, and repeats it with a new cluster map whenever one of its ranges has been split or merged.
+    /// </summary>
     public static async Task<T> UseAsync<T>(IBackupCluster cluster, TimeProvider time,
         Func<KvClusterMap, Task<T>> step, CancellationToken cancellationToken)
     {

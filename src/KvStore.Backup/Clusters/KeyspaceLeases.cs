@@ -12,7 +12,9 @@ internal static class KeyspaceLeases
         !ClusterFeature.KeyspaceLeases.IsEnabledAt(map.ClusterVersion) ? []
         : map.Keyspaces.Where(keyspace => keyspace.IsEtcd).Select(keyspace => keyspace.Name);
 
-    /// <summary>Returns null if the keyspace has no such lease, or has been dropped.</summary>
+    /// <summary>
+    /// Looks up a lease of an etcd keyspace. Returns null if the keyspace has no such lease, or has been dropped.
+    /// </summary>
     public static async Task<BackupLease?> FindAsync(IBackupCluster cluster, string keyspace, KvLeaseId lease,
         CancellationToken cancellationToken)
     {

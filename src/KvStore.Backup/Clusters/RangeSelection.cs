@@ -12,7 +12,9 @@ internal static class RangeSelection
             ? throw new KvBackupException(KvBackupError.NotFound, $"there is no keyspace '{unknown}'")
             : [.. map.Ranges.Where(range => keyspaces is null || keyspaces.Contains(range.Keyspace))];
 
-    /// <summary>Leaves out the keyspaces that are being dropped, because some of their ranges may be gone.</summary>
+    /// <summary>
+    /// Returns the map without the keyspaces that are being dropped, because some of their ranges may be gone.
+    /// </summary>
     public static KvClusterMap WithoutDropping(KvClusterMap map) =>
         map.Keyspaces.Where(keyspace => keyspace.IsDropping).Select(keyspace => keyspace.Name).ToHashSet() is
             { Count: > 0 } dropping

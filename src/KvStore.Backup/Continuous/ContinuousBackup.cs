@@ -15,7 +15,9 @@ namespace KvStore.Backup.Continuous;
 internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage storage, byte[]? userKey,
     KvContinuousBackupOptions options, TimeProvider time, Notices notices) : IAsyncDisposable
 {
-    /// <summary>The interval between steps while the first recovery point is imminent.</summary>
+    /// <summary>
+    /// The shortened interval between steps, which applies while the first recovery point is about to become available.
+    /// </summary>
     private static readonly TimeSpan ShortInterval = TimeSpan.FromSeconds(0.5);
 
     private IAsyncDisposable? _lock;

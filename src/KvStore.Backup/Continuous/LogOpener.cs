@@ -72,7 +72,10 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
         return logs;
     }
 
-    /// <summary>A log resumes without the ranges that are known to be unavailable, and saves them later.</summary>
+    /// <summary>
+    /// Returns a tracker that skips the groups that the map reports as unavailable. The log resumes without their
+    /// ranges, and saves them later.
+    /// </summary>
     private static GroupOutages SkipReported(KvClusterMap map) =>
         new(map, isRequired: group => !GroupOutages.IsReported(map, group));
 
@@ -80,7 +83,8 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
     private async Task<OpenedLog> BeginAsync(KvClusterMap map, List<KvRangePlace> ranges, SegmentManifest? previous,
         ulong run, CancellationToken cancellationToken)
     {
-        // A failed start would leave retention holds on the other ranges.
+        // Check first that every group is reachable. If the start failed at one group, it would leave retention holds
+        // on the ranges of the other groups.
         await ClusterSurvey.TakeAsync(cluster, map.ClusterId, ranges.DistinctBy(range => range.Group),
             new GroupOutages(map, isRequired: static _ => true), cancellationToken).ConfigureAwait(false);
         await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);

@@ -17,8 +17,8 @@ internal sealed record LogRange(ulong Range, string Keyspace, ulong After, ulong
     public ulong KeyspaceId { get; init; }
 
     /// <summary>
-    /// An upper bound on write times: no write up to <see cref="Through"/> is later than the greater of this Unix
-    /// second and <see cref="Second"/>. Absent in format 1.
+    /// An upper bound on the timestamps of the stored writes, in Unix seconds. No write up to <see cref="Through"/> is
+    /// later than the greater of this value and <see cref="Second"/>. Absent in format 1.
     /// </summary>
     public long LatestSecond { get; init; }
 

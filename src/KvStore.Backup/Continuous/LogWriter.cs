@@ -25,11 +25,14 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     /// <summary>The timeout for fetching the cluster map, so that one unresponsive node cannot stall the log.</summary>
     private static readonly TimeSpan MapWaitMax = TimeSpan.FromSeconds(3);
 
-    /// <summary>The leases that writes have referred to and that no segment has recorded since.</summary>
+    /// <summary>The leases that copied writes refer to and that still have to be recorded in a segment.</summary>
     private readonly HashSet<(string Keyspace, KvLeaseId Id)> _leases = [];
     /// <summary>The users as they were last stored, or null if that is unknown.</summary>
     private byte[]? _users;
-    /// <summary>The ranges of <see cref="Last"/>, with the newest second at which each was seen unchanged.</summary>
+    /// <summary>
+    /// The ranges of <see cref="Last"/>. Each range also has the latest Unix second at which the cluster reported no
+    /// new writes for it.
+    /// </summary>
     private LogLayout _saved = LogLayout.After(log.Last);
     /// <summary>The keyspaces that lacked the retention hold in the last step, or were being dropped.</summary>
     private readonly ConcurrentDictionary<ulong, bool> _unheld = [];
@@ -51,7 +54,10 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     /// <summary>Whether the last segment was too small for all pending writes.</summary>
     public bool IsBehind { get; private set; }
 
-    /// <summary>Whether the log cannot follow a change of the keyspaces, so it ends with its last segment.</summary>
+    /// <summary>
+    /// Whether the keyspaces have changed in a way that this log cannot follow. The log then ends with its last
+    /// segment.
+    /// </summary>
     public bool HaveKeyspacesChanged { get; private set; }
 
     /// <inheritdoc cref="SegmentSchedule.Request"/>
@@ -101,7 +107,8 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
             && KeyspaceSet.AreEqual(_saved.Keyspaces, LogLayout.After(Last).Keyspaces);
         if (isUnchanged && recorded.Count == 0 && users is null && !schedule.IsDue(Last, segment))
         {
-            // The stored segments already contain every write before these seconds, so the nodes may report them.
+            // The stored segments already contain every write before the ranges' new timestamps, so the nodes may
+            // report these timestamps as saved.
             _saved = _saved with { Ranges = ranges };
             return;
         }
@@ -152,7 +159,8 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
 
     private async Task<KvHistoryMark?> AdvanceAsync(LogRange saved, CancellationToken cancellationToken)
     {
-        // Waiting for the call to time out would delay the other ranges at every step.
+        // Skip a group that the map reports as unreachable. Waiting for the call to time out would delay the other
+        // ranges at every step.
         if (_places[saved.Range].Group is var group && GroupOutages.IsReported(_map, group))
         {
             warn($"range {saved.Range} of the keyspace '{saved.Keyspace}' is not saved: group {group} is unavailable");
@@ -174,7 +182,8 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         }
         catch (KvNotFoundException) when (saved.KeyspaceId != 0)
         {
-            // The next map shows whether the keyspace has been dropped.
+            // The range has no retention hold. The next cluster map shows whether that is because the keyspace has been
+            // dropped.
             _unheld[saved.KeyspaceId] = true;
             return null;
         }

@@ -7,7 +7,10 @@ using KvStore.Client.History;
 
 namespace KvStore.Backup.Continuous;
 
-/// <summary>Writes the lines of a segment's data file, and collects their effect up to a recovery point.</summary>
+/// <summary>
+/// Writes the lines of a segment's data file, and reads them back. An instance holds the net effect of the lines up to
+/// a recovery point.
+/// </summary>
 internal sealed class SegmentLines
 {
     /// <summary>The last write to each key. A deletion has version 0.</summary>

@@ -22,7 +22,10 @@ internal sealed record SegmentManifest(int Format, string ClusterId, string Name
     string? Key, long PromisedSeconds, long Number, DateTimeOffset Written, List<LogRange> Ranges, BackupFile File)
     : IManifest
 {
-    /// <summary>The end of the year 9998, which leaves room to compute with the value as a date.</summary>
+    /// <summary>
+    /// The greatest valid timestamp, in Unix seconds. It is the end of the year 9998, so date arithmetic on it does not
+    /// overflow.
+    /// </summary>
     public const long SecondMax = 253_370_764_799;
 
     /// <summary>Whether the data file contains the users, which is the case whenever they may have changed.</summary>
@@ -34,11 +37,13 @@ internal sealed record SegmentManifest(int Format, string ClusterId, string Name
     /// <summary>The definitions of the keyspaces, and the recent drops. Absent in format 1.</summary>
     public KeyspaceSet? Definitions { get; init; }
 
-    /// <summary>All writes before this second are in this segment or in earlier ones.</summary>
+    /// <summary>The Unix second before which all writes are stored in this segment or in earlier ones.</summary>
     [JsonIgnore]
     public long Until => Math.Min(Ranges.Min(range => range.Second), Written.ToUnixTimeSeconds());
 
-    /// <summary>No write in this segment or in earlier ones is later than this second.</summary>
+    /// <summary>
+    /// An upper bound on the timestamps of the writes in this segment and in earlier ones, in Unix seconds.
+    /// </summary>
     [JsonIgnore]
     public long Latest => Ranges.Max(range => Math.Max(range.Second, range.LatestSecond));
 

@@ -10,10 +10,16 @@ namespace KvStore.Backup.Continuous;
 /// <param name="time">The clock.</param>
 internal sealed class SegmentSchedule(TimeSpan idleInterval, TimeProvider time)
 {
-    /// <summary>A segment consists of two objects, so this interval amounts to one PUT per minute.</summary>
+    /// <summary>
+    /// The idle interval for object stores. A segment consists of two objects, so this interval amounts to one PUT per
+    /// minute.
+    /// </summary>
     public static readonly TimeSpan ObjectStoreIdleInterval = TimeSpan.FromMinutes(2);
 
-    /// <summary>The recovery window extends this far beyond the last write before the log becomes idle.</summary>
+    /// <summary>
+    /// The number of seconds by which the recovery window must extend beyond the last write before the log counts as
+    /// idle.
+    /// </summary>
     private const int SecondsAfterWrites = 3;
 
     private bool _isRequested = true;

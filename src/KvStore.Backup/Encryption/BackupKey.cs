@@ -34,7 +34,7 @@ internal sealed class BackupKey
         return new BackupKey(key, Convert.ToBase64String(wrapped));
     }
 
-    /// <summary>Returns null if the key was wrapped with a different user key.</summary>
+    /// <summary>Decrypts a wrapped data key. Returns null if it was wrapped with a different user key.</summary>
     public static BackupKey? Unwrap(string wrapped, byte[] userKey)
     {
         var bytes = Convert.FromBase64String(wrapped);

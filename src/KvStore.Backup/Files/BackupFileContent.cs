@@ -11,7 +11,10 @@ namespace KvStore.Backup.Files;
 /// </summary>
 internal sealed class BackupFileContent(string path, byte[] stored)
 {
-    /// <summary>Bounds the memory for one line, or for the users. A fully escaped 1 MiB value takes 6 MiB.</summary>
+    /// <summary>
+    /// The size limit of one line, or of the exported users, which bounds the memory use. A fully escaped 1 MiB value
+    /// takes 6 MiB.
+    /// </summary>
     private const int ItemBytesMax = 64 << 20;
 
     /// <summary>Parses one JSON object per line, lazily. The element is valid only during the callback.</summary>

@@ -14,10 +14,16 @@ namespace KvStore.Backup.Files;
 /// </summary>
 internal sealed class BackupFileWriter : IDisposable
 {
-    /// <summary>The fastest regular level, because a backup competes with clients for CPU time.</summary>
+    /// <summary>
+    /// The zstd compression level. It is the fastest regular level, because a backup competes with clients for CPU
+    /// time.
+    /// </summary>
     private const int CompressionLevel = 1;
 
-    /// <summary>A match table of 16 KiB stays in the L1 cache, unlike the default of this level.</summary>
+    /// <summary>
+    /// Sets the size of zstd's match table to 16 KiB, which fits in the L1 cache. The default table of this compression
+    /// level does not.
+    /// </summary>
     private const int HashLog = 12;
 
     /// <summary>The block size of zstd.</summary>

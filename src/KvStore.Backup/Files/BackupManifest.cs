@@ -20,7 +20,10 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     /// <summary>When an unfinished backup last saved its progress. Format 1 does not have this field.</summary>
     public DateTimeOffset? Updated { get; init; }
 
-    /// <summary>The newest lease id of each group, which only the nodes interpret. Absent in format 1.</summary>
+    /// <summary>
+    /// The newest lease id of each group. The ids are opaque to the backup, and only the nodes interpret them. Absent
+    /// in format 1.
+    /// </summary>
     public List<ulong>? NewestLeases { get; init; }
 
     /// <summary>

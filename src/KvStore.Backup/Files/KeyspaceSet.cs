@@ -27,7 +27,10 @@ internal sealed record KeyspaceSet(bool IsComplete, ulong LastId, List<StoredKey
         : JsonSerializer.Serialize(one, BackupJson.Default.KeyspaceSet)
             == JsonSerializer.Serialize(other, BackupJson.Default.KeyspaceSet);
 
-    /// <summary>Whether both describe every keyspace, so that their differences are creations and drops.</summary>
+    /// <summary>
+    /// Whether both sets list all keyspaces of the cluster. Any difference between them is then a keyspace that was
+    /// created or dropped.
+    /// </summary>
     public static bool AreComplete(KeyspaceSet? one, KeyspaceSet? other) =>
         one is { IsComplete: true } && other is { IsComplete: true };
 

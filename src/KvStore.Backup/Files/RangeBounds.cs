@@ -12,7 +12,7 @@ internal sealed record RangeBounds(string Start, string End)
 
     public bool Overlaps(RangeBounds other) => IsBefore(Start, other.End) && IsBefore(other.Start, End);
 
-    /// <summary>Whether the bounds follow each other from the start of a keyspace to its end.</summary>
+    /// <summary>Whether the bounds cover a whole keyspace in order, without gaps or overlaps.</summary>
     public static bool CoverKeyspace(IEnumerable<RangeBounds?> inOrder)
     {
         string? next = "";

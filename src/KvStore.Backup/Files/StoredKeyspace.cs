@@ -27,7 +27,7 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
     /// <summary>The spread prefixes, in lowercase hexadecimal and in key order. Absent if there are none.</summary>
     public List<string>? SpreadPrefixes { get; init; }
 
-    /// <summary>Absent if the keyspace has no placement policy.</summary>
+    /// <summary>The placement policy. Absent if the keyspace has none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public StoredPlacement? Placement { get; init; }
 

@@ -22,8 +22,8 @@ internal sealed class PendingBackup : IAsyncDisposable
     public static readonly TimeSpan ResumableFor = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// Saving the progress stalls all readers for an fsync or a request, and some object stores accept only one write
-    /// per second to an object.
+    /// The minimum time between two writes of the progress file. Each write stalls all range readers for an fsync or a
+    /// request, and some object stores accept only one write per second to an object.
     /// </summary>
     private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(5);
 
@@ -49,7 +49,9 @@ internal sealed class PendingBackup : IAsyncDisposable
 
     public BackupKey? Key { get; }
 
-    /// <summary>The current state. An update replaces it, so its lists never change.</summary>
+    /// <summary>
+    /// The current manifest. An update replaces the whole object, so the lists of a returned manifest never change.
+    /// </summary>
     public BackupManifest Manifest => _manifest;
 
     /// <summary>Whether an unfinished backup made progress recently enough to be running or resumable.</summary>
@@ -182,7 +184,9 @@ internal sealed class PendingBackup : IAsyncDisposable
             Keys = RangeBounds.Of(range), KeyspaceId = keyspaces?.IdOf(range.Keyspace) ?? 0,
         };
 
-    /// <summary>Returns 0 for a file that does not hold the keys of a range.</summary>
+    /// <summary>
+    /// Returns the number in a data file's name, or 0 for a file that does not hold the keys of a range.
+    /// </summary>
     private static int NumberOf(string file) =>
         int.TryParse(file.Split('.')[0], NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 

@@ -13,7 +13,7 @@ internal sealed class EntryBatcher
     private const int BatchBytes = 512 << 10;
     private const int BatchesMin = 4;
 
-    /// <summary>A smaller entry counts as this size, which bounds the number of puts in flight.</summary>
+    /// <summary>The minimum size that an entry counts for in a batch. It bounds the number of puts in flight.</summary>
     private const int EntryBytesMin = 512;
 
     private readonly Func<List<BackupEntry>, string, CancellationToken, Task> _write;

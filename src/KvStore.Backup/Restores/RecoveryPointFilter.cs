@@ -20,8 +20,9 @@ internal readonly record struct RecoveryPointFilter(long Before)
     public bool Includes(long second) => second < Before;
 
     /// <summary>
-    /// Returns the cut for the newest data. Ranges are stored up to different times, so all stored writes can be
-    /// restored only if no transaction across ranges is among the writes that some ranges may lack.
+    /// Returns the filter that restores the newest consistent data. Ranges are stored up to different times, so the
+    /// filter stops at the time up to which all ranges are stored. It includes the later writes too if none of them may
+    /// belong to a transaction across ranges.
     /// </summary>
     /// <param name="ranges">The ranges of the last segment.</param>
     public static RecoveryPointFilter Newest(IReadOnlyList<LogRange> ranges)

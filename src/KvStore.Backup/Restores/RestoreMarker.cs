@@ -26,7 +26,9 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
     /// </summary>
     public bool RestoresDefinitions { get; private set; } = target.IsWholeCluster;
 
-    /// <summary>Whether a key is this restore's marker. A backup that was taken during a restore contains it.</summary>
+    /// <summary>
+    /// Whether a key is this restore's marker. The marker can appear in a backup that was taken during a restore.
+    /// </summary>
     public bool Is(string keyspace, KvBytes key) => keyspace == Keyspace && key == (KvBytes)_key;
 
     /// <returns>The source, without the segments that were added since the restore was first started.</returns>

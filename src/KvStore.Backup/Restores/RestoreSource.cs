@@ -47,7 +47,7 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     /// <summary>The second before which all writes are restored, or null for a full backup alone.</summary>
     public long? RecoveryPoint => At ?? Last?.Until;
 
-    /// <summary>The logged writes to restore. There must be at least one segment.</summary>
+    /// <summary>The filter that selects the logged writes to restore. It requires at least one segment.</summary>
     public RecoveryPointFilter Cut =>
         At is { } at ? new RecoveryPointFilter(at) : RecoveryPointFilter.Newest(Last!.Ranges);
 

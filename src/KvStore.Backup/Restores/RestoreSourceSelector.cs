@@ -12,7 +12,8 @@ namespace KvStore.Backup.Restores;
 internal sealed class RestoreSourceSelector
 {
     /// <summary>
-    /// In a healthy cluster, the times up to which the ranges are stored differ by less than this many seconds.
+    /// The number of seconds of stored writes that a restore may omit without a warning. In a healthy cluster, the
+    /// times up to which the ranges are stored differ by less than this.
     /// </summary>
     private const int OmittedSecondsMax = 10;
 
@@ -162,7 +163,10 @@ internal sealed class RestoreSourceSelector
                 + "on, because it was dropped before they were saved");
     }
 
-    /// <summary>Looks for logs whose writes are newer than the source but cannot be applied to it.</summary>
+    /// <summary>
+    /// Warns about logs that have newer writes than the source but cannot be applied to it. Throws instead if the
+    /// source has no log and such a log has a corrupt segment.
+    /// </summary>
     private void CheckForLaterWrites(RestoreSource source)
     {
         var newest = source.Segments.LastOrDefault()?.Written ?? source.Full.Finished;

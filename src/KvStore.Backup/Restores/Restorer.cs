@@ -26,7 +26,10 @@ internal sealed class Restorer
     private readonly RestoreMarker _marker;
     private readonly EntryBatcher _batcher;
 
-    /// <summary>The selected keys that a segment has written or deleted.</summary>
+    /// <summary>
+    /// The selected keys that an already processed segment has written or deleted. Older entries of these keys are
+    /// skipped.
+    /// </summary>
     private readonly HashSet<(string Keyspace, KvBytes Key)> _decided = [];
 
     /// <summary>The newest record of each lease of the source cluster.</summary>

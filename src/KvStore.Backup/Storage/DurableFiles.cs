@@ -38,7 +38,8 @@ internal static class DurableFiles
         for (; OperatingSystem.IsLinux() && content.Length - written > WriteBackBytes; written += WriteBackBytes)
         {
             file.Write(content.Slice(written, WriteBackBytes));
-            // The kernel reports a write error only once, so the final fsync would not repeat it.
+            // The kernel reports a write error only once, so it must be checked here. The final fsync would not report
+            // it again.
             var result = SyncFileRange(descriptor, written, WriteBackBytes, WriteAndWait);
             if (result < 0 && !IsUnsupported(Marshal.GetLastPInvokeError())) Require(result, file.Name);
         }

@@ -21,7 +21,10 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
     private static readonly TimeSpan TransferTimeMax = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RequestTimeMax = TimeSpan.FromMinutes(1);
 
-    /// <summary>Cloudflare R2 and Google Cloud Storage accept one write per second to each object.</summary>
+    /// <summary>
+    /// The delay before a throttled request is retried. Cloudflare R2 and Google Cloud Storage accept one write per
+    /// second to each object.
+    /// </summary>
     private static readonly TimeSpan ThrottledPause = TimeSpan.FromSeconds(1.1);
     private const int ThrottledRetriesMax = 3;
 
@@ -34,7 +37,9 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
 
     private volatile bool _isVersioned;
 
-    /// <summary>Ceph RGW and DigitalOcean Spaces match an ETag in If-Match only without its quotes.</summary>
+    /// <summary>
+    /// Whether ETags are sent in If-Match without their quotes, which Ceph RGW and DigitalOcean Spaces require.
+    /// </summary>
     private volatile bool _unquotesTags;
 
     /// <summary>The address of the store, or null for AWS.</summary>
@@ -45,7 +50,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
 
     public string PathOf(string name) => $"{S3Settings.Scheme}{settings.Bucket}/{KeyOf(name)}".TrimEnd('/');
 
-    /// <summary>Returns null if the object does not exist.</summary>
+    /// <summary>Returns the content and the ETag of an object, or null if it does not exist.</summary>
     public Task<(byte[] Content, string Tag)?> GetAsync(string name, CancellationToken cancellationToken) =>
         CallAsync<(byte[], string)?>(name, TransferTimeMax, async token =>
         {
@@ -64,7 +69,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
             }
         }, cancellationToken);
 
-    /// <summary>Returns null if the object does not exist.</summary>
+    /// <summary>Returns the metadata of an object, or null if it does not exist.</summary>
     public Task<StoredFile?> HeadAsync(string name, CancellationToken cancellationToken) =>
         CallAsync(name, RequestTimeMax, async token =>
         {
@@ -123,7 +128,9 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         return !_lacksConditions;
     }
 
-    /// <summary>In a bucket with versioning, this only adds a delete marker (see <see cref="S3Versions"/>).</summary>
+    /// <summary>
+    /// Deletes an object. In a bucket with versioning, this only adds a delete marker (see <see cref="S3Versions"/>).
+    /// </summary>
     public async Task DeleteAsync(string name, CancellationToken cancellationToken) =>
         NoteVersion((await SendDeleteAsync(name, version: null, cancellationToken).ConfigureAwait(false))?.VersionId);
 
@@ -195,7 +202,8 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         }
         catch (AmazonS3Exception e) when (e.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden)
         {
-            // The response to HEAD has no body. The same request as a GET names the cause, such as ExpiredToken.
+            // The response to HEAD has no body. The request is repeated as a GET, whose response names the cause, such
+            // as ExpiredToken.
             using var response =
                 await _client.GetObjectAsync(settings.Bucket, KeyOf(name), cancellationToken).ConfigureAwait(false);
             return Describe(name, response.ContentLength, response.LastModified);

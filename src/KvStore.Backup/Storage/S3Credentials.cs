@@ -19,7 +19,7 @@ internal sealed class S3Credentials(Func<CancellationToken, Task<ImmutableCreden
     public async Task<bool> TryRenewAsync(ImmutableCredentials rejected, CancellationToken cancellationToken) =>
         !rejected.Equals(await ReplaceAsync(rejected, cancellationToken).ConfigureAwait(false));
 
-    /// <summary>Concurrent requests that were rejected with the same keys share one reload.</summary>
+    /// <summary>Reloads the keys. Concurrent requests that were rejected with the same keys share one reload.</summary>
     private async Task<ImmutableCredentials> ReplaceAsync(ImmutableCredentials? old,
         CancellationToken cancellationToken)
     {

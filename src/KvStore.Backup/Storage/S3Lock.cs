@@ -17,7 +17,10 @@ internal sealed class S3Lock : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan TrustedFor = 2 * RenewalInterval;
 
-    /// <summary>Stores limit the versions of an object, so the old ones are deleted about once per minute.</summary>
+    /// <summary>
+    /// The number of renewals after which the old versions of the lock object are deleted, about once per minute.
+    /// Stores limit the number of versions of an object.
+    /// </summary>
     private const int RenewalsPerCleanup = 12;
 
     private readonly S3Bucket _bucket;

@@ -100,7 +100,7 @@ internal sealed record S3Settings(string Bucket, string Folder, Uri? Endpoint, s
         }
         catch (InvalidDataException)
         {
-            // The SDK's message quotes the line, which may hold a key.
+            // The AWS SDK's message is omitted, because it quotes the malformed line, which may contain a secret key.
             throw Invalid($"{path} or the file 'config' beside it is malformed. Expected [PROFILE] or NAME = VALUE.");
         }
         return name is null ? null : throw Invalid($"AWS_PROFILE: there is no profile '{name}' in {path}");

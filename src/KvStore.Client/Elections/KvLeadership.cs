@@ -9,7 +9,7 @@ namespace KvStore.Client.Elections;
 /// </summary>
 public sealed class KvLeadership : IAsyncDisposable
 {
-    /// <summary>Null if a test created this leadership without a cluster.</summary>
+    /// <summary>The calls to the cluster, or null if a test created this leadership without a cluster.</summary>
     private readonly LockCalls? _calls;
     private readonly KvLock _held;
     private ulong _proclamations;

@@ -9,12 +9,12 @@ namespace KvStore.Client.History;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KvSnapshotHold : IAsyncDisposable
 {
-    /// <summary>The hold is renewed this often per TTL, so that it survives several failed renewals in a row.</summary>
+    /// <summary>The number of renewals per TTL. It lets the hold survive several failed renewals in a row.</summary>
     private const int RenewalsPerTimeToLive = 6;
 
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Null if the cluster has refused the hold.</summary>
+    /// <summary>The call that sets the TTL of the hold, or null if the cluster has refused the hold.</summary>
     private readonly Func<TimeSpan, CancellationToken, Task>? _hold;
     private readonly Action<string> _warn;
     private readonly CancellationTokenSource _stop = new();

@@ -43,7 +43,7 @@ public sealed record KvVersionSurvey(int Version, bool IsComplete)
         };
     }
 
-    /// <summary>Returns null if the node has not answered.</summary>
+    /// <summary>Returns one node's cluster map, or null if the node has not answered.</summary>
     private static async Task<KvClusterMap?> AskAsync(Dispatcher dispatcher, ulong node,
         CancellationToken cancellationToken)
     {

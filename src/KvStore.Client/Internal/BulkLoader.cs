@@ -87,7 +87,10 @@ internal static class BulkLoader
         return stored;
     }
 
-    /// <summary>Returns the end and the size of the next command. A long key is sent alone.</summary>
+    /// <summary>
+    /// Returns the index after the last entry of the next command, and the command's size in bytes. A long key is sent
+    /// alone.
+    /// </summary>
     private static (int End, int Bytes) Cut(KvKeyspace keyspace, KvLoadEntry[] entries, int start)
     {
         var topology = keyspace.Client.Dispatcher.Topology;

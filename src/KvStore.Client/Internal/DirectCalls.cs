@@ -60,7 +60,8 @@ internal sealed class DirectCalls(Dispatcher dispatcher, KvClient client)
         if (map.Nodes.All(n => n.Id != targetNode))
             throw new KvNotFoundException($"transfer: there is no node {targetNode}.");
         var leaderId = known.Leader;
-        // A node without a replica of the group does not know its leader, but the target does.
+        // A node without a replica of the group does not know the group's leader, but the target node of the transfer
+        // does.
         if (leaderId == 0)
             leaderId = (await StatusAsync(map.Nodes.First(n => n.Id == targetNode).ClientAddress, cancellationToken)
                 .ConfigureAwait(false)).Replicas.FirstOrDefault(replica => replica.Group == group)?.Leader ?? 0;

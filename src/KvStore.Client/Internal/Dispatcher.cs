@@ -90,7 +90,9 @@ internal sealed class Dispatcher
 
     public TimeSpan Elapsed(long since) => _time.GetElapsedTime(since);
 
-    /// <summary>The last refusal of any operation for a full disk or full memory.</summary>
+    /// <summary>
+    /// The most recent failure of any operation that a node refused because its disk or memory was full.
+    /// </summary>
     public Failure? LastLackOfSpace { get; private set; }
 
     public long DeadlineAfter(TimeSpan timeout) => Now + _backoff.ToTicks(timeout);

@@ -19,7 +19,7 @@ internal sealed record Failure(ErrorCode Code, string Message)
     public Exception? Cause { get; init; }
     /// <summary>For a timeout, the call's last failure that was not a timeout.</summary>
     public Failure? Earlier { get; init; }
-    /// <summary>Whether a full disk or full memory is the cause, which lasts until data is deleted.</summary>
+    /// <summary>Whether the cause is a full disk or full memory. That condition lasts until data is deleted.</summary>
     public bool LacksSpace => Reason is KvErrorReason.DiskFull or KvErrorReason.MemoryFull;
     /// <summary>Whether authentication or authorization failed. Such a failure is not retried.</summary>
     public bool Denied { get; init; } = Code is ErrorCode.PermissionDenied or ErrorCode.Unauthenticated;
@@ -35,7 +35,10 @@ internal sealed record Failure(ErrorCode Code, string Message)
     public bool IsTransient => !IsFinal && !ExceedsFreeMemory && Code is ErrorCode.Unavailable or ErrorCode.NotLeader
         or ErrorCode.EpochNotMatch or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
 
-    /// <summary>Whether a deletion must be split. A node names a delay with every other refusal for memory.</summary>
+    /// <summary>
+    /// Whether a deletion needs more memory than the node has free, and must be split. It is the only refusal for lack
+    /// of memory that has no retry delay.
+    /// </summary>
     private bool ExceedsFreeMemory =>
         Code == ErrorCode.ResourceExhausted && Reason == KvErrorReason.MemoryFull && RetryAfter == TimeSpan.Zero;
     /// <summary>

@@ -61,7 +61,8 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
         }
         catch (KvException e) when (LacksMemory(e) || (e is KvInvalidArgumentException && IsDivisible(range)))
         {
-            // If the number of keys was not the cause, the first piece fails in the same way.
+            // Retry in smaller pieces. If the error was not caused by the number of keys, the first piece fails with
+            // the same error.
             return await DeleteInPiecesAsync(range, cancellationToken).ConfigureAwait(false);
         }
     }

@@ -5,7 +5,7 @@ namespace KvStore.Client.Internal;
 /// <summary>Converts a key's TTL between the public API and the protocol, in which 0 ms means no TTL.</summary>
 internal static class KeyTtl
 {
-    /// <summary>Rounds up, so that a key never expires early.</summary>
+    /// <summary>Converts a TTL to milliseconds. It rounds up, so that a key never expires early.</summary>
     /// <exception cref="KvInvalidArgumentException">The TTL is not positive or is too long.</exception>
     public static ulong ToMilliseconds(TimeSpan timeToLive) =>
         timeToLive > TimeSpan.Zero && timeToLive <= KvLeases.TimeToLiveMax

@@ -7,16 +7,18 @@ namespace KvStore.Client.Internal;
 /// </summary>
 internal sealed class PageSize
 {
-    /// <summary>Nodes of earlier releases always use this size.</summary>
+    /// <summary>The smallest page size. Nodes of earlier releases always use this size.</summary>
     private const uint BytesMin = 1 << 20;
 
-    /// <summary>A page of this size fits into the HTTP/2 window of a new stream.</summary>
+    /// <summary>The largest page size, which still fits into the HTTP/2 window of a new stream.</summary>
     private const uint BytesMax = 6 << 20;
 
     private const double GrowBelow = 1.75, ShrinkAbove = 3;
     private static readonly TimeSpan LongLink = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Keeps a page on a slow link well within the timeout of one attempt.</summary>
+    /// <summary>
+    /// The latency limit for a page. It keeps a page on a slow link well within the timeout of one attempt.
+    /// </summary>
     private static readonly TimeSpan LatencyMax = TimeSpan.FromMilliseconds(500);
 
     private TimeSpan _least = TimeSpan.MaxValue;

@@ -56,7 +56,8 @@ internal sealed class RangeCalls(KvClient client)
         };
         await CallAsync("spread", (ranges, options) => ranges.SpreadAsync(request, options), cancellationToken)
             .ConfigureAwait(false);
-        // Spreading a prefix changes no epoch, so no later request would make this client refresh its map.
+        // Spreading a prefix changes no range epoch, so no later request would fail as stale and trigger a refresh. The
+        // map is therefore refreshed here.
         await client.Dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 

@@ -18,7 +18,8 @@ internal sealed class ReplicaRangeReader(Dispatcher dispatcher, KvRangePlace ran
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var deadline = dispatcher.DeadlineAfter(options.Timeout);
-        // A merged range also has keys before those that were asked for.
+        // The range may have been merged with its lower neighbour, so the read must not start before the requested
+        // range.
         if (start.Span.SequenceCompareTo(range.Keys.Start.Span) < 0) start = range.Keys.Start;
         for (var attempt = 0; ; attempt++)
         {
@@ -50,7 +51,9 @@ internal sealed class ReplicaRangeReader(Dispatcher dispatcher, KvRangePlace ran
         }
     }
 
-    /// <summary>Returns the range that has the next key, or null if this client's map is behind.</summary>
+    /// <summary>
+    /// Returns the range that contains the next key, or null if this client's cluster map is outdated.
+    /// </summary>
     private RangeRoute? RouteFor(KvBytes start, ulong revision)
     {
         var topology = dispatcher.Topology.Current;

@@ -112,7 +112,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     var page =
                         await connection.Kv.ScanAsync(Request(cursor, limit, countOnly), call).ConfigureAwait(false);
                     cursor.PageSize.Received(dispatcher.Elapsed(sentAt));
-                    // A resumed request has no route, so a range that this client does not know yet may answer it.
+                    // A request with a resume token carries no route, so the response may come from a range that this
+                    // client does not know yet.
                     if (cursor.Resume.IsEmpty || page.Header is not { RangeId: > 0 } header
                         || header.RangeId == cursor.Route!.RangeId)
                         return page;
@@ -158,7 +159,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             throw new KvNotFoundException($"scan: the keyspace '{keyspace}' was dropped during the scan");
         if (!cursor.Resume.IsEmpty && cursor.Route!.RangeId != route.RangeId)
         {
-            // The range was replaced between two pages. The new ranges continue its revisions.
+            // The range was split or merged between two pages. The new ranges continue its revisions, so the scan
+            // restarts after the last returned key.
             if (countOnly == CountOnly.Yes)
                 throw new KvUnavailableException("count: a range moved during the count; retry the call");
             cursor.Resume = ByteString.Empty;
@@ -218,7 +220,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         for (var i = ranges.Length - 1; i >= 0; i--)
         {
             if (!KeyIntervals.IsBefore(ranges[i].Start.Span, left.End.Memory.Span)) continue;
-            // The map has a gap while only one part of a split is known. Its keys must not be skipped.
+            // The map has a gap while only one part of a split is known. The keys in the gap must not be skipped.
             return KeyIntervals.Earlier(left.End, ranges[i].End) == left.End ? ranges[i] : null;
         }
         return null;
@@ -245,7 +247,9 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         /// </summary>
         public KvRange Behind;
         public KvRange Part;
-        /// <summary>The keys of a range that takes several pages, and the revision of the first page.</summary>
+        /// <summary>
+        /// For a range that needs several pages, its keys and the revision at which the first page was read.
+        /// </summary>
         public (KvRange Keys, ulong Revision)? Snapshot;
         public ByteString Resume = ByteString.Empty;
         public RangeRoute? Route;

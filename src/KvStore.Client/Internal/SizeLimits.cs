@@ -41,7 +41,7 @@ internal sealed record SizeLimits(int KeyBytesMax, int ValueBytesMax, int Reques
             .ToFrozenDictionary(name => name, name => large.Contains(name) ? etcd : Ordinary, StringComparer.Ordinal);
     }
 
-    /// <summary>Whether every keyspace accepts the sizes of an operation.</summary>
+    /// <summary>Whether the operation's key and values are within the limits that every keyspace accepts.</summary>
     public static bool AreOrdinary(Operation operation) => operation.Key.Length <= Ordinary.KeyBytesMax
         && operation.Value.Length + operation.Expectation.ExpectedValue.Length <= Ordinary.ValueBytesMax;
 

@@ -47,7 +47,10 @@ internal sealed class UserCalls(KvClient client)
             users.ImportAsync(request, options);
     }
 
-    /// <summary>Without TLS, the users of etcd keyspaces are sent only to a cluster that allows it.</summary>
+    /// <summary>
+    /// Imports the users of etcd keyspaces. Without TLS, they are sent only if the node has the setting
+    /// EtcdPasswordsWithoutTls.
+    /// </summary>
     public async Task ImportEtcdAsync(Func<UsersClient, CallOptions, AsyncUnaryCall<UsersChanged>> send,
         CancellationToken cancellationToken)
     {

@@ -142,7 +142,8 @@ public sealed class KvEventStream
             using var arrivals = new NewKeyNotifier(_client, _eventPrefix, environment.Time, stop.Token);
             try
             {
-                // A reduced size is kept until the group has caught up, so that few events are handled twice.
+                // After a batch has been halved, the smaller size is kept until the group has caught up, so that the
+                // handler runs twice for only a few events.
                 for (var size = batchSize; ;)
                 {
                     (var handled, size) =

@@ -101,7 +101,7 @@ public sealed class KvJobRun : IAsyncDisposable
     /// </summary>
     public ValueTask DisposeAsync() => new(_held.ReleaseAsync(JobReleaseReason.Returned));
 
-    /// <summary>Releases a job that no worker has seen, and takes its attempt back.</summary>
+    /// <summary>Releases a job that no worker has seen, and restores its attempt count.</summary>
     internal async Task PutBackAsync()
     {
         try
@@ -126,14 +126,16 @@ public sealed class KvJobRun : IAsyncDisposable
         _held.ThrowIfReleased();
         var fence = _held.CommitFence;
         var end = await RunAsync(fence).ConfigureAwait(false);
-        // Only a fenced commit shows whether the job has changed because another worker has claimed it.
+        // The job has changed. Repeat the commit with the fence, because only that shows whether another worker has
+        // claimed the job.
         if (end is null && fence is null) end = await RunAsync(_held.ShareFence()).ConfigureAwait(false);
         await _held.ReleaseAsync(end ?? JobReleaseReason.Kept).ConfigureAwait(false);
         if (end is null)
             throw new KvNotFoundException($"end the run of job '{Job}': the job was deleted or scheduled again, or an "
                 + "earlier call with an unknown outcome has ended this run");
 
-        // The body returns instead of throwing, so that a lost fence is reported first.
+        // If the job has changed, the body returns null instead of throwing, so that the commit can report a lost lock
+        // first.
         Task<JobReleaseReason?> RunAsync(KvFence? commitFence) =>
             _client.RunAsync<JobReleaseReason?>(async transaction =>
         {

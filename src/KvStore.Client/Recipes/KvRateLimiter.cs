@@ -119,7 +119,9 @@ public sealed class KvRateLimiter
         }
     }
 
-    /// <summary>Answers some of the requests, or learns that another client has changed the key.</summary>
+    /// <summary>
+    /// Makes one attempt to answer the requests. It answers none if another client has changed the key in the meantime.
+    /// </summary>
     private async Task StepAsync(List<PermitRequest> requests)
     {
         if (_seen is { } entry && RateLimitWindow.Read(entry) is var count)

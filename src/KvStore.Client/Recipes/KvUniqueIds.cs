@@ -191,7 +191,9 @@ public sealed class KvUniqueIds : IAsyncDisposable
         throw new KvResourceExhaustedException($"All {_workers} worker numbers of '{Name}' are in use.");
     }
 
-    /// <summary>Returns null if the lock was still held after the wait.</summary>
+    /// <summary>
+    /// Acquires the lock of a worker number. Returns null if another generator still holds it after the wait.
+    /// </summary>
     private async Task<KvLock?> ClaimAsync(string name, TimeSpan wait, CancellationToken cancellationToken)
     {
         if (_client.Locks is KvLocks locks)
@@ -203,7 +205,8 @@ public sealed class KvUniqueIds : IAsyncDisposable
         }
         catch (KvTimeoutException)
         {
-            // The interface throws the same exception if the lock stays held and if the cluster does not respond.
+            // The interface throws the same exception whether the lock stays held or the cluster does not respond, so
+            // both count as a held lock.
             return null;
         }
     }

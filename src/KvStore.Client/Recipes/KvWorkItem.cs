@@ -155,8 +155,8 @@ public sealed class KvWorkItem : IAsyncDisposable
         ReleaseWithAsync(FailureWrites(attempts, reason), JobReleaseReason.Kept, Log.RetryDelayNotStored);
 
     /// <summary>
-    /// Releases a job that no handler has seen, and takes its attempt back. The version of a key cannot decrease, so
-    /// the job moves to a new key.
+    /// Releases a job that no handler has seen, and restores its attempt count. The key's version counts the attempts
+    /// and cannot decrease, so the job moves to a new key.
     /// </summary>
     internal Task PutBackAsync() => _held.IsUncounted ? ReturnAsync() : ReleaseWithAsync(
         [KvOperation.Put(_table.OverdueKey(Id, Attempt - 1, _before.KeyText), Payload)], JobReleaseReason.Returned,
@@ -193,7 +193,8 @@ public sealed class KvWorkItem : IAsyncDisposable
         _held.ThrowIfReleased();
         List<KvOperation> operations = [.. writes, KvOperation.Delete(_before.Key)];
         var fence = _held.CommitFence;
-        // Only a fenced commit shows whether the key has changed because another worker has taken the job.
+        // If the key has changed, the commit is repeated with the fence, because only that shows whether another worker
+        // has taken the job.
         var result = (fence is not null ? null : await CommitAsync(null,
                 KvCompare.CreateRevision(_before.Key).EqualTo(_before.CreateRevision),
                 KvCompare.Version(_before.Key).EqualTo(_before.Version + 1)).ConfigureAwait(false))

@@ -46,7 +46,7 @@ public sealed class KvTransaction
             transaction.SendAsync(transaction.Keyspace!, options, cancellationToken);
     }
 
-    /// <summary>Null if a test implements the commit.</summary>
+    /// <summary>The keyspace of the transaction, or null if a test implements the commit.</summary>
     internal KvKeyspace? Keyspace { get; }
 
     /// <summary>

@@ -54,7 +54,8 @@ internal sealed record EventTimeline(IReadOnlyList<ClusterEvent> Events, int Omi
         foreach (var change in sequence.GroupBy(each => each.Position).OrderByDescending(change => change.Key))
         {
             time = Math.Min(time, change.Min(each => each.UnixTimeUs));
-            // A node repeats a change when it replays its log, and may have discarded some events of an old change.
+            // A node reports a change again when it replays its log, and may have discarded some events of an old
+            // change. Remove the duplicates, and use the node that reports the most events.
             var report = change.GroupBy(each => each.ReportedBy)
                 .Select(ofNode => ofNode.DistinctBy(each => each.Message).ToList())
                 .OrderByDescending(events => events.Count).ThenBy(events => events[0].UnixTimeUs).First();

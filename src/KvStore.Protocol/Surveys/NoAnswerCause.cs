@@ -1,6 +1,8 @@
 namespace KvStore.Protocol.Surveys;
 
-/// <summary>The SDK's <c>KvMissingCause</c> has the same numbers.</summary>
+/// <summary>
+/// The reason why a node gave no answer. The SDK's <c>KvMissingCause</c> has the same numeric values.
+/// </summary>
 internal enum NoAnswerCause
 {
     Failed = 0,

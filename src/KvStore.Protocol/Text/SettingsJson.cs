@@ -26,7 +26,9 @@ internal static class SettingsJson
         return document.RootElement.Clone();
     }
 
-    /// <summary>The parser checks escapes only when a string is read, so every string is read once here.</summary>
+    /// <summary>
+    /// Reads every string once to detect invalid escapes, which the parser checks only when a string is read.
+    /// </summary>
     private static void DecodeStrings(JsonElement element)
     {
         switch (element.ValueKind)

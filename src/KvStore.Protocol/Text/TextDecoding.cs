@@ -10,7 +10,10 @@ internal static class TextDecoding
 
     private static readonly Encoding Utf8 = new UTF8Encoding(true, throwOnInvalidBytes: true);
 
-    /// <summary>UTF-32 comes first, because its little-endian mark starts with that of UTF-16.</summary>
+    /// <summary>
+    /// The encodings that a byte order mark can declare. UTF-32 comes first, because its little-endian mark starts with
+    /// that of UTF-16.
+    /// </summary>
     private static readonly Encoding[] Marked =
     [
         new UTF32Encoding(false, true, throwOnInvalidCharacters: true),

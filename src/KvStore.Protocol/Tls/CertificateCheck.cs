@@ -54,7 +54,8 @@ internal static class CertificateCheck
         if (all.HasFlag(X509ChainStatusFlags.NotValidForUsage)) return "its extended key usage does not allow this use";
         if (all.HasFlag(X509ChainStatusFlags.PartialChain))
             return "it was issued by an unknown certificate authority, or an intermediate certificate is missing";
-        // The issuer may have a known name but another key.
+        // An invalid signature also means an unknown CA, because the issuer may have the name of a trusted CA but a
+        // different key.
         if ((all & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
             return "it was issued by an unknown certificate authority";
         return string.Join(", ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()));

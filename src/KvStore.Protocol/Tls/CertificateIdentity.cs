@@ -17,7 +17,8 @@ internal sealed record CertificateIdentity(string Cluster, string Role, string N
     private static readonly Asn1Tag Uris = new(TagClass.ContextSpecific, 6);
 
     /// <summary>
-    /// Returns null if the certificate has no such URI, as with a client certificate from an external CA.
+    /// Reads the identity of a certificate. Returns null if it has no such URI, as with a client certificate from an
+    /// external CA.
     /// </summary>
     public static CertificateIdentity? Of(X509Certificate2 certificate)
     {

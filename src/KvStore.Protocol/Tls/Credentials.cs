@@ -84,7 +84,9 @@ internal sealed class Credentials
     public bool Trusts(IReadOnlyList<ChainLink> chain) =>
         (_trusted ??= new TrustedAuthorities(_authorities)).Refusal(chain) is null;
 
-    /// <summary>Copies stay usable after the application has disposed its own certificates.</summary>
+    /// <summary>
+    /// Copies the certificates, so that they stay usable after the application has disposed the originals.
+    /// </summary>
     private static X509Certificate2Collection Copy(X509Certificate2Collection certificates) =>
         [.. certificates.Select(certificate => new X509Certificate2(certificate))];
 

@@ -49,7 +49,10 @@ internal sealed class TrustedAuthorities
     private static bool IsIntermediate(X509Certificate2 certificate) => !IsIssuedBy(certificate, certificate)
         && certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(basic => basic.CertificateAuthority);
 
-    /// <summary>Key identifiers distinguish CAs of the same name, as during a rotation.</summary>
+    /// <summary>
+    /// Whether a certificate names the given CA as its issuer. Key identifiers distinguish CAs that have the same name,
+    /// as during a rotation.
+    /// </summary>
     private static bool IsIssuedBy(X509Certificate2 certificate, X509Certificate2 issuer)
     {
         if (certificate.Issuer != issuer.Subject) return false;

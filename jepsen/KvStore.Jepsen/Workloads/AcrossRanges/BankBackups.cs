@@ -79,7 +79,9 @@ internal sealed class BankBackups : IAsyncDisposable
         await Task.WhenAll(_continuous, _full.Value);
     }
 
-    /// <summary>The backup is interrupted regularly, and must resume without a gap.</summary>
+    /// <summary>
+    /// Runs the continuous backup, and interrupts it regularly. It must resume without a gap each time.
+    /// </summary>
     private async Task RunContinuousAsync()
     {
         var options = new KvContinuousBackupOptions { Interval = Interval };
@@ -91,7 +93,9 @@ internal sealed class BankBackups : IAsyncDisposable
         }
     }
 
-    /// <summary>The pauses grow, so that a long run has few backups to restore.</summary>
+    /// <summary>
+    /// Takes full backups repeatedly. The pause between them doubles, so that a long run has few backups to restore.
+    /// </summary>
     private async Task TakeFullBackupsAsync()
     {
         var pause = TimeSpan.FromSeconds(1);

@@ -5,9 +5,9 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads.AcrossRanges;
 
 /// <summary>
-/// Checks a bank. Every read has the exact total and no negative balance. In an audit or a restored backup, the
-/// balances also equal the deposits plus exactly one application of each receipt. The receipts include every transfer
-/// that was acknowledged before, and none that was refused or called later.
+/// Checks bank histories. Every read must show the exact total and no negative balance. In an audit or a restored
+/// backup, the balances must also equal the deposits plus exactly one application of each receipt. The receipts must
+/// include every transfer that was acknowledged before the read, and none that was refused or started after it.
 /// </summary>
 internal sealed class BankHistory
 {
@@ -71,7 +71,8 @@ internal sealed class BankHistory
     {
         var receipts = (read.Out!["receipts"] as JsonArray ?? throw new FormatException("expected receipts"))
             .Select(id => (int?)id ?? throw new FormatException("expected the id of a transfer")).ToHashSet();
-        // A restore shows an earlier state. Its request has the period in which that state must have existed.
+        // A restored backup shows an earlier state. The request of that operation gives the period in which the state
+        // must have existed.
         var (from, until) = read.In is JsonArray and [{ } first, { } last]
             ? ((long)first, (long)last) : (read.Call, read.Return);
         var expected = Enumerable.Repeat(Bank.Deposit, Bank.Accounts).ToArray();

@@ -57,7 +57,10 @@ internal sealed class BankRestoreWorkload : IWorkload
 
     public Task CleanUpAsync() => _backups?.DisposeAsync().AsTask() ?? Task.CompletedTask;
 
-    /// <summary>The cluster is healthy by now, so a restore that fails ends the run with its exception.</summary>
+    /// <summary>
+    /// Restores a backup under a new prefix and records its state. The cluster has been healed by now, so a failed
+    /// restore ends the run with its exception.
+    /// </summary>
     private async Task RestoreAsync(RecordingClient actor, string op, string location, DateTimeOffset? point,
         JsonArray period)
     {

@@ -84,8 +84,9 @@ internal sealed class CrossAppendWorkload : IWorkload
     }
 
     /// <summary>
-    /// Reads all keys and appends to some. The history gets the last attempt, with its reads as conditions. All
-    /// attempts append the same element, so a body that runs again after a commit leaves a duplicate.
+    /// Reads all keys and appends to some. The history records only the last attempt, with its reads as conditions. All
+    /// attempts append the same element, so a body that wrongly runs again after a commit leaves a duplicate that the
+    /// checker detects.
     /// </summary>
     private Task<bool> AppendUntilCommittedAsync(RecordingClient actor, List<string> keys)
     {

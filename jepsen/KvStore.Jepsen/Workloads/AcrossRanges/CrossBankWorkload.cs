@@ -35,7 +35,10 @@ internal sealed class CrossBankWorkload : IWorkload
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
 
-    /// <summary>The last transaction needs a write lock on every account, so it fails if a lock was left.</summary>
+    /// <summary>
+    /// Audits the bank and then rewrites every account. That transaction needs a write lock on every account, so it
+    /// fails if a key lock was left behind.
+    /// </summary>
     public async Task<bool> FinishAsync(RecordingClient actor) =>
         await FinalReads.RepeatAsync(() => AuditAsync(actor))
         && await FinalReads.RepeatAsync(() => actor.WriteAsync("", "rewrite", null, RewriteAsync));
@@ -46,7 +49,10 @@ internal sealed class CrossBankWorkload : IWorkload
         return (JsonNode?)null;
     });
 
-    /// <summary>Audits grow with the run, so they become rarer to keep the history linear in size.</summary>
+    /// <summary>
+    /// Returns true if the caller should run the next audit. Each audit is larger than the last, so the interval grows
+    /// to keep the size of the history linear in the run's length.
+    /// </summary>
     private bool TryClaimAudit()
     {
         lock (_gate)

@@ -49,7 +49,8 @@ internal sealed class HotKeyWorkload : IWorkload
     }
 
     /// <summary>
-    /// A transaction that reads a whole entry cannot share a commit with an earlier write of that key.
+    /// Increments a key, either directly or with a get and a put. The get reads the whole entry, so that transaction
+    /// cannot share a commit with an earlier write of the key.
     /// </summary>
     private static async Task<long> IncrementAsync(IKvTransactionContext tx, string key, int kind)
     {

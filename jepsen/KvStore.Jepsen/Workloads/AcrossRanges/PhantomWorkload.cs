@@ -3,7 +3,10 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Jepsen.Workloads.AcrossRanges;
 
-/// <summary>A roster is one prefix in each range. A transaction scans them all and inserts or deletes a key.</summary>
+/// <summary>
+/// A roster workload that detects phantoms. Each roster consists of one prefix in each range. A transaction scans all
+/// these prefixes, and inserts or deletes a key.
+/// </summary>
 internal sealed class PhantomWorkload : RosterWorkload
 {
     private int _members;

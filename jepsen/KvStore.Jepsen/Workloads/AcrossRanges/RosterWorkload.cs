@@ -6,9 +6,10 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads.AcrossRanges;
 
 /// <summary>
-/// Rosters that must always have one or two members. A transaction that finds one member adds another, and one that
-/// finds two removes one. Concurrent transactions write different keys in different ranges, so only the validation of
-/// their reads keeps the count within its bounds. No transaction repairs a broken roster, so the final reads see it.
+/// Maintains rosters, which are sets of keys that must always have one or two members. A transaction that finds one
+/// member adds another, and a transaction that finds two removes one. Concurrent transactions write different keys in
+/// different ranges, so only the validation of their reads keeps the count within its bounds. No transaction repairs a
+/// broken roster, so the final reads see it.
 /// </summary>
 internal abstract class RosterWorkload : IWorkload
 {

@@ -3,7 +3,10 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Jepsen.Workloads.AcrossRanges;
 
-/// <summary>A roster is one flag in each range. A transaction gets all flags and sets or clears one.</summary>
+/// <summary>
+/// A roster workload that detects write skew. Each roster consists of one flag in each range. A transaction reads all
+/// flags, and sets or clears one.
+/// </summary>
 internal sealed class WriteSkewWorkload : RosterWorkload
 {
     private const string On = "on", Off = "off";

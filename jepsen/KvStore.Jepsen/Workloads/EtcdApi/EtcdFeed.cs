@@ -97,7 +97,8 @@ internal sealed class EtcdFeed(long start)
         }
         catch (RpcException) when (isCreated && goal is null)
         {
-            // The events before the deadline or the failure count, and the next stream resumes after them.
+            // The events that arrived before the deadline or the failure are recorded, and the next stream resumes
+            // after them.
             return Segment();
         }
         return Segment();
@@ -106,7 +107,10 @@ internal sealed class EtcdFeed(long start)
             new() { ["watch"] = cursor.Watch, ["from"] = from, ["through"] = cursor.Revision, ["events"] = events };
     }
 
-    /// <summary>Clients treat a cancellation or the end of the stream as final, so no fault may cause either.</summary>
+    /// <summary>
+    /// Returns the next response, and throws if the node has cancelled the watch or closed the stream. etcd clients
+    /// treat both as final, so no fault may cause either.
+    /// </summary>
     private static async Task<WatchResponse> NextAsync(IAsyncStreamReader<WatchResponse> responses)
     {
         if (!await responses.MoveNext(CancellationToken.None))
@@ -119,7 +123,9 @@ internal sealed class EtcdFeed(long start)
     {
         public int Watch => watch;
 
-        /// <summary>The client has all events up to this revision. It is null before the first confirmation.</summary>
+        /// <summary>
+        /// The revision up to which the client has received all events, or null until the node has confirmed the watch.
+        /// </summary>
         public long? Revision { get; set; }
     }
 }

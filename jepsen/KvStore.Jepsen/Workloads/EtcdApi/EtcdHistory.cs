@@ -13,7 +13,8 @@ internal static class EtcdHistory
     {
         var feed = HistoryFile.Read(file).Where(entry => entry.Key == EtcdFeed.Prefix).ToList();
         var watches = WatchHistory.Judge(file, feed, cancellationToken);
-        // The lines of the feed are left empty, so that the evidence has the line numbers of the file.
+        // The lines of the feed are blanked instead of removed, so that the line numbers in the evidence match the
+        // file.
         var lines = File.ReadAllLines(file);
         foreach (var entry in feed) lines[entry.Line - 1] = "";
         using var rest = new MemoryStream(Encoding.UTF8.GetBytes(string.Join('\n', lines)));

@@ -7,8 +7,8 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads.EtcdApi;
 
 /// <summary>
-/// Uses only the etcd API, at any node. Writers change registers and a feed. Readers get the registers and watch the
-/// feed.
+/// A workload that uses only the etcd API, at any node. Writers change registers and a feed, which is a watched prefix.
+/// Readers get the registers and watch the feed.
 /// </summary>
 internal sealed class EtcdWorkload : IWorkload
 {

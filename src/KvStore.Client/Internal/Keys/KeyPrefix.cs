@@ -47,7 +47,10 @@ internal sealed class KeyPrefix
         range.Start.Length > 0 ? Add(range.Start) : KvRange.Single(_bytes).End,
         range.End.Length > 0 ? Add(range.End) : KvRange.Prefix(_bytes).End);
 
-    /// <summary>Returns a copy, because the caller may commit the transaction or reuse its operations again.</summary>
+    /// <summary>
+    /// Adds the prefix to the keys of a transaction. The result is a copy, because the caller may commit the
+    /// transaction or reuse its operations again.
+    /// </summary>
     public V1.TransactionRequest Add(V1.TransactionRequest transaction)
     {
         if (IsEmpty) return transaction;

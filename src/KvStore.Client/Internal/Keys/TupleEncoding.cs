@@ -13,7 +13,9 @@ internal static class TupleEncoding
     /// <summary>The length of an element's tag, which consists of a letter for the type and a colon.</summary>
     public const int TagLength = 2;
 
-    /// <summary>This character and all below it are escaped, which keeps their order.</summary>
+    /// <summary>
+    /// The escape character. It is itself escaped, as are all characters below it, and escaping preserves their order.
+    /// </summary>
     private const char Escape = '%';
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'";
     private const ulong SignBit = 1UL << 63;
@@ -30,7 +32,9 @@ internal static class TupleEncoding
         _ => "s:" + EncodeString((string)value),
     };
 
-    /// <summary>Returns null unless the text is exactly what <see cref="Encode"/> returns for some value.</summary>
+    /// <summary>
+    /// Decodes an element. Returns null unless the text is exactly what <see cref="Encode"/> returns for some value.
+    /// </summary>
     public static object? Decode(string encoded)
     {
         if (encoded is not [var tag, ':', .. var text]) return null;

@@ -7,12 +7,15 @@ internal sealed class LockNames(KvLockScope? scope, ILogger log)
 {
     private int _hasWarned;
 
-    /// <summary>An empty name stays empty, so that it is rejected as it is without a prefix.</summary>
+    /// <summary>
+    /// Returns a lock's name in the cluster. An empty name stays empty, so that it is rejected just as it would be
+    /// without a prefix.
+    /// </summary>
     public string FullName(string prefix, string name, string keyspace)
     {
         if (string.IsNullOrEmpty(name)) return name;
         if (keyspace == "default") return prefix + name;
-        // A suffix keeps the name within the permissions, which are granted on prefixes.
+        // The keyspace is appended rather than prepended, so that permissions on name prefixes still match the lock.
         if (scope == KvLockScope.Keyspace) return $"{prefix}{name}@{keyspace}";
         if (scope is null && Interlocked.Exchange(ref _hasWarned, 1) == 0) Log.LockShared(log, prefix + name, keyspace);
         return prefix + name;

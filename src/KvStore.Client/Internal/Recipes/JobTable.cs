@@ -24,7 +24,10 @@ internal sealed partial class JobTable(string name)
     /// <summary>The job's key, which is also the name of its lock.</summary>
     public string KeyOf(string job) => $"scheduler/{name}/jobs/{job}";
 
-    /// <summary>Reads an index entry. Its time is rounded up, so the job is due once that time has come.</summary>
+    /// <summary>
+    /// Parses an index entry into its time and job name. The stored time was rounded up, so the job is certainly due at
+    /// that time.
+    /// </summary>
     public (DateTimeOffset Time, string Job) ParseIndex(KvEntry entry)
     {
         var rest = entry.KeyText.AsSpan(IndexPrefix.Length);

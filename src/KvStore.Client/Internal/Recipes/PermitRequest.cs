@@ -16,7 +16,7 @@ internal sealed class PermitRequest(int permits, CancellationToken cancellationT
 
     public void Answer(KvRateLimit limit) => _answer.SetResult(limit);
 
-    /// <summary>Does nothing if the request has been answered.</summary>
+    /// <summary>Fails the request, unless it has already been answered.</summary>
     public void Fail(Exception error)
     {
         // Reading the exception marks it as observed, in case the caller has been cancelled.

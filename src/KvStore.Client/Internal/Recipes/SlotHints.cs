@@ -12,7 +12,9 @@ internal sealed class SlotHints(int slots)
     private readonly int _start = Random.Shared.Next(slots);
     private readonly int[] _claims = new int[slots];
 
-    /// <summary>This object's last permit of each slot, unless another holder has been seen since.</summary>
+    /// <summary>
+    /// For each slot, the last permit that this semaphore object held, or null if another holder has been seen since.
+    /// </summary>
     private readonly KvLock?[] _permits = new KvLock?[slots];
 
     /// <summary>Picks the most promising slot. The caller must report the result to <see cref="Tried"/>.</summary>

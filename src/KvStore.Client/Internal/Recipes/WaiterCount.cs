@@ -8,7 +8,10 @@ namespace KvStore.Client.Internal.Recipes;
 /// </summary>
 internal sealed class WaiterCount(IKvClient client, string gateName, TimeProvider time)
 {
-    /// <summary>An older call is not shared, because its result may be outdated and its timeout partly spent.</summary>
+    /// <summary>
+    /// The maximum age of a call that a new caller may share. An older call may have an outdated result and has already
+    /// used part of its timeout.
+    /// </summary>
     private static readonly TimeSpan SharedAgeMax = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _lock = new();

@@ -11,7 +11,9 @@ internal sealed class NearestReplicas(ConnectionTable connections, TopologySourc
 {
     private static readonly TimeSpan ProbeAgeMax = TimeSpan.FromSeconds(2);
 
-    /// <summary>A ranking in use is rebuilt this often, which also starts the probes that are due.</summary>
+    /// <summary>
+    /// The age at which a ranking is rebuilt on its next use. Rebuilding also starts the probes that are due.
+    /// </summary>
     private static readonly TimeSpan RankingAgeMax = TimeSpan.FromMilliseconds(500);
 
     private readonly int _offset = Random.Shared.Next(1024);

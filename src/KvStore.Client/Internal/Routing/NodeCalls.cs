@@ -66,7 +66,9 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
     private static bool IsReachable(NodeConnection connection) =>
         connection.Reachability is { HasAnswered: true, IsOtherCluster: false };
 
-    /// <summary>Completes with the call, and keeps the failure of an abandoned call from going unobserved.</summary>
+    /// <summary>
+    /// Waits for a call and ignores its error, so that the failure of an abandoned call is not reported as unobserved.
+    /// </summary>
     private static async Task ObserveAsync(Task call) =>
         await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 

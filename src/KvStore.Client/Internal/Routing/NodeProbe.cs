@@ -57,7 +57,9 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
         }
     }
 
-    /// <summary>The node may be restarting, so its replicas are avoided until it answers a probe.</summary>
+    /// <summary>
+    /// Marks the node as unresponsive. It may be restarting, so its replicas are avoided until it answers a probe.
+    /// </summary>
     public void ConnectionLost() => Publish(NoAnswer);
 
     private async Task RunAsync()

@@ -17,7 +17,9 @@ internal sealed class PortDiagnostics(string scheme, ClientTls tls)
 {
     private const string PortHeader = "KvStore-Port";
     private const string ClientPortHeader = "KvStore-Client-Port";
-    /// <summary>A probe includes a TLS handshake, which can take a second on a busy machine.</summary>
+    /// <summary>
+    /// The timeout of a probe. It allows for a TLS handshake, which can take a second on a busy machine.
+    /// </summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
     /// <summary>The HTTP/2 client connection preface, with an empty SETTINGS frame (RFC 9113, section 3.4).</summary>
     private static readonly byte[] Beginning =

@@ -4,7 +4,9 @@ namespace KvStore.Client.Internal.Routing;
 internal sealed record RangeRoute(ulong RangeId, ulong Epoch, string Keyspace, ReadOnlyMemory<byte> Start,
     ReadOnlyMemory<byte> End, GroupRoute Group)
 {
-    /// <summary>A keyspace that has replaced a dropped one of the same name has a greater id.</summary>
+    /// <summary>
+    /// The id of the range's keyspace. A keyspace that replaces a dropped one of the same name has a greater id.
+    /// </summary>
     public ulong KeyspaceId { get; init; }
 
     /// <summary>Whether the keyspace may be split at any key.</summary>

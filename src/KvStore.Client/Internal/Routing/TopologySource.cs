@@ -49,12 +49,15 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// <summary>The highest cluster version that a node has reported, or 0 before the first map.</summary>
     public uint ClusterVersion => Volatile.Read(ref _clusterVersion);
 
-    /// <summary>Whether a node has already reported a version that has the feature. The version never falls.</summary>
+    /// <summary>
+    /// Whether a node has reported a cluster version that enables the feature. The cluster version never decreases.
+    /// </summary>
     public bool Supports(ClusterFeature feature) => feature.IsEnabledAt(ClusterVersion);
 
     /// <summary>
-    /// Whether a node refused a request only because it has not yet seen an upgrade that another node has reported. The
-    /// node asks for a retry only for features that the client checks before it sends them. The oldest is the key TTL.
+    /// Whether a node refused a request only because it has not yet seen an upgrade that another node has reported. A
+    /// node sends a retry delay with this refusal only for features that the client checks before it uses them. Key
+    /// TTLs are the oldest such feature, so the method tests for them.
     /// </summary>
     public bool IsFromOutdatedMap(Failure failure) =>
         failure.IsVersionRefusal && failure.RetryAfter > TimeSpan.Zero && Supports(ClusterFeature.KeyTtl);

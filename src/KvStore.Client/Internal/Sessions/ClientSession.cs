@@ -15,7 +15,9 @@ internal sealed class ClientSession(ulong home, ulong group, ulong index)
     /// </summary>
     private ulong _lowestAwaited = 1;
 
-    /// <summary>The group whose ranges this client writes under the session.</summary>
+    /// <summary>
+    /// The group for which the session was opened. The client uses the session for writes to that group's ranges.
+    /// </summary>
     public ulong Home => home;
 
     public ulong Group => group;

@@ -36,7 +36,9 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
 
     public bool HasReadUncommitted => _uncommitted is not null;
 
-    /// <summary>Whether the body has asked for anything but the values of single keys.</summary>
+    /// <summary>
+    /// Whether the body has read more than the values of single keys, for example their revisions or an interval.
+    /// </summary>
     public bool HasReadMetadata { get; private set; }
 
     /// <summary>All keys and intervals that the closed attempt has used.</summary>
@@ -178,7 +180,8 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         var own = WritesWithin(range);
         if (KeyIntervals.WithValidStart(range, _keyspace.Limits) is not { } interval) yield break;
         var left = options.Limit > 0 ? options.Limit : long.MaxValue;
-        // Buffered deletes may hide stored keys, so the limit can only size the pages.
+        // Buffered deletes may hide stored keys, so the limit is used only to choose the page size, and is not sent to
+        // the node.
         var pageSize = options is { PageSize: 0, Limit: > 0 and < int.MaxValue } && !own.DeletesIntervals
             ? (int)Math.Min(options.Limit + own.KeyCount, int.MaxValue) : options.PageSize;
         var pages = _keyspace.Pager(options with { PageSize = pageSize })

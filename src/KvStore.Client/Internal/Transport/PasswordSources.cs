@@ -5,7 +5,10 @@ namespace KvStore.Client.Internal.Transport;
 /// <summary>The ways in which the options can supply a password.</summary>
 internal static class PasswordSources
 {
-    /// <summary>Returns the function that each sign-in calls, after checking that a file is readable.</summary>
+    /// <summary>
+    /// Returns the function that supplies the password at each sign-in. If a password file is configured, it first
+    /// checks that the file is readable.
+    /// </summary>
     /// <exception cref="KvInvalidArgumentException">The password file cannot be used.</exception>
     public static Func<CancellationToken, ValueTask<string>> Open(KvClientOptions options)
     {

@@ -14,7 +14,10 @@ namespace KvStore.Client.Internal.Transport;
 /// </summary>
 internal sealed class SessionStream
 {
-    /// <summary>Fewer writes than this do not count as a batch, so a lightly loaded client never waits.</summary>
+    /// <summary>
+    /// The number of unanswered writes from which new writes wait for their results. A lightly loaded client stays
+    /// below it, and so never waits.
+    /// </summary>
     private const int BatchWritesMin = 4;
 
     /// <summary>

@@ -51,14 +51,17 @@ internal sealed class SignInHandler(SignInCredentials account, Func<CallInvoker>
                 .SignInAsync(request, deadline: DateTime.UtcNow + TimeLimit).ResponseAsync.ConfigureAwait(false));
     }
 
-    /// <summary>A password source may fail temporarily, so its failure is retried like an unavailable node.</summary>
+    /// <summary>
+    /// Builds the sign-in request. A password source may fail temporarily, so its failure is retried like an
+    /// unavailable node.
+    /// </summary>
     private async Task<SignInRequest> RequestAsync()
     {
         using var timeLimit = new CancellationTokenSource(TimeLimit);
         var token = timeLimit.Token;
         try
         {
-            // The source may block, and may ignore the token.
+            // The password source runs on the thread pool, because it may block and may ignore the cancellation token.
             return await Task.Run(() => account.RequestAsync(token), token).WaitAsync(token).ConfigureAwait(false);
         }
         catch (Exception e)

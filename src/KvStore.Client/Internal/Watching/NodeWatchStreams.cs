@@ -7,7 +7,9 @@ namespace KvStore.Client.Internal.Watching;
 internal sealed class NodeWatchStreams(NodeConnection connection, Dispatcher dispatcher)
 {
     private readonly Lock _gate = new();
-    /// <summary>The direct stream is stored under 0, and each relayed stream under its data group.</summary>
+    /// <summary>
+    /// The open streams. The direct stream has the key 0, and a relayed stream has the id of its data group as its key.
+    /// </summary>
     private readonly Dictionary<ulong, NodeWatchStream> _lines = [];
     private bool _isClosed;
 

@@ -23,7 +23,7 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchR
     private uint _bookmarkMilliseconds;
     private bool _isOver;
     private (NodeWatchStream Line, ulong Id)? _registration;
-    /// <summary>The predecessor has delivered everything up to this revision.</summary>
+    /// <summary>The revision up to which the preceding attempt has delivered all events.</summary>
     private ulong _delivered;
 
     public WatchRoute Place => place;
@@ -82,7 +82,10 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchR
         }
     }
 
-    /// <summary>Closes a successor unless it has taken over. It cannot take over afterwards.</summary>
+    /// <summary>
+    /// Closes this attempt unless it has already taken over from its predecessor. A closed attempt can no longer take
+    /// over.
+    /// </summary>
     public void CloseUnlessEstablished()
     {
         lock (_gate)
@@ -129,7 +132,7 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchR
 
     private bool HandOver(WatchAttempt successor) => End(WatchOutcome.Interrupted with { Successor = successor });
 
-    /// <summary>Returns false if the attempt was over already.</summary>
+    /// <summary>Ends the attempt with the given outcome. Returns false if it had already ended.</summary>
     private bool End(WatchOutcome outcome)
     {
         lock (_gate)

@@ -11,7 +11,7 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// <remarks>
 /// One loop runs while callers are waiting. Each round acquires one lock per caller, starts those jobs in one
 /// transaction, and returns them to the callers. Jobs are not prefetched, so a slow worker does not delay any other
-/// job. A feed that has been idle for a while removes itself, so queues and schedulers need no disposal.
+/// job. A dispatcher that has been idle for a while removes itself, so queues and schedulers need no disposal.
 /// </remarks>
 internal sealed class JobDispatcher<TJob> where TJob : class
 {
@@ -38,8 +38,8 @@ internal sealed class JobDispatcher<TJob> where TJob : class
     private long _servedAt, _idledAt;
 
     /// <summary>
-    /// The upper bound of a random delay before an idle feed reacts to a new job. Lost races raise it, so that one of
-    /// many idle clients starts the job before the others make a call.
+    /// The upper bound of a random delay before an idle dispatcher reacts to a new job. It grows when other clients win
+    /// the race for a job, so that one of many idle clients starts the job before the others make a call.
     /// </summary>
     private double _hesitationMs;
 
@@ -71,7 +71,8 @@ internal sealed class JobDispatcher<TJob> where TJob : class
                 feed.Wake();
             });
             await ((Task)request.Task).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            // The caller may close the client next, which is still needed to put back the job that was started for it.
+            // A cancelled caller may dispose the client next. Wait until any job that was started for this caller has
+            // been put back, because that needs the client.
             if (request.Task.IsCanceled) await feed._starting.ConfigureAwait(false);
             return await request.Task.ConfigureAwait(false);
         }
@@ -227,9 +228,10 @@ internal sealed class JobDispatcher<TJob> where TJob : class
             while (!isDelivered && waiting.TryDequeue(out var request)) isDelivered = request.TrySetResult(job);
             if (isDelivered) unused.Remove(held);
             else undelivered.Add(job);
-            // A worker that crashed may have held more jobs.
+            // The job was abandoned, and its worker may have crashed while holding further jobs, so look for those too.
             if (candidate.IsStarted) _search.Sweep();
-            // An uncounted job stays at the head of the list, even if it fails, so the search has to move elsewhere.
+            // A job whose start could not be recorded stays at the head of the list even if it fails, so the search
+            // must continue at another position.
             if (held.IsUncounted) _search.LostRace();
         }
         await Task.WhenAll(undelivered.Select(_source.PutBackAsync)).ConfigureAwait(false);
@@ -270,7 +272,8 @@ internal sealed class JobDispatcher<TJob> where TJob : class
     private void StopWatching() => Interlocked.Exchange(ref _arrivals, null)?.Dispose();
 
     /// <summary>
-    /// Releases the resources that the feed no longer needs: its leases, its watch, and finally the feed itself.
+    /// Releases the resources that the dispatcher no longer needs: its leases, its watch, and finally the dispatcher
+    /// itself.
     /// </summary>
     private async Task TickAsync()
     {

@@ -7,7 +7,8 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// <remarks>
 /// A fenced write costs four additional log entries if the lock belongs to another group. The transaction that finishes
 /// an attempt therefore checks instead that the job's key is unchanged. Every later attempt modifies that key before
-/// its worker runs. An uncounted attempt does not, so it is made only on a key that no attempt has modified.
+/// its worker runs. The exception is an uncounted attempt, whose start the cluster had no space to record. Such an
+/// attempt is therefore made only on a key that no attempt has modified.
 /// </remarks>
 internal sealed class JobLock
 {
@@ -51,7 +52,10 @@ internal sealed class JobLock
         return _fence;
     }
 
-    /// <summary>An uncounted attempt has not changed the job's key, so only the fence can protect its end.</summary>
+    /// <summary>
+    /// Records that the start of the attempt could not be stored. The job's key is then unchanged, so the transaction
+    /// that finishes the attempt must use the fence.
+    /// </summary>
     public void MarkUncounted() => IsUncounted = _isFenceShared = true;
 
     /// <exception cref="KvFencedException">The attempt has ended.</exception>

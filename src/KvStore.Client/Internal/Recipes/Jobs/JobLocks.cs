@@ -32,7 +32,7 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         }
     }
 
-    /// <summary>Whether a worker of this feed holds the lock under a shared lease.</summary>
+    /// <summary>Whether a worker of this dispatcher holds the lock under a shared lease.</summary>
     public bool Holds(string name)
     {
         lock (_gate) return _leases.Exists(shared => shared.Held.Contains(name) && !shared.Lease.HasEnded);
@@ -121,7 +121,10 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
     private async Task<JobLock?> AcquireAloneAsync(string name) =>
         await client.Locks.TryAcquireAsync(name, options).ConfigureAwait(false) is { } held ? new JobLock(held) : null;
 
-    /// <summary>Adds the names to the open lease, which keeps a rotation from revoking it.</summary>
+    /// <summary>
+    /// Reserves the lock names under the lease that accepts new locks, so that a rotation does not revoke that lease. A
+    /// new lease is granted if necessary.
+    /// </summary>
     private async Task<SharedLease> ReserveAsync(KvClient own, IReadOnlyList<string> names)
     {
         lock (_gate)
@@ -153,7 +156,8 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         }
         catch
         {
-            // The lock may have been granted, and only the revocation of the lease can release it.
+            // The lock may have been granted despite the error. Only revoking the lease can release it, so the lease is
+            // closed to new locks.
             Close(shared);
             throw;
         }
@@ -240,7 +244,9 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         /// <summary>The locks that are being acquired, held for a worker, or being released.</summary>
         public HashSet<string> Held { get; } = [];
 
-        /// <summary>The tokens of the locks that no worker needs, and that the cluster may still hold.</summary>
+        /// <summary>
+        /// The fencing tokens of the lingering locks, which no worker needs but the cluster may still hold.
+        /// </summary>
         public Dictionary<string, ulong> Lingering { get; } = [];
 
         public int Acquisitions { get; private set; }

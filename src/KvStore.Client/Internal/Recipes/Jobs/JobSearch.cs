@@ -1,6 +1,8 @@
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
-/// <summary>Chooses the jobs whose locks a feed tries next. Not thread-safe, except for <see cref="Sweep"/>.</summary>
+/// <summary>
+/// Chooses the jobs whose locks a dispatcher tries next. Not thread-safe, except for <see cref="Sweep"/>.
+/// </summary>
 /// <remarks>
 /// <para>
 /// One listing supplies many candidates, which are tried in order. If a candidate's lock is taken, another client is
@@ -9,7 +11,8 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// </para>
 /// <para>
 /// A started job is usually still running, so started jobs are tried only in a special listing, called a sweep. A sweep
-/// runs once per TTL, once per second while the feed is idle, and before a caller is told that no job is available.
+/// runs once per TTL, once per second while the dispatcher is idle, and before a caller is told that no job is
+/// available.
 /// </para>
 /// </remarks>
 internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, TimeSpan timeToLive, TimeProvider time)
@@ -17,7 +20,10 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
 {
     private const int Window = 256, ContendedWindow = 1024, LoadSize = 32;
 
-    /// <summary>One in this many runs starts at the oldest job, which would otherwise be reached too rarely.</summary>
+    /// <summary>
+    /// One in this many runs of consecutive jobs starts at the oldest job. Random starting positions alone would reach
+    /// that job too rarely.
+    /// </summary>
     private const int RunsPerOldest = 8;
 
     private static readonly TimeSpan ListingLifetime = TimeSpan.FromSeconds(1);
@@ -38,7 +44,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     public DateTimeOffset NextDue { get; private set; }
 
     /// <summary>
-    /// How long an idle feed may wait before the next sweep. Polling is needed, because a watch does not report
+    /// How long an idle dispatcher may wait before the next sweep. Polling is needed, because a watch does not report
     /// released locks.
     /// </summary>
     public TimeSpan NextSweepIn => _isSweepDue || _sweptAt is not { } swept ? TimeSpan.Zero
@@ -67,7 +73,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
             {
                 listing();
                 await ListAsync().ConfigureAwait(false);
-                // A job that this feed seems to hold is available if an operator has revoked its lease.
+                // A job that this dispatcher seems to hold is available if an operator has revoked its lease.
                 if (_candidates.Count == 0 && _pass.IsExhaustive && _hasSeenOwnJob
                     && await locks.FindRevokedAsync().ConfigureAwait(false))
                 {
@@ -87,7 +93,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     /// <summary>Records that another client holds the lock of a job that had not been started.</summary>
     public void LostRace()
     {
-        // The winner may release the lock without starting the job.
+        // The job counts as skipped, because the other client may release the lock without starting the job.
         _isContended = _pass.HasSkipped = true;
         Discard();
     }
@@ -149,7 +155,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     private async Task ScanAsync(string prefix, List<JobCandidate> fresh, List<JobCandidate> started)
     {
         var (now, left) = (source.Clock.GetUtcNow(), _isContended ? ContendedWindow : Window);
-        // The page also has room for the running jobs at the head of the list.
+        // The page is enlarged, because the first jobs of the list may be running and do not count as candidates.
         var options = new KvScanOptions { PageSize = left + (left / 2), Content = source.Content };
         await foreach (var entry in source.Client.ScanAsync(KvRange.Prefix(prefix), options).ConfigureAwait(false))
         {

@@ -3,8 +3,8 @@ using System.Runtime.ExceptionServices;
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
 /// <summary>
-/// Watches for jobs that were added after the last listing. A job is removed again when another worker starts it, so a
-/// feed that reacts late sends no request for that job. Thread-safe.
+/// Watches for jobs that were added after the last listing. The watcher forgets a job when another worker starts it, so
+/// a dispatcher that reacts late sends no request for that job. Thread-safe.
 /// </summary>
 internal sealed class NewJobWatcher<TJob> : IDisposable where TJob : class
 {
@@ -88,7 +88,8 @@ internal sealed class NewJobWatcher<TJob> : IDisposable where TJob : class
     {
         _dueTimes.Remove(change.Entry.Key);
         if (change.Kind != KvWatchEventKind.Put || _source.Parse(change.Entry) is not { } job) return;
-        // A started job that is not yet due is the planned retry of a scheduled job.
+        // Ignore a started job that is already due. A started job that is not yet due is kept, because it is the
+        // planned retry of a scheduled job.
         if (job.IsStarted && job.Due <= _source.Clock.GetUtcNow()) return;
         if (_dueTimes.Count < KeysMax) _dueTimes[change.Entry.Key.ToArray()] = job.Due;
         else _hasGap = true;

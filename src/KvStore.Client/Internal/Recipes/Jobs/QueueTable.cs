@@ -22,7 +22,10 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 {
     private const int ReasonLengthMax = 4000;
 
-    /// <summary>A single attempt means at most one run, so its start must wait for space.</summary>
+    /// <summary>
+    /// The options of the write that starts a job. If the cluster is out of space, the write fails and the job runs
+    /// without it. With a limit of one attempt, the job must run at most once, so the write waits for space instead.
+    /// </summary>
     private readonly KvWriteOptions _start = new() { FailsWithoutSpace = options.MaxAttempts > 1 };
 
     private readonly string _ready = $"queue/{name}/jobs/", _waiting = $"queue/{name}/jobs.waiting/";
@@ -57,7 +60,10 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         return WaitingKey(id, delay < DateTimeOffset.MaxValue - now ? now + delay : DateTimeOffset.MaxValue, attempts);
     }
 
-    /// <summary>Returns a key that is due on every clock, and differs from the job's current key.</summary>
+    /// <summary>
+    /// Returns a key for the job whose due time is so far in the past that the job is due on every clock. The key
+    /// differs from the job's current key.
+    /// </summary>
     public string OverdueKey(string id, long attempts, string current) =>
         WaitingKey(id, DateTimeOffset.UnixEpoch, attempts) is var key && key != current ? key
             : WaitingKey(id, DateTimeOffset.UnixEpoch.AddMilliseconds(1), attempts);
@@ -96,7 +102,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         catch (KvResourceExhaustedException e) when (_start.FailsWithoutSpace
             && e.Reason is KvErrorReason.DiskFull or KvErrorReason.MemoryFull)
         {
-            // A start stores a new version of the payload. The jobs run without it, because their end frees space.
+            // Recording a start stores a new version of the payload, for which there is no space. The jobs run without
+            // that record, because completing them frees space.
             Log.AttemptsNotCounted(Environment.Log, name, e.Reason);
             return await Task.WhenAll(claims.Select(claim => DeliverUncountedAsync(claim.Candidate.Entry, claim.Lock)))
                 .ConfigureAwait(false);
@@ -143,12 +150,14 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     private async Task<KvWorkItem?> DeliverUncountedAsync(KvEntry seen, JobLock held)
     {
-        // The worker that has started this key can end the job without a fence until another start changes the key.
+        // Skip a job that has been started before. Its earlier worker can still finish it without a fence, because this
+        // attempt would not change the key.
         if (seen.Version > 1) return null;
         if (await client.GetAsync(seen.Key).ConfigureAwait(false) is not { } job || job.ModRevision != seen.ModRevision)
             return null;
         held.MarkUncounted();
-        // A job without a further attempt becomes a dead letter once there is space for that.
+        // A job that has used all its attempts is not delivered. It becomes a dead letter once the cluster has space
+        // for that write.
         return ItemOf(job, held) is var item && item.Attempt <= options.MaxAttempts ? item : null;
     }
 

@@ -11,7 +11,9 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// </summary>
 internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
 {
-    /// <summary>The nodes' limit on the keys whose pending values a request asks for.</summary>
+    /// <summary>
+    /// The maximum number of keys for which a request may ask for pending values. The nodes enforce this limit.
+    /// </summary>
     private const int PendingKeysMax = 16;
 
     /// <summary>
@@ -19,7 +21,9 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
     /// </summary>
     private const int UncontendedTurnsMax = 8;
 
-    /// <summary>A node sends a heartbeat every 500 ms while the caller waits.</summary>
+    /// <summary>
+    /// How long to wait for the next heartbeat. A node sends one every 500 ms while the caller waits for its turn.
+    /// </summary>
     private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(2);
 
     private int _turnsLeft = UncontendedTurnsMax;

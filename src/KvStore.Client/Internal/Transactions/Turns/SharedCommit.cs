@@ -16,7 +16,7 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
 {
     public const int MembersMax = 256;
 
-    /// <summary>The size from which the commit admits no further member.</summary>
+    /// <summary>The size in bytes at which the commit stops admitting members.</summary>
     private const int BytesEnough = 256 << 10;
 
     /// <summary>

@@ -39,7 +39,9 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequ
 
     public IEnumerable<KvRange> Footprint => footprint.Append(KvRange.Single(key));
 
-    /// <summary>Whether the body starts only with the turn, so that it has read nothing in advance.</summary>
+    /// <summary>
+    /// Whether the attempt is a retry whose body starts only when its turn comes, and so has read nothing in advance.
+    /// </summary>
     public bool IsRetry { get; private init; }
 
     /// <summary>The caller's trace context.</summary>

@@ -12,7 +12,7 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes> keys, TimeProvider time)
 {
     /// <summary>
-    /// A reservation includes the keys of further waiting turns only until it has this many intervals.
+    /// The number of intervals at which a reservation stops adding the keys of further waiting turns.
     /// </summary>
     private const int ReservedIntervalsEnough = 1000;
 
@@ -206,7 +206,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         finished.Turn.Decide(TurnOutcome.Conflicted, next);
     }
 
-    /// <summary>Waits until a call has completed in any way, and closes the queue if the call stalls.</summary>
+    /// <summary>Waits until a call has succeeded or failed, and closes the queue if the call stalls.</summary>
     private async Task WatchAsync(Task call)
     {
         await call.WaitAsync(StallTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
