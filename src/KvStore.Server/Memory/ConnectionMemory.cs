@@ -11,7 +11,10 @@ internal readonly record struct ConnectionMemory(long LimitBytes)
 
     public int ConnectionsMax => (int)Math.Min(LimitBytes / BytesPerConnection, int.MaxValue);
 
-    /// <summary>The unread request bytes of one stream, which also bound the bytes written per round trip.</summary>
+    /// <summary>
+    /// The HTTP/2 receive window of one stream. It limits the buffered request bytes, and therefore how much a client
+    /// can send per round trip.
+    /// </summary>
     public int StreamWindowBytes => (int)Math.Clamp(LimitBytes >> 10, 256 << 10, 4 << 20);
 
     /// <summary>
