@@ -52,7 +52,10 @@ internal sealed class LimitClients : IAsyncDisposable
         return UnsafeByteOperations.UnsafeWrap(bytes);
     }
 
-    /// <summary>Makes the calls with the numbers from 0, and stops at the first error.</summary>
+    /// <summary>
+    /// Invokes the call concurrently, once for each number from 0 to <paramref name="calls"/> - 1, and stops at the
+    /// first error.
+    /// </summary>
     public static Task RepeatAsync(int calls, int callers, Func<int, Task> call) => Parallel.ForAsync(0, calls,
         new ParallelOptions { MaxDegreeOfParallelism = callers }, async (number, _) => await call(number));
 

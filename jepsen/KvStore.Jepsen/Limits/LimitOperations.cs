@@ -8,7 +8,9 @@ namespace KvStore.Jepsen.Limits;
 /// <summary>The operations that must work with any state that the limits allow.</summary>
 internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, string directory)
 {
-    /// <summary>The node that receives the copies. The other nodes keep the clients' streams.</summary>
+    /// <summary>
+    /// The node whose replicas are reseeded. The clients' open streams are connected to the other nodes.
+    /// </summary>
     public const int CopyNode = 3;
     private ulong _range, _home, _other;
 
@@ -28,7 +30,7 @@ internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, s
         await client.Cluster.MoveRangeAsync(_range, _home);
     }
 
-    /// <summary>Replaces all replicas of one node with copies.</summary>
+    /// <summary>Reseeds all replicas of <see cref="CopyNode"/>, and waits until the new replicas are voters.</summary>
     public async Task CopyAsync()
     {
         var copies = new Dictionary<ulong, ulong>();
@@ -50,7 +52,7 @@ internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, s
         location.Delete(recursive: true);
     }
 
-    /// <summary>Lets the copies lead, so that the following checks read them.</summary>
+    /// <summary>Transfers leadership to the reseeded replicas, so that the following checks read their data.</summary>
     public async Task LeadFromCopiesAsync()
     {
         foreach (var group in (await client.Cluster.MapAsync()).Groups)

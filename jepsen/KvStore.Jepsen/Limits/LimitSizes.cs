@@ -7,18 +7,22 @@ internal sealed record LimitSizes(int MemoryMebibytes, int ValueBytes, int Lease
 {
     private const int ShortMemoryMebibytes = 512;
 
-    /// <summary>The defaults, the largest values, and the least memory at which a node reduces no budget.</summary>
+    /// <summary>
+    /// The sizes for a full run: the default limits, the largest allowed value size, and the smallest memory limit at
+    /// which a node reduces none of its budgets.
+    /// </summary>
     public static LimitSizes Full { get; } = new(4096, 10 << 20, 256, 100_000, 1_000_000);
 
     /// <summary>
-    /// The sizes for a short run. The peer frame is not scaled, because a group's locks and sessions still exceed it.
+    /// The sizes for a short run. The size limit of a frame between peers is not reduced, because a group's locks and
+    /// sessions still exceed that limit.
     /// </summary>
     public static LimitSizes Small { get; } = new(1024, 1536 << 10, 8, 22_000, 1000);
 
     /// <summary>Whether the memory may run out before a limit is reached.</summary>
     public bool IsShortOfMemory => MemoryMebibytes <= ShortMemoryMebibytes;
 
-    /// <summary>The limit of a group's sessions, and that of its queued writes.</summary>
+    /// <summary>The size limit that applies to a group's sessions and, separately, to its queued writes.</summary>
     public int GroupMebibytes => MemoryMebibytes / 64;
 
     public LimitSizes WithShortMemory() =>

@@ -59,7 +59,10 @@ internal static class LimitSoak
         return 0;
     }
 
-    /// <summary>The limits that make every later operation slower, or refuse later grants, come last.</summary>
+    /// <summary>
+    /// Returns the limits to test. In the default order, a limit comes last if reaching it slows down every later
+    /// operation or causes later lease grants to be refused.
+    /// </summary>
     private static List<ILimit> Choose(string? names)
     {
         List<ILimit> all =
@@ -68,7 +71,7 @@ internal static class LimitSoak
             new SlowReaders(), new Watches(), new History(), new SnapshotHolds(), new SpreadPrefixes(),
             new Keyspaces(), new Ranges(), new Sessions(), new Locks(), new Leases(),
         ];
-        // The splits take minutes, and their number cannot be scaled, so they run only on request.
+        // Reaching the range limit takes minutes of splits, and no setting lowers it, so it is tested only on request.
         if (names is null) return all.FindAll(limit => limit is not Ranges);
         return names == "all" ? all : [.. names.Split(',').Select(name => all.Find(each => each.GetType().Name == name)
             ?? throw new UsageException(

@@ -31,7 +31,9 @@ internal static class Refusals
         }
     }
 
-    /// <summary>Repeats a call until it is refused, which must happen within <paramref name="callsMax"/>.</summary>
+    /// <summary>
+    /// Repeats a call until it is refused, which must happen within <paramref name="callsMax"/> calls.
+    /// </summary>
     public static Task ExhaustAsync(string text, int callsMax, int callers, Func<int, Task> call) =>
         ExpectAsync(Exhausted, text, () => LimitClients.RepeatAsync(callsMax, callers, call));
 

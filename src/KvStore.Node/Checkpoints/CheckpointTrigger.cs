@@ -4,16 +4,19 @@ namespace KvStore.Node.Checkpoints;
 /// Decides when a replica is due for a checkpoint. A restart replays the log after the last checkpoint, and each record
 /// takes time. Many small records therefore trigger an extra checkpoint before the byte limit is reached.
 /// </summary>
-/// <param name="writtenRecords">The records that the store has written up to the last checkpoint.</param>
+/// <param name="writtenRecords">The number of records that the store had written at the last checkpoint.</param>
 /// <param name="stateBytes">The size of the state in that checkpoint.</param>
 internal sealed class CheckpointTrigger(long writtenRecords, int stateBytes)
 {
-    /// <summary>The minimum record limit. A restart replays this many records in about half a second.</summary>
+    /// <summary>
+    /// The smallest number of written records that triggers a checkpoint. A restart replays this many records in about
+    /// half a second.
+    /// </summary>
     internal const long RecordsMin = 128 << 10;
 
     /// <summary>
-    /// The record limit grows with the configured checkpoint interval, and with the size of the state that each
-    /// checkpoint rewrites.
+    /// The number of records that triggers a checkpoint grows by one per this many bytes of the configured checkpoint
+    /// interval, or of the state that each checkpoint rewrites. The larger result applies.
     /// </summary>
     private const int LogBytesPerRecord = 512, StateBytesPerRecord = 64;
 

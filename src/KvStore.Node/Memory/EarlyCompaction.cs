@@ -4,8 +4,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Memory;
 
 /// <summary>
-/// Decides, on a leader, how much of one range's history is given up while a voter is short of memory. The newest
-/// seconds are always retained, so that running transactions and reconnecting watchers can finish.
+/// Decides, on a leader, how much of one range's history is compacted while a voter is short of memory. The history of
+/// the last few seconds is always retained, so that running transactions and reconnecting watchers can finish.
 /// </summary>
 internal sealed class EarlyCompaction
 {
@@ -20,7 +20,7 @@ internal sealed class EarlyCompaction
     /// </summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>The newest revision at each of the recent seconds, oldest first.</summary>
+    /// <summary>The range's revision, sampled about once per second, oldest first.</summary>
     private readonly List<(MonotonicTime Time, Revision Revision)> _samples = [];
     private MonotonicTime? _shortSince;
 

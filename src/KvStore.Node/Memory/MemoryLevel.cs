@@ -11,9 +11,11 @@ internal enum MemoryLevel
     /// <summary>History is compacted early, and the events that wait for slow watchers are limited strictly.</summary>
     Tight = 1,
 
-    /// <summary>Commands that store data, further watches and snapshots are refused.</summary>
+    /// <summary>The node refuses commands that store data, additional watches, and incoming Raft snapshots.</summary>
     NearlyFull = 2,
 
-    /// <summary>The node limits concurrent calls, and its replicas do not catch up.</summary>
+    /// <summary>
+    /// The node limits concurrent calls, and its lagging replicas stop catching up with their leaders.
+    /// </summary>
     Full = 3,
 }

@@ -17,7 +17,9 @@ internal static class BackgroundGcKeeper
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);
 
-    /// <summary>Changes the whole process, so an embedded node does not call it.</summary>
+    /// <summary>
+    /// Starts the periodic collections. This affects the whole process, so an embedded node does not call it.
+    /// </summary>
     public static IDisposable Start()
     {
         // Fragmentation would otherwise cause blocking collections. The mode is ignored without background collection.

@@ -24,7 +24,10 @@ internal sealed class ConnectionLimit(string port, int max, ITimeSource time, IL
 
     public int Max => max;
 
-    /// <summary>The TLS handshakes of a web port get half of the cores, and at most half of its connections.</summary>
+    /// <summary>
+    /// Limits the TLS handshakes of a port that Kestrel serves. They may use half of the cores, and idle handshakes may
+    /// occupy at most half of the port's connections.
+    /// </summary>
     public HandshakeLimit Handshakes { get; } =
         new(port, Math.Max(1, Environment.ProcessorCount / 2), Math.Clamp(max / 2, 1, IdleHandshakesMax), logger);
 

@@ -14,13 +14,17 @@ internal sealed class CrashLog
 
     private CrashLog(HeapReserve heap) => _heap = heap;
 
-    /// <summary>Changes the whole process, so an embedded node does not call it.</summary>
+    /// <summary>
+    /// Registers the handlers for unhandled exceptions. This affects the whole process, so an embedded node does not
+    /// call it.
+    /// </summary>
     public static CrashLog Install(HeapReserve heap)
     {
         var log = new CrashLog(heap);
-        // The first write allocates, because it initializes the console.
+        // The first write initializes the console, which allocates. Do it now, while memory is available.
         log._errors.Write([]);
-        // This handler is called without an allocation, but only the event covers the main thread.
+        // Both hooks are needed. The runtime calls this handler without allocating, but only the UnhandledException
+        // event covers the main thread.
         ExceptionHandling.SetUnhandledExceptionHandler(failure =>
         {
             log.Write(failure);
@@ -30,7 +34,10 @@ internal sealed class CrashLog
         return log;
     }
 
-    /// <summary>Writes the first failure. Later ones wait for it, so that they cannot end the process first.</summary>
+    /// <summary>
+    /// Writes only the first failure. Threads that fail later block until it is written, so that they cannot terminate
+    /// the process before that.
+    /// </summary>
     public void Write(Exception failure)
     {
         lock (_errors)

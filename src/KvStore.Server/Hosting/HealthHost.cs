@@ -41,7 +41,8 @@ internal sealed class HealthHost : IAsyncDisposable
             var isHealth = context.Request.Path == "/healthz";
             context.Response.StatusCode = isHealth ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
             context.Response.ContentType = "text/plain; charset=utf-8";
-            // The handshake has not asked for a client certificate, which a scraper may need later.
+            // During startup, the TLS handshake may not have asked for a client certificate. Closing the connection
+            // forces a new handshake, because a metrics scraper may need to present its certificate later.
             context.Response.Headers.Connection = "close";
             return context.Response.WriteAsync(isHealth ? "ok\n" : $"{progress()}\n", context.RequestAborted);
         };

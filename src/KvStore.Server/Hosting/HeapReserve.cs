@@ -3,19 +3,26 @@ using KvStore.Node.Memory;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// Keeps the server program away from the limit of its heap, at which the runtime can abort without reporting an
-/// exception. The limit exists to bound garbage, so it is doubled while live data nearly fills it. If that data keeps
-/// growing although the node refuses work, the node fails with an ordinary exception. Thread-safe.
+/// Keeps the server program from reaching its GC heap hard limit, at which the runtime can abort without reporting an
+/// exception. The limit exists to bound garbage, so it is doubled while live data nearly fills the heap. If the live
+/// data keeps growing although the node refuses work, the node fails with an ordinary exception. Thread-safe.
 /// </summary>
 /// <param name="process">The gauge that has set the limit.</param>
 internal sealed class HeapReserve(IMemoryGauge process) : IMemoryGauge
 {
-    /// <summary>Fractions of the heap's limit, which are compared with the live data.</summary>
+    /// <summary>
+    /// Thresholds, as fractions of the original heap limit. The limit stays doubled while the live data or the
+    /// committed heap is at least <see cref="OpenFrom"/>. The node fails when the live data reaches
+    /// <see cref="FatalFrom"/>.
+    /// </summary>
     private const double OpenFrom = 0.8, FatalFrom = 1.25;
 
     private readonly Lock _lock = new();
     private readonly long _heapBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-    /// <summary>Boxed in advance, so that opening allocates nothing. Null if the heap has no limit.</summary>
+    /// <summary>
+    /// The doubled heap limit, or null if the heap has no limit. It is boxed in advance, so that <see cref="Open"/>
+    /// allocates nothing.
+    /// </summary>
     private readonly object? _raisedBytes =
         GC.GetConfigurationVariables()["GCHeapHardLimit"] is long bytes and > 0 ? 2 * (ulong)bytes : null;
 

@@ -44,7 +44,9 @@ internal sealed class HttpVersionSwitch
         await (isHttp2 is true ? _plainHttp2! : next)(connection).ConfigureAwait(false);
     };
 
-    /// <summary>HTTP/1.1 has no pings, so only TCP can detect that the client of an idle watch is gone.</summary>
+    /// <summary>
+    /// Enables TCP keep-alive. HTTP/1.1 has no pings, so only TCP can detect that the client of an idle watch is gone.
+    /// </summary>
     private static void EnableKeepAlive(ConnectionContext connection)
     {
         var socket = connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket;
@@ -61,7 +63,10 @@ internal sealed class HttpVersionSwitch
         }
     }
 
-    /// <summary>Consumes nothing. Returns null if the connection closed or stayed silent, or the node stops.</summary>
+    /// <summary>
+    /// Checks for the HTTP/2 preface without consuming any input. Returns null if the connection closes, the client
+    /// sends too little in time, or the node is stopping.
+    /// </summary>
     private async Task<bool?> BeginsWithPrefaceAsync(ConnectionContext connection)
     {
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(

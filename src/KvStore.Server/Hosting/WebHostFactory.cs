@@ -36,7 +36,7 @@ internal sealed class WebHostFactory(
         builder.Services.Configure<SocketTransportOptions>(sockets =>
         {
             sockets.CreateBoundListenSocket = ports.Take;
-            // HTTP/1.1 has no window, so an unread request stays in this buffer.
+            // HTTP/1.1 has no flow-control window, so this buffer bounds the memory that an unread request takes.
             sockets.MaxReadBufferSize = memory.StreamWindowBytes / 4;
         });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => ConfigureClientPort(kestrel, node, memory));
@@ -65,7 +65,10 @@ internal sealed class WebHostFactory(
         }
     }
 
-    /// <summary>Probes have no certificate, but a metrics scraper or a browser may authenticate with one.</summary>
+    /// <summary>
+    /// Adds the connection limit and TLS to the HTTP port. A client certificate is never required: health probes have
+    /// none, but a metrics scraper or a browser may authenticate with one.
+    /// </summary>
     /// <param name="listen">The options of the HTTP port.</param>
     /// <param name="node">Returns null until the node has opened its data directory.</param>
     public void ConfigureHttpPort(ListenOptions listen, Func<KvNode?> node) => Configure(listen, HttpProtocols.Http1,

@@ -16,7 +16,10 @@ internal sealed class BudgetQueue(long bytesMax, MemoryPressure pressure)
 
     public long UsedBytes => Volatile.Read(ref _usedBytes);
 
-    /// <summary>The margin keeps a queue that is merely full from delaying writes.</summary>
+    /// <summary>
+    /// Whether the reservations exceed the queue's limit by more than an eighth. The margin keeps a queue that is
+    /// merely full from delaying writes.
+    /// </summary>
     public bool IsOverdrawn => UsedBytes > bytesMax + bytesMax / 8;
 
     /// <summary>Whether a reservation has lacked room since the last check for overdue reservations.</summary>

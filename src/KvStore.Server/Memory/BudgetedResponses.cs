@@ -56,7 +56,7 @@ internal sealed class BudgetedResponses(ServerServiceDefinition.Builder builder)
 
         public Task WriteAsync(T message, CancellationToken cancellationToken)
         {
-            // A session counts its serialized responses itself.
+            // The responses of a session are already serialized, and the session counts them against the budget itself.
             var bytes = (message as IMessage)?.CalculateSize() ?? 0;
             return bytes < Reservation.BytesMin && _memory.Bytes == 0
                 ? responses.WriteAsync(message, cancellationToken) : SendAsync(message, bytes, cancellationToken);
@@ -76,7 +76,10 @@ internal sealed class BudgetedResponses(ServerServiceDefinition.Builder builder)
             }
         }
 
-        /// <summary>The events of a waiting message have left their watch's queue, but are still in memory.</summary>
+        /// <summary>
+        /// Waits for room in the budget. Meanwhile the message is counted as unsent bytes, because its events have left
+        /// their watch's queue but are still in memory.
+        /// </summary>
         private async Task WaitAsync(int bytes, CancellationToken cancellationToken)
         {
             using var either = CancellationTokenSource.CreateLinkedTokenSource(_cancelled, cancellationToken);

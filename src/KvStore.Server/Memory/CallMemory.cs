@@ -10,8 +10,9 @@ namespace KvStore.Server.Memory;
 internal sealed class CallMemory
 {
     /// <summary>
-    /// A request exists as received, as parsed and as a command. A response exists as a message and in the web server's
-    /// buffer. The JSON gateway also formats it, in base64 and into a buffer that doubles.
+    /// The number of copies of a message that are in memory at once. A request exists as received bytes, as a parsed
+    /// message and as a command. A response exists as a message and in the web server's buffer. The JSON gateway needs
+    /// more, because it also encodes the response with base64, into a buffer that grows by doubling.
     /// </summary>
     private const int RequestCopies = 3, GrpcResponseCopies = 2, JsonResponseCopies = 5;
     private const int Used = 1, Completed = 2;
@@ -25,14 +26,17 @@ internal sealed class CallMemory
         Response = new Reservation(this, isGrpc ? GrpcResponseCopies : JsonResponseCopies);
     }
 
-    /// <summary>Stands for a call from within the process, which is not counted.</summary>
+    /// <summary>The instance for calls from within the process, whose memory is not counted.</summary>
     public static CallMemory None { get; } = new(budget: null, http: null);
 
     public MemoryBudget? Budget { get; }
 
     public string? ConnectionId { get; }
 
-    /// <summary>The response, or the next message of a stream. All handlers that serve the call share it.</summary>
+    /// <summary>
+    /// The reservation for the response, or for the next message of a stream. All handlers that serve the call share
+    /// it.
+    /// </summary>
     public Reservation Response { get; }
 
     /// <summary>The reservations that hold memory. Guarded by the budget's lock.</summary>
@@ -71,15 +75,22 @@ internal sealed class CallMemory
     public Reservation NewResponse() => new(this, Response.Copies);
 
     /// <summary>
-    /// Delays work whose result is large and cannot wait for memory, while earlier results overdraw the budget.
+    /// Completes when earlier responses no longer exceed the budget. A handler awaits this before it starts work whose
+    /// result may be large and cannot wait for memory once it exists.
     /// </summary>
     public Task RepaidAsync(CancellationToken cancellationToken) =>
         Budget is { IsOverdrawn: true } ? Budget.RepaidAsync(cancellationToken) : Task.CompletedTask;
 
-    /// <summary>Returns false once the call has completed, because nothing would release a reservation then.</summary>
+    /// <summary>
+    /// Records that the call uses the budget. Returns false if the call has already completed, because a new
+    /// reservation would then never be released.
+    /// </summary>
     public bool TryUseBudget() => (Interlocked.Or(ref _state, Used) & Completed) == 0;
 
-    /// <summary>The caller holds the budget's lock, so the web server cannot reuse the context meanwhile.</summary>
+    /// <summary>
+    /// Aborts the HTTP request, unless the call has completed. The caller must hold the budget's lock, which keeps the
+    /// web server from reusing the HTTP context in the meantime.
+    /// </summary>
     public void Abort()
     {
         if (TryUseBudget()) _http!.Abort();

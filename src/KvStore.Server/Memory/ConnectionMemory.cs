@@ -18,8 +18,9 @@ internal readonly record struct ConnectionMemory(long LimitBytes)
     public int StreamWindowBytes => (int)Math.Clamp(LimitBytes >> 10, 256 << 10, 4 << 20);
 
     /// <summary>
-    /// The server stops reading a session whose caller reads no responses, and requests that wait for memory. They must
-    /// leave room in the connection's window for its other streams.
+    /// The HTTP/2 receive window of a connection. The server stops reading a session whose client reads no responses,
+    /// and does not read a request that waits for memory. The window is large enough that such stalled streams leave
+    /// room for the connection's other streams.
     /// </summary>
     public int ConnectionWindowBytes => 4 * StreamWindowBytes;
 

@@ -18,8 +18,8 @@ internal sealed class ContainerMemory(string root = "/")
         LimitFiles().SelectMany(Lines).Select(Parse).Min() is { } limit && !(limit >= MachineBytes) ? limit : null;
 
     /// <summary>
-    /// A container without a cgroup namespace sees the host's path, but has its own cgroup mounted as the root. The
-    /// walk up to the root covers that case.
+    /// Returns the memory limit files of the process's cgroup and of all its ancestors. This also covers a container
+    /// without a cgroup namespace, which sees the host's cgroup path but has its own cgroup mounted as the root.
     /// </summary>
     private IEnumerable<string> LimitFiles()
     {
@@ -56,7 +56,9 @@ internal sealed class ContainerMemory(string root = "/")
         }
     }
 
-    /// <summary>Returns null for <c>max</c>.</summary>
+    /// <summary>
+    /// Parses a positive number. Returns null for anything else, such as <c>max</c>, which means no limit.
+    /// </summary>
     private static long? Parse(string text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var bytes) && bytes > 0 ? bytes : null;
 }

@@ -3,11 +3,17 @@ using KvStore.StateMachine.Transactions;
 
 namespace KvStore.Server.Memory;
 
-/// <summary>The body of a gRPC response, which waits for memory after the header of each message.</summary>
+/// <summary>
+/// Wraps the body of a gRPC response from another node. After reading the header of each message, it waits until memory
+/// for that message is reserved.
+/// </summary>
 internal sealed class ForwardedMessageStream(Stream body, Reservation memory) : Stream
 {
     private const int HeaderBytes = 5;
-    /// <summary>The result of a write is always delivered, because the write has taken effect.</summary>
+    /// <summary>
+    /// The largest possible result of a write. A message up to this size is never refused as too large, because the
+    /// write has already taken effect.
+    /// </summary>
     private const long WriteResultBytesMax = TransactionLimits.EtcdResponseBytesMax + (1 << 20);
 
     private readonly byte[] _header = new byte[HeaderBytes];

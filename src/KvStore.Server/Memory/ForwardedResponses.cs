@@ -8,10 +8,16 @@ namespace KvStore.Server.Memory;
 /// </summary>
 internal sealed class ForwardedResponses : DelegatingHandler
 {
-    /// <summary>The options of a gRPC call cannot carry an object to its HTTP handler.</summary>
+    /// <summary>
+    /// The reservation to charge. It is async-local, because the options of a gRPC call cannot carry an object to the
+    /// HTTP handler.
+    /// </summary>
     private static readonly AsyncLocal<Reservation?> Current = new();
 
-    /// <summary>Charges the calls that the current asynchronous method starts from now on to a client's call.</summary>
+    /// <summary>
+    /// From now on, charges the responses to all gRPC calls that the current async method starts to the reservation of
+    /// the given client call.
+    /// </summary>
     public static void ChargeTo(ServerCallContext context) => Current.Value = CallMemory.Of(context).Response;
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request,

@@ -53,7 +53,7 @@ internal sealed class GrpcRequestBody(HttpContext http, EarlyAuthenticator authe
         return read;
     }
 
-    /// <summary>Returns false, which sends the caller to <see cref="ReadAsync"/>.</summary>
+    /// <summary>Always returns false, so that the caller falls back to <see cref="ReadAsync"/>.</summary>
     public override bool TryRead(out ReadResult result)
     {
         result = default;
@@ -69,7 +69,10 @@ internal sealed class GrpcRequestBody(HttpContext http, EarlyAuthenticator authe
 
     public override void Complete(Exception? exception = null) => _body.Complete(exception);
 
-    /// <summary>Returns 0 if the header is incomplete, or if the gRPC server will refuse the size.</summary>
+    /// <summary>
+    /// Returns the message length from the gRPC header, or 0 if the header is incomplete or the gRPC server will refuse
+    /// the message as too large.
+    /// </summary>
     private int LengthOf(in ReadOnlySequence<byte> buffer)
     {
         var header = new SequenceReader<byte>(buffer);
@@ -79,7 +82,7 @@ internal sealed class GrpcRequestBody(HttpContext http, EarlyAuthenticator authe
 
     private async Task AdmitAsync(int length)
     {
-        // The JSON gateway, whose client may claim any content type, admits its requests itself.
+        // A request to the JSON gateway can also claim the gRPC content type. The gateway admits its requests itself.
         if (http.Features.Get<IServerCallContextFeature>()?.ServerCallContext is not { } call) return;
         await authenticator.RequireUserAsync(call).ConfigureAwait(false);
         _memory ??= CallMemory.Of(http).NewRequest();

@@ -6,8 +6,9 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Memory;
 
 /// <summary>
-/// Limits the calls with possibly large responses that begin while the node has no memory left. A call counts until
-/// its response has been sent. Leases, locks and administration are not limited. Thread-safe.
+/// Limits the number of concurrent calls that may have large responses. Only calls that begin while the node has no
+/// memory left are counted, each until its response has been sent. Lease, lock and administration calls are not
+/// limited. Thread-safe.
 /// </summary>
 internal sealed class LowMemoryCallLimiter(MemoryPressure memory, int callsMax)
 {

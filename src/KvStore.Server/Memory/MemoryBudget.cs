@@ -17,8 +17,8 @@ internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITi
 {
     private const int SmallResponseBytesMax = 256 << 10;
     /// <summary>
-    /// An unread request occupies a quarter of its connection's flow-control window. More waiting requests could leave
-    /// no room for the requests that have been admitted.
+    /// The number of requests per connection that may wait for memory. Each unread request occupies a quarter of the
+    /// connection's flow-control window, so more of them could leave no room for the admitted requests.
     /// </summary>
     private const int WaitingRequestsPerConnectionMax = 2;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
@@ -32,18 +32,19 @@ internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITi
 
     public MemoryPressure Pressure => pressure;
 
-    /// <summary>The most that all copies of one response may take.</summary>
+    /// <summary>The memory limit for one response, including all its copies.</summary>
     public long ResponseBytesMax => _large.BytesMax;
 
-    /// <summary>The same limit at the node's current memory level.</summary>
+    /// <summary><see cref="ResponseBytesMax"/>, reduced according to the node's current memory level.</summary>
     public long ResponseBytesMaxNow => _large.BytesMaxNow;
 
     /// <summary>Whether responses that could not wait, such as the results of writes, exceed the budget.</summary>
     public bool IsOverdrawn => _large.IsOverdrawn || _small.IsOverdrawn;
 
     /// <summary>
-    /// Whether sessions must keep their queues short. Their results are admitted in small pieces, so a few long queues
-    /// could otherwise overdraw the budget, and delay all transactions for as long as their clients keep reading.
+    /// Whether more than half of the budget for large responses is in use, in which case sessions keep their response
+    /// queues short. A session reserves memory in small pieces, so a few long queues could otherwise exceed the budget,
+    /// and delay all transactions for as long as their clients keep reading.
     /// </summary>
     public bool IsHalfFull => _large.UsedBytes > _large.BytesMax / 2;
 
@@ -110,7 +111,9 @@ internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITi
         }
     }
 
-    /// <summary>Sets the size of a reservation, even if there is no room, and grants what fits afterwards.</summary>
+    /// <summary>
+    /// Sets the size of a reservation, even if there is no room, and then grants the waiting reservations that fit.
+    /// </summary>
     public void Resize(Reservation reservation, long bytes, bool isInTransfer)
     {
         lock (_lock)
@@ -167,7 +170,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITi
 
     private void Assign(Reservation reservation, long bytes, bool isInTransfer)
     {
-        // A transfer that only grows has made no progress.
+        // Restart the time limit, except for a transfer that has not shrunk, because it has made no progress.
         if (!isInTransfer || !reservation.IsInTransfer || bytes < reservation.Bytes) reservation.Since = time.Now;
         reservation.Queue?.Remove(reservation);
         (reservation.Bytes, reservation.IsInTransfer) =

@@ -31,10 +31,11 @@ internal sealed class ProcessMemory : IMemoryGauge
     public static ProcessMemory OfApplication() => new(limitBytes: null);
 
     /// <summary>
-    /// Measures the server program, and limits its heap to 90% of a configured limit or a container's. The 75% that
-    /// .NET chooses would leave memory unused, and without any limit the heap keeps more garbage.
+    /// Measures the server program, and limits its heap to 90% of the configured limit or the container's limit,
+    /// whichever is lower. .NET's default of 75% would leave memory unused, and a heap without any limit keeps more
+    /// garbage.
     /// </summary>
-    /// <param name="mebibytesMax">The setting, or 0.</param>
+    /// <param name="mebibytesMax">The configured memory limit, or 0 if there is none.</param>
     public static ProcessMemory OfProgram(int mebibytesMax)
     {
         long? configured = mebibytesMax > 0 ? (long)mebibytesMax << 20 : null;

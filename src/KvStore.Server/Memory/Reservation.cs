@@ -10,7 +10,10 @@ namespace KvStore.Server.Memory;
 /// <param name="copies">How many copies of the message are in memory at the same time.</param>
 internal sealed class Reservation(CallMemory call, int copies)
 {
-    /// <summary>A smaller message costs no more than its stream. It is not counted, and takes no lock.</summary>
+    /// <summary>
+    /// The smallest message size that counts against the budget. A smaller message needs no more memory than its stream
+    /// does, and skips the budget's lock.
+    /// </summary>
     public const int BytesMin = 16 << 10;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3), PatiencePerMebibyte = TimeSpan.FromSeconds(1);

@@ -18,7 +18,9 @@ internal sealed class ResponseSizeTracker
 
     private ResponseSizeTracker(Reservation memory) => _memory = memory;
 
-    /// <summary>The size of the parts so far. A caller that drops parts sets it back.</summary>
+    /// <summary>
+    /// The total size of the parts read so far. A caller that discards parts must reduce it accordingly.
+    /// </summary>
     public long Bytes { get; set; }
 
     /// <param name="context">The call.</param>
@@ -42,7 +44,10 @@ internal sealed class ResponseSizeTracker
         }
     }
 
-    /// <summary>The error for a response that this node can never hold. Clients do not retry its code.</summary>
+    /// <summary>
+    /// Returns the error for a response that can never fit in this node's memory. It has an error code that clients do
+    /// not retry.
+    /// </summary>
     public static RpcException TooLarge(long bytesMax) => Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument,
         $"the response would exceed {bytesMax >> 20} MiB, which is the most that this node's memory limit allows; read "
         + "the interval in pages with a limit, or raise the memory limit") { Reason = NodeErrorReason.MemoryFull });

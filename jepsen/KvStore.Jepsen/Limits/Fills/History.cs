@@ -3,7 +3,7 @@ using static KvStore.Jepsen.Limits.LimitClients;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>As many revisions as a range retains, each with a key of its own.</summary>
+/// <summary>Writes as many revisions as a range retains, until the oldest revision is compacted.</summary>
 internal sealed class History : ILimit
 {
     private const int PutsPerLoad = 1000;

@@ -5,7 +5,10 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>More results than one log entry may have, and more writes at once than a group may queue.</summary>
+/// <summary>
+/// Exceeds the size limit for the results of one log entry, and then sends more concurrent writes than a group may
+/// queue.
+/// </summary>
 internal sealed class QueuedWrites : ILimit
 {
     public async Task FillAsync(LimitClients clients)
@@ -21,7 +24,10 @@ internal sealed class QueuedWrites : ILimit
             _ => IsAcceptedAsync(Exhausted, "queue", () => clients.Kv.CompareAndSwapAsync(swap).ResponseAsync));
     }
 
-    /// <summary>Each swap fails, and returns the current value.</summary>
+    /// <summary>
+    /// Sends the swaps as one batch, which becomes one log entry. Each swap fails its comparison, so its result
+    /// contains the current value.
+    /// </summary>
     private static async Task SwapInOneEntryAsync(LimitClients clients, Route route, int swaps)
     {
         var map = await clients.Sdk.Cluster.ListRangesAsync("default");

@@ -3,7 +3,10 @@ using static KvStore.Jepsen.Limits.LimitClients;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>Sessions that each keep the value on which their compare-and-swap failed.</summary>
+/// <summary>
+/// Fills a group's session table until the oldest session expires. Each session stores the result of a failed
+/// compare-and-swap, which contains a 1 MiB value.
+/// </summary>
 internal sealed class Sessions : ILimit
 {
     private readonly List<WriteId> _writes = [];

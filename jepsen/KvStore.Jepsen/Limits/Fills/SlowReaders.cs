@@ -6,8 +6,8 @@ using static KvStore.Jepsen.Limits.LimitClients;
 namespace KvStore.Jepsen.Limits.Fills;
 
 /// <summary>
-/// Clients of node 2 that do not read their responses, and more watch events than the node may queue. They stay
-/// connected for the rest of the round.
+/// Connects clients to node 2 that do not read their responses, and produces more watch events than the node may queue.
+/// The clients stay connected for the rest of the round.
 /// </summary>
 internal sealed class SlowReaders : ILimit
 {
@@ -26,7 +26,7 @@ internal sealed class SlowReaders : ILimit
         var list = new Etcd.V3.RangeRequest { Key = Key("slow/"), RangeEnd = Key("slow0") };
         using var reader = new Watch.WatchClient(clients.Connect(Node)).Watch();
         await reader.RequestStream.WriteAsync(watch);
-        // The node may queue a sixteenth of its memory.
+        // Queued watch events may take a sixteenth of the node's memory, so this opens one watch per MiB of that limit.
         for (var i = 0; i < clients.Sizes.MemoryMebibytes / 16; i++)
             await StallAsync(clients, "kvstore.v1.Watch", "Watch", watch);
         for (var i = 1; i < Events; i++) await clients.PutAsync(Key($"slow/{i}"), Mebibyte, EtcdKeyspace);
@@ -44,7 +44,7 @@ internal sealed class SlowReaders : ILimit
             throw new InvalidOperationException("A slow watch did not catch up with all of its events in order.");
     }
 
-    /// <summary>Sends a request as part of a stream, whose responses the client does not read by itself.</summary>
+    /// <summary>Opens a stream and sends one request. The responses are never read.</summary>
     private static async Task<IClientStreamWriter<byte[]>> StallAsync(LimitClients clients, string service,
         string method, IMessage request)
     {

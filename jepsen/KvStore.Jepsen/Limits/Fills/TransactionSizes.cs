@@ -12,7 +12,8 @@ internal sealed class TransactionSizes : ILimit
     public async Task FillAsync(LimitClients clients)
     {
         await clients.CommitAsync(Puts(Quarter));
-        // Unless etcd keyspaces may receive larger messages, the gRPC server refuses the request before the node.
+        // The gRPC server refuses the request before the node sees it, unless a large ValueBytesMax has raised the
+        // message size limit for etcd keyspaces.
         var (code, text) = clients.Sizes.ValueBytes > 3 * Mebibyte / 2
             ? (Invalid, $"{4 * Mebibyte}") : (Exhausted, "maximum configured message size");
         await ExpectAsync(code, text, () => clients.CommitAsync(Puts(Mebibyte)));
@@ -22,7 +23,8 @@ internal sealed class TransactionSizes : ILimit
         {
             await clients.CommitAsync([Nested(depth)], keyspace);
             await ExpectAsync(Invalid, $"{depth}", () => clients.CommitAsync([Nested(depth + 1)], keyspace));
-            // Ten million keys keep all replicas busy for seconds, so only the full size examines them.
+            // An etcd transaction may examine ten million keys, which keeps all replicas busy for seconds. That limit
+            // is therefore tested only with --size full.
             if (keyspace == EtcdKeyspace && clients.Sizes != LimitSizes.Full) continue;
             // One key is left out, because the transaction also examines the key that it writes.
             await clients.LoadAsync("examined", 1, Keys - 1, keyspace);

@@ -5,7 +5,10 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The most watches of an etcd stream, a native stream and node 1. They stay open, but are not read.</summary>
+/// <summary>
+/// Reaches the watch limits of an etcd stream, of a native stream and of node 1. The streams stay open afterwards, but
+/// are not read.
+/// </summary>
 internal sealed class Watches : ILimit
 {
     private const int PerStream = 10_000;
