@@ -11,8 +11,8 @@ public sealed class KvCacheOptions
 
     /// <summary>
     /// How long an entry may outlive its sliding expiration, as a fraction of that expiration from 0 to 1. The default
-    /// is 0.05. Extending an entry is a replicated write, and a read skips that write while the extra time lasts. With
-    /// 0, every read of a sliding entry causes a write.
+    /// is 0.05. This extra time is added to the entry's TTL. Extending the TTL is a replicated write, so a read extends
+    /// it only after the extra time has been used up. With 0, every read of a sliding entry causes a write.
     /// </summary>
     public double SlidingExpirationTolerance { get; set; } = 0.05;
 

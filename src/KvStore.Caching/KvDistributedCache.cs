@@ -121,8 +121,8 @@ public sealed class KvDistributedCache : IBufferDistributedCache
         if (await _keys.GetAsync(StoredKey(key), null, token).ConfigureAwait(false) is not { } found) return null;
         var entry = StoredEntry.Decode(found);
         var now = _time.GetUtcNow();
-        // A TTL does not count down while the cluster is down or while the key is in a backup, so the TTL alone cannot
-        // enforce an absolute expiration.
+        // Check the stored absolute expiration as well as the TTL. The TTL alone is not enough, because it does not
+        // count down while the cluster is down or while the key is in a backup.
         if (found.TimeToLive <= Overdue || entry.Expiration.Absolute <= now) return null;
         if (entry.Expiration.Sliding is not null && found.TimeToLive < entry.Expiration.Lifetime(now))
         {

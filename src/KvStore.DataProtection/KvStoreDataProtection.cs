@@ -39,7 +39,8 @@ public static class KvStoreDataProtection
     }
 
     /// <summary>
-    /// Only the cache of the key ring gets the wrapper, because applications cast their <see cref="IKeyManager"/> to
+    /// Makes ASP.NET Core's key ring cache retry failed reloads, by giving it a wrapper around the key manager. The
+    /// registered <see cref="IKeyManager"/> itself is not replaced, because applications cast it to
     /// <see cref="XmlKeyManager"/>.
     /// </summary>
     private static void AddRetries(IServiceCollection services)

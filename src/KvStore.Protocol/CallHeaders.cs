@@ -10,8 +10,8 @@ internal static class CallHeaders
     public const string OtherCluster = "kvstore-other-cluster";
 
     /// <summary>
-    /// Request header of a watch stream: all its watches are on this group, and a node without a replica of the group
-    /// relays the stream.
+    /// Request header of a watch stream: the id of the group that serves all watches of the stream. A node that has no
+    /// replica of that group relays the stream to another node.
     /// </summary>
     public const string WatchGroup = "kvstore-watch-group";
 

@@ -24,7 +24,8 @@ internal sealed class FirstByteTimeoutStream(Socket socket, TimeSpan limit) : Ne
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            // This process may have been paused while the reply arrived.
+            // Fail only if no data is waiting. If this process was paused, the timeout can fire although the reply has
+            // arrived.
             if (Socket.Available == 0)
                 throw new IOException("The address accepted the connection but did not answer.",
                     new SocketException((int)SocketError.TimedOut));

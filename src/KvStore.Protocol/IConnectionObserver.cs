@@ -1,7 +1,8 @@
 namespace KvStore.Protocol;
 
 /// <summary>
-/// Is notified whether the requests of a channel reach a node, and supplies their connection timeouts.
+/// Receives a notification of whether each request on a channel reached its node. The observer also chooses the
+/// timeouts for opening connections.
 /// </summary>
 internal interface IConnectionObserver
 {

@@ -2,8 +2,8 @@ namespace KvStore.Protocol;
 
 /// <summary>
 /// A pool of connections to one node. A call uses the first connection on which fewer than 100 calls are waiting for
-/// response headers. A server such as Kestrel may allow 1,000 streams per connection but pools only 100 of them, so
-/// each additional call would make it allocate and discard a stream.
+/// response headers. Kestrel may allow 1,000 streams per connection, but it keeps only 100 stream objects for reuse.
+/// Each call beyond that number would make the server allocate and discard a stream object.
 /// </summary>
 /// <param name="open">Creates a connection.</param>
 /// <param name="credentials">Returns the current credentials. When they change, the connections are replaced.</param>
@@ -20,7 +20,7 @@ internal sealed class NodeConnectionPool(Func<HttpMessageHandler> open, Func<obj
 
     private readonly Lock _growing = new();
 
-    /// <summary>The array is copy-on-write, so readers need no lock.</summary>
+    /// <summary>The current connections. The array is copy-on-write, so readers need no lock.</summary>
     private Connection[] _connections = [new Connection(open())];
 
     private object? _openedWith = credentials?.Invoke();

@@ -1,8 +1,9 @@
 namespace KvStore.Protocol;
 
 /// <summary>
-/// Adds the cluster id to every request, and removes two optional headers that the gRPC client adds and nodes do not
-/// read. .NET's HTTP/2 client does not use HPACK's dynamic table, so every call would carry both values in full.
+/// Adds the cluster id to every request. The handler also removes two optional headers that the gRPC client adds and
+/// nodes do not read. That saves bytes on every call, because .NET's HTTP/2 client does not compress repeated headers
+/// with HPACK's dynamic table.
 /// </summary>
 /// <param name="clusterId">Returns the id, or an empty string while it is not known. Null sends no id.</param>
 internal sealed class RequestHeaderHandler(Func<string>? clusterId) : DelegatingHandler

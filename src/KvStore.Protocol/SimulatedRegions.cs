@@ -12,7 +12,10 @@ internal static class SimulatedRegions
 {
     public const string Variable = "KVSTORE_LOCAL_REGION";
 
-    /// <summary>The source address of a region's callers, or null without a region and on other systems.</summary>
+    /// <summary>
+    /// Returns the loopback address from which callers in the region connect. Returns null if no region is given or the
+    /// operating system is not Linux.
+    /// </summary>
     public static IPAddress? SourceOf(string? region)
     {
         if (string.IsNullOrEmpty(region) || !OperatingSystem.IsLinux()) return null;
@@ -23,7 +26,10 @@ internal static class SimulatedRegions
 
     public static bool IsSource(IPAddress address) => address.GetAddressBytes() is [127, >= 128, _, _];
 
-    /// <summary>Makes the socket connect from the source, unless the target is not on IPv4 loopback.</summary>
+    /// <summary>
+    /// Binds the socket to the source address. Does nothing if the source is null or the target is not an IPv4 loopback
+    /// address.
+    /// </summary>
     public static void Bind(Socket socket, IPEndPoint target, IPAddress? source)
     {
         if (source is not null && target.Address.GetAddressBytes() is [127, _, _, _])

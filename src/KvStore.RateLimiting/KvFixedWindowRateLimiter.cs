@@ -88,8 +88,9 @@ public sealed partial class KvFixedWindowRateLimiter : RateLimiter
     }
 
     /// <summary>
-    /// Rejects a request from the cached count if possible. Permits are never returned within a window, so a flood of
-    /// rejected requests needs no calls to the cluster.
+    /// Returns a rejection if the last count read from the cluster shows too few permits and its window is still open.
+    /// Otherwise returns null. The number of available permits never rises within a window, so a flood of requests can
+    /// be rejected without calling the cluster.
     /// </summary>
     private Decision? KnownRejection(int permits)
     {
@@ -101,7 +102,8 @@ public sealed partial class KvFixedWindowRateLimiter : RateLimiter
 
     private async Task<Decision> AskClusterAsync(int permits, CancellationToken cancellationToken)
     {
-        // Counting from before the call ensures that a remembered rejection never outlasts its window.
+        // Measure the window's remaining time from before the call, so that the cached count expires no later than the
+        // window does.
         var askedAt = Stopwatch.GetTimestamp();
         try
         {

@@ -15,7 +15,10 @@ namespace KvStore.ServiceDiscovery;
 /// </summary>
 public static class KvStoreServiceDiscovery
 {
-    /// <summary>The framework's provider that accepts every name. The type is internal.</summary>
+    /// <summary>
+    /// The type name of the framework's pass-through provider factory, which accepts every service name. The type is
+    /// internal, so it can be identified only by name.
+    /// </summary>
     private const string PassThroughFactory = "PassThroughServiceEndpointProviderFactory";
 
     /// <summary>

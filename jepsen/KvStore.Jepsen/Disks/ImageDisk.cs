@@ -6,7 +6,7 @@ namespace KvStore.Jepsen.Disks;
 internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
 {
     private const long ImageMebibytes = 512;
-    // Less than the reserve below which a node refuses writes.
+    // The free space that remains after the disk is filled. It is below the threshold at which a node refuses writes.
     private const long LeftFreeMebibytes = 16;
     private const long MarginBytes = 128 << 10;
     private const int ShrinkAttemptsMax = 10;
@@ -41,9 +41,10 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
     }
 
     /// <summary>
-    /// Copies the image at a single point in time. Although the node is paused, the kernel keeps writing its journal to
-    /// the disk. A copy with a block from before such a write and the journal from after it could lack synced data,
-    /// which a real power loss never causes. The copy is therefore repeated until no write overlaps it.
+    /// Copies the disk image as of a single point in time, by repeating the copy until no write overlaps it. Although
+    /// the node is paused, the kernel keeps writing the file system's journal. An overlapping copy could combine a
+    /// block from before such a write with the journal from after it, and so lose synced data. A real power loss never
+    /// does that.
     /// </summary>
     public async Task CutPowerAsync()
     {

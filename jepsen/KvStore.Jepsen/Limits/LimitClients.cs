@@ -8,8 +8,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Jepsen.Limits;
 
 /// <summary>
-/// The connections through which the limits are filled. Most calls use gRPC directly, because the SDK would refuse or
-/// retry them itself.
+/// The connections that the limit tests use. Most calls use gRPC directly, because the SDK would reject an excessive
+/// request before sending it, or would retry after the server's refusal.
 /// </summary>
 internal sealed class LimitClients : IAsyncDisposable
 {
@@ -40,7 +40,9 @@ internal sealed class LimitClients : IAsyncDisposable
 
     public Etcd.V3.KV.KVClient EtcdKv => new(Channel);
 
-    /// <summary>Returns a key in the last range of the default keyspace, which is the range that is moved.</summary>
+    /// <summary>
+    /// Returns a key in the last range of the default keyspace. The test later moves that range between groups.
+    /// </summary>
     public static ByteString Key(string name, int bytes = 0) =>
         ByteString.CopyFromUtf8($"z/{name}".PadRight(bytes, '.'));
 
@@ -99,7 +101,7 @@ internal sealed class LimitClients : IAsyncDisposable
             Success = { operations, new TransactionOperation { Put = new() { Key = Key("committed") } } },
         }).ResponseAsync;
 
-    /// <summary>Grants a lease in the group of the range that is moved.</summary>
+    /// <summary>Grants a lease in the group that stores the test's keys (see <see cref="Key"/>).</summary>
     public async Task<ulong> GrantAsync(ulong ttlMilliseconds = TtlMillisecondsMax) =>
         (await Leases.GrantAsync(new LeaseGrantRequest { TtlMs = ttlMilliseconds, NearKey = Key("") })).Lease;
 

@@ -5,7 +5,10 @@ using KvStore.Jepsen.Runs;
 
 namespace KvStore.Jepsen.Limits;
 
-/// <summary>The operations that must work with any state that the limits allow.</summary>
+/// <summary>
+/// The administrative operations, such as reseeding replicas and moving a range, that must still succeed when the
+/// cluster is filled to its limits.
+/// </summary>
 internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, string directory)
 {
     /// <summary>
@@ -14,7 +17,10 @@ internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, s
     public const int CopyNode = 3;
     private ulong _range, _home, _other;
 
-    /// <summary>Moves the filled range to the group of the locks, so that one group holds all kinds of state.</summary>
+    /// <summary>
+    /// Moves the range with the test's keys to the group that stores the locks, so that a single group contains every
+    /// kind of state.
+    /// </summary>
     public async Task GatherAsync()
     {
         var map = await client.Cluster.MapAsync();

@@ -14,8 +14,8 @@ internal sealed record LimitSizes(int MemoryMebibytes, int ValueBytes, int Lease
     public static LimitSizes Full { get; } = new(4096, 10 << 20, 256, 100_000, 1_000_000);
 
     /// <summary>
-    /// The sizes for a short run. The size limit of a frame between peers is not reduced, because a group's locks and
-    /// sessions still exceed that limit.
+    /// The reduced sizes for a short run. The size limit of a frame between peers can keep its real value, because even
+    /// at these sizes a group's locks and sessions are larger than one frame.
     /// </summary>
     public static LimitSizes Small { get; } = new(1024, 1536 << 10, 8, 22_000, 1000);
 
@@ -33,7 +33,8 @@ internal sealed record LimitSizes(int MemoryMebibytes, int ValueBytes, int Lease
         ["MemoryMebibytesMax"] = MemoryMebibytes, ["ValueBytesMax"] = ValueBytes,
         ["LeaseMebibytesMax"] = LeaseMebibytes, ["WatchesMax"] = Watches, ["HistoryRevisionsKept"] = Revisions,
         ["DataGroups"] = 2, ["CheckpointLogMebibytes"] = 64, ["WalTargetMebibytes"] = 1536,
-        // Three nodes and their clients share the cores, which must not cause elections.
+        // Use long election timeouts, so that CPU contention between the three nodes and their clients causes no
+        // elections.
         ["ElectionTimeoutMinMilliseconds"] = 1500, ["ElectionTimeoutMaxMilliseconds"] = 3000,
     }.ToDictionary(each => $"KVSTORE_{each.Key}", each => each.Value.ToString(CultureInfo.InvariantCulture));
 }

@@ -4,7 +4,10 @@ using KvStore.Jepsen.Processes;
 
 namespace KvStore.Jepsen.Limits;
 
-/// <summary>The test of all limits together: one round with enough memory for them, and one with too little.</summary>
+/// <summary>
+/// Tests all limits together in two rounds. The nodes have enough memory to reach every limit in one round, and too
+/// little in the other.
+/// </summary>
 internal static class LimitSoak
 {
     public const string Usage =
@@ -12,7 +15,8 @@ internal static class LimitSoak
 
     public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
     {
-        // The suite passes a seed to every run, but this one has no random choices.
+        // Accept --seed but ignore it. The suite passes a seed to every command, and this command makes no random
+        // choices.
         var arguments = new Arguments(rest, "size", "memory", "only", "every", "server", "directory", "seed");
         var sizes = arguments.Text("size") switch
         {

@@ -17,7 +17,10 @@ internal static class Refusals
             throw new InvalidOperationException($"A call beyond the limit succeeded; expected {code} with '{text}'.");
     }
 
-    /// <summary>Returns false for the given refusal, and throws any other error.</summary>
+    /// <summary>
+    /// Runs the call and returns true if it succeeds. Returns false if it is refused with the given code and text, and
+    /// rethrows any other error.
+    /// </summary>
     public static async Task<bool> IsAcceptedAsync(string code, string text, Func<Task> call)
     {
         try

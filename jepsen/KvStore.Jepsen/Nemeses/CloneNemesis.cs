@@ -3,7 +3,10 @@ using KvStore.Jepsen.Processes;
 
 namespace KvStore.Jepsen.Nemeses;
 
-/// <summary>Starts a copy of a node's data directory beside the running node. One of the two must exit.</summary>
+/// <summary>
+/// Starts a second process on a copy of a running node's data directory. Both processes then have the same node
+/// identity, so one of them must exit.
+/// </summary>
 internal sealed class CloneNemesis : INemesis
 {
     private const int LooksMax = 600;

@@ -48,7 +48,8 @@ internal sealed class MembershipNemesis : INemesis
         node.Start();
         await RetryUntilDoneAsync(context, async cluster =>
         {
-            // An earlier call may have replaced the node even though it received no response.
+            // Replace the node only if it has no replicas yet. An earlier attempt may have succeeded although its
+            // response was lost.
             var status = await context.Leaders.StatusAsync(victim, AskTimeout);
             if (status is not { Replicas.Count: > 0 })
                 await cluster.ReplaceNodeAsync((ulong)victim + 1);

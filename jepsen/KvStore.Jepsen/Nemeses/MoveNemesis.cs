@@ -9,7 +9,9 @@ internal sealed class MoveNemesis : INemesis
     private const string Keyspace = "default";
     private const int RangesMax = 10;
 
-    /// <summary>How long the nemesis waits for a hand-off. A slower hand-off continues in the background.</summary>
+    /// <summary>
+    /// How long the nemesis waits for a split, move or merge. A slower one continues in the background.
+    /// </summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
 
     public string Name => "move";
@@ -39,7 +41,8 @@ internal sealed class MoveNemesis : INemesis
         catch (Exception e) when (e is KvException { IsTransient: true } or KvPreconditionFailedException
             or KvNotFoundException || e is OperationCanceledException && limit.IsCancellationRequested)
         {
-            // Another fault blocked the call, or an earlier hand-off has changed the map since it was read.
+            // Another fault blocked the call, or an earlier split, move or merge has changed the cluster map since it
+            // was read.
             return;
         }
     }

@@ -32,7 +32,10 @@ internal sealed class NemesisContext(ProcessCluster cluster, LeaderFinder leader
     /// <summary>The client for calls that inject a fault, such as a leadership transfer.</summary>
     public KvClient Client => client.Current;
 
-    /// <summary>Whether the workload needs the history of all ranges, so that no merge may discard it.</summary>
+    /// <summary>
+    /// Whether the workload needs the revision history of all ranges. If so, nemeses must avoid range merges that would
+    /// discard that history.
+    /// </summary>
     public bool KeepsHistory { get; init; }
 
     /// <inheritdoc cref="Workloads.IWorkload.PickCut"/>

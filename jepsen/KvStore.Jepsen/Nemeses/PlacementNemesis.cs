@@ -4,8 +4,8 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// Replaces placement policies at random, often before the cluster has met the previous one. That adds and removes
-/// voters and read replicas, and moves leaders and ranges.
+/// Sets random placement policies, often before the cluster has finished applying the previous policy. The changes make
+/// the cluster add and remove voters and read replicas, and move leaders and ranges.
 /// </summary>
 internal sealed class PlacementNemesis : INemesis
 {
@@ -38,7 +38,8 @@ internal sealed class PlacementNemesis : INemesis
             // Another fault blocked the call, or the active nodes cannot satisfy the policy.
             return;
         }
-        // Only an accepted policy counts as a fault, so a run does not pass if the cluster refuses all of them.
+        // Log a fault only for an accepted policy. If the cluster refuses every policy, the run then has no faults and
+        // does not pass.
         context.Log.End(context.Log.Begin(Name, $"place {keyspace} {Describe(policy)}"));
     }
 
@@ -46,7 +47,8 @@ internal sealed class PlacementNemesis : INemesis
     {
         var random = context.Random;
         string[] regions = [.. context.Regions.Names.Distinct().OrderBy(_ => random.Next())];
-        // Half of the policies have few voters, because only a region without a voter gets a read replica.
+        // Give half of the policies few voters. That leaves some regions without a voter, and only such regions get a
+        // read replica.
         return random.Next(2) == 0
             ? new() { LeaderRegions = regions[..1], Replicas = random.Next(1, 4), ReadRegions = regions[1..] }
             : new()

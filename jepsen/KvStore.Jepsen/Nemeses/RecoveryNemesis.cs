@@ -30,7 +30,8 @@ internal sealed class RecoveryNemesis : INemesis
     {
         using var claim = await context.ClaimAsync([.. Enumerable.Range(0, context.Nodes)]);
         var map = await context.Client.Cluster.MapAsync();
-        // Each group must keep a replica, so the cluster must first recover completely from the previous fault.
+        // Skip this fault until every group has recovered its three replicas. Otherwise destroying two nodes could
+        // leave a group without any replica.
         if (context.IsOver || map.Groups.Any(group => group.Wanted.Count > 0 || group.Replicas.Count < 3)) return;
         var groups = map.Groups.Where(group => group.Id != 0).ToList();
         var nodes = groups[context.Random.Next(groups.Count)].Replicas.Select(replica => (int)replica.Node - 1)

@@ -4,8 +4,8 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>
-/// Kills all nodes of a region, or cuts their links to the other regions. Clients still reach an isolated region, so
-/// that they would see its stale state.
+/// Kills all nodes of a region, or cuts their links to the other regions. Clients can still reach an isolated region,
+/// so the history shows any stale data that its nodes serve.
 /// </summary>
 internal sealed class RegionNemesis : INemesis
 {

@@ -50,7 +50,8 @@ internal sealed class TlsNemesis : INemesis
         await certificates.RenewClientsAsync();
         foreach (var node in context.Cluster.Nodes)
         {
-            // The claim prevents the node from restarting after its key is written but before its certificate is.
+            // Lock the node against other nemeses, so that they cannot restart it after its new key is written but
+            // before its new certificate is written.
             using var claim = await context.ClaimAsync(node.Id - 1);
             await UntilShownAsync(context, node);
             await certificates.RenewAsync(node.Id);

@@ -87,7 +87,7 @@ internal sealed class UpgradeNemesis(string earlierServer, string server, IReadO
         await RunCurrentStageAsync(context);
     }
 
-    /// <summary>Replaces the process of a node that the caller has claimed.</summary>
+    /// <summary>Replaces the process of a node. The caller must have locked the node against other nemeses.</summary>
     private static Task StartAsync(NemesisContext context, int n, string program)
     {
         var node = context.Cluster.Nodes[n];

@@ -12,7 +12,8 @@ internal sealed class DelayedSocketReader
     private const int PieceBytes = 64 << 10, PiecesMax = 512;
 
     /// <summary>
-    /// The maximum queueing delay. Like a router with a full buffer, the path slows the sender down beyond it.
+    /// The maximum time that data may queue for bandwidth. When the queue is longer, reading pauses, which slows the
+    /// sender down as a router with a full buffer would.
     /// </summary>
     private static readonly TimeSpan QueueMax = TimeSpan.FromMilliseconds(20);
 

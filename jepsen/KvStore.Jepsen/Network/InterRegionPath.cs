@@ -1,8 +1,9 @@
 namespace KvStore.Jepsen.Network;
 
 /// <summary>
-/// Simulates the latency and bandwidth of one direction between two regions. Bytes are sent sequentially at the
-/// bandwidth and are then in flight concurrently, so the delay does not limit throughput. Thread-safe.
+/// Simulates the latency and bandwidth of one direction between two regions. Chunks are sent one after another at the
+/// rate that the bandwidth allows. Any number of chunks can be in flight at once, so the latency does not limit
+/// throughput. Thread-safe.
 /// </summary>
 /// <param name="delay">The minimum one-way delay.</param>
 /// <param name="jitter">The maximum random addition to the delay.</param>

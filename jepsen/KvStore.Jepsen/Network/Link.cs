@@ -9,8 +9,8 @@ internal sealed class Link
     private LinkCondition _condition;
 
     /// <summary>
-    /// The latency and bandwidth between two regions, or null within a region. Faults apply in addition to it, and
-    /// healing does not remove it.
+    /// The simulated latency and bandwidth if the link connects two regions, otherwise null. Injected faults add to
+    /// this latency, and it remains after the faults are healed.
     /// </summary>
     public InterRegionPath? Path { get; init; }
 

@@ -22,7 +22,8 @@ internal static class PeerGreeting
         var bytes = new byte[HeaderBytes + HelloBytesMax];
         if (!await FillAsync(socket, bytes.AsMemory(0, HeaderBytes), cancellationToken))
             return null;
-        // These bytes start a TLS handshake record of version 3.x (RFC 8446, 5.1), and never a valid greeting length.
+        // Detect a TLS connection. These bytes start a TLS handshake record of version 3.x (RFC 8446, 5.1), and cannot
+        // be the length of a valid greeting.
         if (bytes is [22, 3, > 0, ..]) return (null, bytes.AsMemory(0, HeaderBytes));
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
         if (length is <= 0 or > HelloBytesMax) return null;

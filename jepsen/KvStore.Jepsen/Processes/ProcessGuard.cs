@@ -9,7 +9,10 @@ namespace KvStore.Jepsen.Processes;
 /// </summary>
 internal sealed class ProcessGuard : IDisposable
 {
-    /// <summary>The script compares start times, so it never kills a process that has reused a node's id.</summary>
+    /// <summary>
+    /// The shell script that kills the nodes. It compares process start times, so it never kills an unrelated process
+    /// that has reused a node's process id.
+    /// </summary>
     private const string Script = """
         name() { echo "$1:$(sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d ' ' -f 20)"; }
         watched=

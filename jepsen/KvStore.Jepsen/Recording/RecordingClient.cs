@@ -87,8 +87,8 @@ internal enum RecordingClientRole
     Writer,
 
     /// <summary>
-    /// Only reads, sometimes after a long pause, and stays with the presumed leader until that node redirects it. This
-    /// role detects stale reads from a deposed leader.
+    /// Only reads, sometimes after a long pause. The client keeps using the node that it believes to be the leader
+    /// until that node redirects it, so it can detect stale reads from a deposed leader.
     /// </summary>
     Reader,
 }

@@ -5,11 +5,11 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Reports;
 
 /// <summary>
-/// The time that the slowest group needed to serve calls again after each fault. It is measured from the end of the
-/// fault, or from the group's next call if none was pending.
+/// For each fault, the time that the slowest group needed to serve calls again. The time is measured from the end of
+/// the fault. If the group had no pending call then, it is measured from the group's next call.
 /// </summary>
-/// <param name="Times">Each time with its fault, in ascending order. A fault is omitted if another fault was active
-/// when it ended, or began before the recovery could be measured.</param>
+/// <param name="Times">The recovery times in ascending order, each with its fault. A fault is omitted if it ended while
+/// another fault was active, or if another fault began before the recovery could be measured.</param>
 internal sealed record RecoveryTimes(IReadOnlyList<(TimeSpan Time, Fault Fault)> Times)
 {
     /// <summary>

@@ -160,7 +160,8 @@ internal sealed class JepsenRun
         Kvctl = _options.Kvctl,
         Directory = _options.Directory,
         Nodes = _options.Nodes,
-        // Unless replicas have to move, every node is a voter, so that five nodes tolerate two failures.
+        // Use five replicas per group, so that a five-node cluster tolerates two failures. Use three if a nemesis moves
+        // replicas, which needs spare nodes.
         ReplicasPerGroup = _nemeses.Exists(n => n.MovesReplicas) ? 3 : 5,
         Balances = _nemeses.Exists(n => n is MoveNemesis),
         Wiring = _nemeses.Any(n => n.Wiring == NetworkMode.Packets) ? NetworkMode.Packets : NetworkMode.Proxies,

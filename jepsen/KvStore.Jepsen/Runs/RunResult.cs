@@ -7,7 +7,8 @@ namespace KvStore.Jepsen.Runs;
 
 /// <summary>The result of a run.</summary>
 /// <param name="Verdict">Only <see cref="Verdict.Linearizable"/> is a pass.</param>
-/// <param name="Reason">A problem of the run outside the history check, or null.</param>
+/// <param name="Reason">A problem with the run that was not found by the history checker, such as a slow recovery, or
+/// null.</param>
 /// <param name="Evidence">The checker's findings as text.</param>
 internal sealed record RunResult(Verdict Verdict, string? Reason, string Evidence)
 {

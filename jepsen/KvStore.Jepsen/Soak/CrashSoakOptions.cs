@@ -34,8 +34,8 @@ internal sealed record CrashSoakOptions
 /// <summary>The way in which nodes are crashed.</summary>
 internal enum CrashKind
 {
-    /// <summary>SIGKILL, which all written data survives.</summary>
+    /// <summary>The process is killed with SIGKILL. All written data survives, even if it was not synced.</summary>
     Kill,
-    /// <summary>Power loss, which only synced data survives.</summary>
+    /// <summary>The node loses power. Only synced data survives.</summary>
     Power,
 }

@@ -20,8 +20,8 @@ internal sealed record SuiteRun(string Group, SuiteCondition Condition, string[]
     ];
 
     /// <summary>
-    /// Whether the run had its expected outcome. A run that must find a violation is judged by its last line of output,
-    /// because a run that could not finish has the same exit code.
+    /// Whether the run had its expected outcome. If a violation is expected, the last line of output decides. The exit
+    /// code cannot decide, because it is 1 both for a violation and for a run that could not finish.
     /// </summary>
     public bool Accepts(int exitCode, string lastLine) =>
         Condition == SuiteCondition.Violation ? lastLine == nameof(Verdict.NotLinearizable) : exitCode == 0;

@@ -7,11 +7,15 @@ namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
 /// Checks counter histories with the register checker, by treating an increment that returned v as a compare-and-swap
-/// from v−1 to v. An increment with an unknown outcome can only have produced a value that no completed increment
-/// returned, and each such value up to the largest observed value must have been produced. These values are assigned in
-/// ascending order to the unknown increments in call order. This excludes no valid history, because two increments that
-/// could each have produced the other's value are interchangeable.
+/// from v−1 to v.
 /// </summary>
+/// <remarks>
+/// An increment with an unknown outcome returned no value, so one must be inferred. Every value up to the largest
+/// observed value was produced by some increment. The values that no completed increment returned must therefore come
+/// from the unknown increments. The smallest such value is assigned to the unknown increment that was called first, and
+/// so on. This choice rejects no valid history, because two increments that could each have produced the other's value
+/// are interchangeable.
+/// </remarks>
 internal static class CounterHistory
 {
     public const string Increment = "incr";

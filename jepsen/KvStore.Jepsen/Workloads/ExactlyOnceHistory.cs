@@ -7,8 +7,9 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Checks exactly-once effects. Work whose submission was acknowledged has taken effect once, work whose submission
-/// failed has not, and nothing has taken effect twice. A cron job that runs every second skips none.
+/// Checks that work items take effect exactly once. An item whose submission was acknowledged must have taken effect,
+/// an item whose submission failed must not have, and no item may take effect twice. A cron job that is scheduled for
+/// every second must not skip any second.
 /// </summary>
 internal static class ExactlyOnceHistory
 {

@@ -8,7 +8,9 @@ namespace KvStore.Jepsen.Workloads;
 /// </summary>
 internal interface IWorkload
 {
-    /// <summary>The keyspace of its keys, by which the report assigns operations to groups.</summary>
+    /// <summary>
+    /// The keyspace that contains the workload's keys. The report uses it to find the group of each operation.
+    /// </summary>
     string Keyspace => "default";
 
     /// <summary>Whether the check requires that compaction never cancels a watch.</summary>

@@ -6,8 +6,8 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Checks the promises that hold even when a recovery loses acknowledged writes: fencing tokens grow, no older token is
-/// accepted, and no key outlives its lease.
+/// Checks the guarantees that remain when recovery from quorum loss discards acknowledged writes: fencing tokens keep
+/// increasing, outdated tokens are rejected, and no key outlives its lease.
 /// </summary>
 internal static class QuorumLossHistory
 {

@@ -11,9 +11,9 @@ internal static class RegisterOperations
     private static readonly KvReadOptions Follower = new() { Consistency = KvConsistency.Follower };
 
     /// <summary>
-    /// Reads a key with a random linearizable consistency level, usually the default. Readers always use the default,
-    /// because the other levels would block at a leader that has lost its quorum instead of exposing its stale
-    /// responses.
+    /// Reads a key with a random linearizable consistency level, usually the default. Read-only clients always use the
+    /// default, because their purpose is to catch stale reads from a leader that has lost its quorum. With the other
+    /// levels, such a leader would block instead of responding.
     /// </summary>
     public static Task<bool> GetAsync(RecordingClient actor, string key)
     {

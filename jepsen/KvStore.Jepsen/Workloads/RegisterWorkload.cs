@@ -3,8 +3,9 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Runs gets, puts and deletes on registers. Every written value is unique. A third of the clients only read, so a node
-/// that serves stale values has no reason to redirect them.
+/// Runs gets, puts and deletes on registers. Every written value is unique. A third of the clients only read. A failed
+/// write would send a client to the new leader, whereas these clients stay with a node that serves stale values and so
+/// expose it.
 /// </summary>
 internal sealed class RegisterWorkload : IWorkload
 {

@@ -8,9 +8,9 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Clients schedule one-off jobs beside a cron job that runs every second. Workers count each occurrence in another
-/// group; some fail, and some pause beyond their lease first. <see cref="ExactlyOnceHistory"/> checks that every
-/// occurrence was completed exactly once.
+/// Clients schedule one-off jobs while a cron job runs every second. A worker completes each job occurrence by
+/// incrementing a counter that is stored in another group. Some workers fail, and some pause until their lease has
+/// expired. <see cref="ExactlyOnceHistory"/> checks that every occurrence was completed exactly once.
 /// </summary>
 internal sealed class SchedulerWorkload : IWorkload
 {
@@ -47,7 +47,8 @@ internal sealed class SchedulerWorkload : IWorkload
         FinalReads.RepeatAsync(() => actor.ReadAsync("worker", ExactlyOnceHistory.Count, async client =>
         {
             await SchedulerOf(client).DeleteAsync(CronJob);
-            // A job that cannot be taken for this long is reported as lost.
+            // Run the remaining jobs. Give up after a minute in which no job was available, and let the check report
+            // the rest as lost.
             var idle = Stopwatch.StartNew();
             while (idle.Elapsed < TimeSpan.FromMinutes(1)
                 && await client.CountAsync("scheduler/jobs/jobs/") > 0)

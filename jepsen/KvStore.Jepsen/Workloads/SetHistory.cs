@@ -7,11 +7,11 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Checks histories of grow-only sets. A history is linearizable if and only if three conditions hold. (1) The add of
-/// every element in a read started before the read completed. (2) Of any two reads, one contains the other, and a read
-/// contains every read that completed before it started. (3) If an add completed before a read started, or before the
-/// add of any element in that read started, the read contains the added element. For a violation, the timeline shows
-/// the affected element as a register.
+/// Checks histories of grow-only sets. A history is linearizable if and only if three conditions hold. (1) Every
+/// element that a read returns was added by a call that started before the read completed. (2) For any two reads, one
+/// result is a subset of the other, and a read returns all elements of every read that completed before it started. (3)
+/// A read returns an element if that element's add completed before the read started, or before the add of another
+/// returned element started. For a violation, the timeline shows the affected element as a register.
 /// </summary>
 internal static class SetHistory
 {

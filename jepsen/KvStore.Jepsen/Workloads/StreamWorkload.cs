@@ -6,8 +6,9 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Clients append events together with a row in another group, and competing consumers of one consumer group count each
-/// event in a third group. <see cref="ExactlyOnceHistory"/> checks that every event was handled exactly once.
+/// Clients append an event to a stream and, in the same transaction, write a row in a second Raft group. Competing
+/// consumers of one consumer group handle each event by incrementing a counter in a third Raft group.
+/// <see cref="ExactlyOnceHistory"/> checks that every event was handled exactly once.
 /// </summary>
 internal sealed class StreamWorkload : IWorkload
 {
@@ -40,8 +41,8 @@ internal sealed class StreamWorkload : IWorkload
     public Task<bool> FinishAsync(RecordingClient actor) =>
         FinalReads.RepeatAsync(() => actor.ReadAsync(Group, ExactlyOnceHistory.Count, async client =>
         {
-            // An append with an unknown outcome can still commit, so only the rows that existed before the final
-            // consumption must have been handled.
+            // Take a snapshot of the rows before consuming the remaining events, and require only those rows to be
+            // handled. An append with an unknown outcome could still commit after the consumer has finished.
             var before = await client.SnapshotAsync(Rows);
             int handled;
             do handled = await ConsumeAsync(client);

@@ -6,10 +6,11 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Checks watch histories against the complete history of each feed, which is read at the end of the run. In that
-/// history, revisions must increase, every acknowledged write must appear at its revision, and every event must come
-/// from a client's write. Each segment of a watch must contain exactly the events after its start revision up to its
-/// end revision, and must start where the previous segment ended.
+/// Checks watch histories against the complete history of each feed (a watched key prefix), which is read at the end of
+/// the run. In that history, revisions must increase, every acknowledged write must appear at its revision, and every
+/// event must come from a client's write. A segment is the part of a watch between two interruptions. Each segment must
+/// start where the previous one ended, and must contain exactly the events after its start revision up to its end
+/// revision.
 /// </summary>
 internal static class WatchHistory
 {

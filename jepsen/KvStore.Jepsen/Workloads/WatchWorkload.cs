@@ -54,7 +54,10 @@ internal sealed class WatchWorkload : IWorkload
         await ThinkTime.RestAsync(actor, RestOfWriter, stop);
     }
 
-    /// <summary>Runs one segment of a watch for up to a few seconds. The next step resumes the watch.</summary>
+    /// <summary>
+    /// Watches a feed for up to a few seconds, and records the events as one segment. The client's next step resumes
+    /// the watch from there.
+    /// </summary>
     private async Task WatchAsync(RecordingClient actor, CancellationToken stop)
     {
         var place =

@@ -4,7 +4,9 @@ namespace KvStore.Linearizability.Anomalies;
 internal sealed class ReadWriteSet(Operation operation)
 {
     public Operation Operation { get; } = operation;
-    /// <summary>The first read of each key that the operation had not written itself.</summary>
+    /// <summary>
+    /// The value that the operation first read from each key. Reads of the operation's own writes are excluded.
+    /// </summary>
     public Dictionary<string, Value> Reads { get; } = [];
     /// <summary>The last value written to each key. An absent value means that the key was deleted.</summary>
     public Dictionary<string, Value> Writes { get; } = [];

@@ -46,7 +46,8 @@ internal sealed record TimelineSelection(IReadOnlyList<TimelineBar> Bars, int Le
                 ? new TimelineBar(o, roles[o], p.Place, p.StateAfter) : new TimelineBar(o, roles[o])).ToList();
         return new TimelineSelection(bars, operations.Count - bars.Count, ResultText.Names(violation.Keys));
 
-        // Operations are considered nearest first, so the limits on distant operations keep the closest ones.
+        // Draws every operation near the violation, but only a limited number of distant ones. Callers pass the nearest
+        // operations first, so the farthest ones are omitted.
         void Consider(Operation operation, bool isNear)
         {
             if (isNear

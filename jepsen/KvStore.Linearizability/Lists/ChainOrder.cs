@@ -68,8 +68,9 @@ internal sealed class ChainOrder(OperationGraph graph, IReadOnlyList<Operation> 
             var last = order.LastBefore(chain.LastCall);
             Precede(order.Junction(Math.Min(last, i - 1)), chain);
 
-            // The path of time junctions cannot be used past this chain's own position, because it would connect the
-            // chain to itself. Add direct edges for the later chains instead.
+            // Add a direct edge from each later chain in the sorted list that also precedes this chain. The shared path
+            // of junctions cannot represent those edges, because beyond position i it includes this chain, which would
+            // then precede itself.
             for (var j = i + 1; j <= last; j++)
             {
                 Precede(chains[j].End, chain);
@@ -83,7 +84,8 @@ internal sealed class ChainOrder(OperationGraph graph, IReadOnlyList<Operation> 
         graph.Add(junction, chain.First.Writer, EdgeKinds.None, chain.First);
 
     /// <summary>
-    /// A chain of versions. The junction node <see cref="End"/> follows all operations on its last version.
+    /// A sequence of versions, each of which directly replaced the previous one. <see cref="End"/> is an auxiliary
+    /// graph node (a junction) that comes after all operations on the last version.
     /// </summary>
     private sealed record Chain(ListVersion First, int End, EdgeKinds Basis)
     {

@@ -1,8 +1,8 @@
 namespace KvStore.Linearizability.Lists;
 
 /// <summary>
-/// Finds short cycles of the most severe classes. Whether a cycle exists is decided exactly. Only the effort to find a
-/// shorter or more severe one is limited.
+/// Finds dependency cycles, preferring short cycles and the most severe anomaly classes. If the graph has a cycle, the
+/// search always finds one. It spends only limited effort on finding a shorter or more severe one.
 /// </summary>
 internal sealed class CycleSearch(OperationGraph graph, IReadOnlyList<Operation> operations,
     CancellationToken cancellation)
@@ -52,7 +52,8 @@ internal sealed class CycleSearch(OperationGraph graph, IReadOnlyList<Operation>
         var components = StrongComponents.Of(graph, first | others);
         List<CycleEdge>? shortest = null;
         _steps = 0;
-        // An edge that points far back in time is the likely culprit, and lies on a short cycle.
+        // Try the edges that point furthest back in time first. Such an edge is the most likely cause of the anomaly,
+        // and tends to lie on a short cycle.
         var calls = _earliestCalls ??= EarliestCalls();
         var candidates = new PriorityQueue<(int From, int Edge), long>(Candidates(first, components, isWanted)
             .Select(each => (each, calls[graph[each.Edge].To] - calls[each.From])));
@@ -99,7 +100,8 @@ internal sealed class CycleSearch(OperationGraph graph, IReadOnlyList<Operation>
     }
 
     /// <summary>
-    /// Searches breadth-first for a path back to an edge's source. Junctions do not count towards its length.
+    /// Closes a cycle by searching breadth-first for a path back to the first edge's source. Only operations count
+    /// towards the path's length, not the auxiliary junction nodes.
     /// </summary>
     private List<CycleEdge>? Close(int start, int firstEdge, EdgeKinds allowed, int[] components)
     {

@@ -4,7 +4,10 @@ namespace KvStore.Linearizability.Lists;
 [Flags]
 internal enum EdgeKinds : byte
 {
-    /// <summary>The edge leaves a junction and continues the edge that entered it.</summary>
+    /// <summary>
+    /// The edge starts at an auxiliary node (a junction). It has no kind of its own, and continues the edge that led
+    /// into that node.
+    /// </summary>
     None = 0,
 
     /// <summary>The second operation replaced a version that the first wrote.</summary>
@@ -19,7 +22,10 @@ internal enum EdgeKinds : byte
     /// <summary>The first operation returned before the second was called.</summary>
     RealTime = 8,
 
-    /// <summary>Added to another kind if the order of the two versions is known only from real time.</summary>
+    /// <summary>
+    /// A flag that is combined with another kind if the order of the two versions was inferred from call and return
+    /// times, instead of from an observed list.
+    /// </summary>
     Inferred = 16,
 
     All = WriteWrite | WriteRead | ReadWrite | RealTime | Inferred,

@@ -7,13 +7,15 @@ namespace KvStore.Linearizability.Lists;
 /// </summary>
 /// <remarks>
 /// <para>
-/// A value is a list of elements separated by commas. Each write adds one element that no other write adds to that key.
-/// A put or compare-and-swap of a longer list appends its last element to the rest. A put of a single element starts
-/// the list again. The conditions of a transaction that took its first branch count as reads.
+/// A value is a list of elements separated by commas. Each write adds one element that no other write adds to that
+/// key. A put or compare-and-swap of a list with several elements is treated as appending the last element to the list
+/// of the preceding elements. A put of a single element starts a new list. If a transaction's conditions held, they
+/// count as reads.
 /// </para>
 /// <para>
-/// Every reported anomaly is a violation. Two kinds of violation can be missed: a condition that failed although it
-/// held, and a cycle that depends on the order of concurrent unconditional puts that real time does not reveal.
+/// Every reported anomaly is a violation, but two kinds of violation can be missed. One is a condition that the store
+/// reported as false although it was true. The other is a cycle that depends on the order of two unconditional puts
+/// that overlapped in time.
 /// </para>
 /// </remarks>
 public static class ListAppendChecker

@@ -21,7 +21,10 @@ internal sealed class ListObservations(IReadOnlyList<Operation> operations, Vers
     /// <summary>The version that the current operation last read or wrote, for each key.</summary>
     private readonly Dictionary<ListKey, ListVersion> _current = [];
 
-    /// <summary>The first read of each key by each committed operation, unless it wrote the key before.</summary>
+    /// <summary>
+    /// The version of each key that each committed operation first read. Reads of an operation's own writes are
+    /// excluded.
+    /// </summary>
     public IReadOnlyList<(int Reader, ListVersion Version)> Reads => _reads;
 
     public bool IsCommitted(int operation) => _committed[operation] is not null;

@@ -27,7 +27,9 @@ internal sealed class OperationGraph(int operationCount)
         return _firstEdges.Count - 1;
     }
 
-    /// <summary>Adds an edge, unless it would lead from a node to itself or from no node.</summary>
+    /// <summary>
+    /// Adds an edge. Does nothing if both ends are the same node, or if the source is <see cref="None"/>.
+    /// </summary>
     public void Add(int from, int to, EdgeKinds kind, ListVersion? version = null)
     {
         if (from == to || from == None) return;
@@ -36,8 +38,8 @@ internal sealed class OperationGraph(int operationCount)
     }
 
     /// <summary>
-    /// One edge. Its version is the one that the source operation read or wrote, or, on an edge from a junction to an
-    /// operation, the one that the target wrote.
+    /// An edge of the graph. <c>Version</c> is the version that the source operation read or wrote. If the edge leads
+    /// from a junction to an operation, it is instead the version that the target operation wrote.
     /// </summary>
     internal readonly record struct Edge(int To, int Sibling, int Version, EdgeKinds Kind)
     {

@@ -1,6 +1,9 @@
 namespace KvStore.Linearizability.Lists;
 
-/// <summary>A path of junction nodes, one per given instant, that leads from earlier to later instants.</summary>
+/// <summary>
+/// Represents real-time order in the graph as a path of auxiliary nodes (junctions). The path has one node per given
+/// instant, and leads from earlier to later instants.
+/// </summary>
 internal sealed class TimeOrder
 {
     private readonly long[] _instants;

@@ -97,9 +97,9 @@ internal sealed class ComponentCheck(History history, Component component, Memor
     }
 
     /// <summary>
-    /// Finds the first operation on a list that cannot be linearized. The list model prunes the search using the
-    /// longest read, but that read may itself be the invalid one. This method therefore runs a binary search over
-    /// prefixes of the history, each of which uses only its own reads.
+    /// Finds the first operation that cannot be linearized on a key that has only appends and reads. The normal search
+    /// is pruned using the longest read, but that read may itself be the invalid one. This method therefore runs a
+    /// binary search over prefixes of the history, and prunes each prefix using only the reads within it.
     /// </summary>
     private (int Furthest, UndecidedReason? Cut) FurthestOfList(int reached, CheckLimits limits)
     {
@@ -117,8 +117,8 @@ internal sealed class ComponentCheck(History history, Component component, Memor
     }
 
     /// <summary>
-    /// Searches for a valid order of the first <paramref name="goal"/> operations to return. The returned search is
-    /// null if no such order exists or a limit was reached.
+    /// Sorts the operations by return time, and searches for a valid order of the first <paramref name="goal"/> of
+    /// them. The returned search is null if no such order exists or a limit was reached.
     /// </summary>
     private (ComponentSearch? Found, UndecidedReason? Cut) Reach(int goal, CheckLimits limits)
     {

@@ -46,8 +46,8 @@ internal sealed class ComponentSearch
     /// <param name="plan">The operations to order.</param>
     /// <param name="model">The sequential specification of the store.</param>
     /// <param name="memory">The account that is charged for the search's memory.</param>
-    /// <param name="goal">The search succeeds when the first <paramref name="goal"/> operations to return have all been
-    /// placed.</param>
+    /// <param name="goal">The search succeeds when it has placed the <paramref name="goal"/> operations with the
+    /// earliest return times.</param>
     public ComponentSearch(ComponentPlan plan, IModel model, MemoryAccount memory, int goal)
     {
         _plan = plan;
@@ -91,7 +91,8 @@ internal sealed class ComponentSearch
     public int State => _state;
 
     /// <summary>
-    /// The furthest progress so far: the highest N for which the first N operations to return could be ordered.
+    /// The furthest progress so far: the highest N for which the search has found a valid order of the N operations
+    /// with the earliest return times.
     /// </summary>
     public int Furthest { get; private set; } = -1;
 

@@ -39,8 +39,9 @@ internal sealed class RegisterModel : IModel
     public bool IsList { get; }
 
     /// <summary>
-    /// Prunes the states of a list by using the longest read among the first <paramref name="goal"/> operations to
-    /// return. Those are the reads that the search must linearize.
+    /// For a key with only appends and reads, makes the model reject states that cannot lead to the longest read. Only
+    /// the <paramref name="goal"/> operations with the earliest return times are considered, because the search must
+    /// linearize only those.
     /// </summary>
     public void PruneForGoal(ComponentPlan plan, int goal)
     {

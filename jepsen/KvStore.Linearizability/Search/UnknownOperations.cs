@@ -1,8 +1,9 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// The operations of unknown outcome that a search may use, in call order. Operations with the same effect are always
-/// used in call order. They have no return time that constrains them, so other orders would give nothing new.
+/// The operations of unknown outcome that a search may use, in call order. If several have the same effect, the search
+/// always uses the earliest unused one. No return time constrains these operations, so choosing a later one would give
+/// an equivalent result.
 /// </summary>
 internal sealed class UnknownOperations
 {

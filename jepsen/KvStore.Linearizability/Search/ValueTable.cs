@@ -80,8 +80,8 @@ internal sealed class ValueTable(MemoryAccount memory)
 
     /// <summary>
     /// Declares that the key has only appends and reads, and gives the longest text that was read (absent if there is
-    /// none). The table then rejects appends that can never lead to that text: appends to a shorter state whose result
-    /// is not a prefix of the text.
+    /// none). While a state is shorter than that text, the table then rejects any append whose result is not a prefix
+    /// of the text, because the read could never follow it.
     /// </summary>
     public void GrowTo(int longest)
     {

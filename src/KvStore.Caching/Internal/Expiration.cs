@@ -24,7 +24,10 @@ internal readonly record struct Expiration(DateTimeOffset? Absolute, TimeSpan? S
         return Sliding is null || untilAbsolute < Sliding ? untilAbsolute : Sliding;
     }
 
-    /// <summary>The TTL to write now, or null if there is no limit or it exceeds the longest TTL (285 years).</summary>
+    /// <summary>
+    /// Returns the TTL for an entry that is written now. Returns null if the entry never expires, or if its lifetime
+    /// exceeds the longest TTL that the cluster supports (285 years).
+    /// </summary>
     public TimeSpan? TimeToLive(DateTimeOffset now, double tolerance)
     {
         if (Lifetime(now) is not { } lifetime) return null;

@@ -24,7 +24,8 @@ internal sealed partial class SlidingEntryExtender(IKvOperations keys, TimeSpan 
     }
 
     /// <summary>
-    /// Extends an entry for a refresh call, which ASP.NET Core session state makes after every request.
+    /// Extends an entry for a refresh call, and waits for the write. If the previous extension failed, the write uses
+    /// the short extension timeout, because ASP.NET Core session state refreshes after every request.
     /// </summary>
     /// <exception cref="KvException">The write failed.</exception>
     public Task ExtendAsync(KvEntry entry, TimeSpan? timeToLive, CancellationToken token) =>

@@ -3,12 +3,15 @@ using Microsoft.AspNetCore.DataProtection.KeyManagement;
 namespace KvStore.DataProtection.Internal;
 
 /// <summary>
-/// The key manager as ASP.NET Core's cache of the key ring sees it. That cache keeps a reloaded ring for a day unless
-/// the expiration token is cancelled, even if the repository could only return its last known keys. Thread-safe.
+/// Wraps the key manager so that ASP.NET Core reloads its cached key ring soon after a failed read. During an outage
+/// the repository returns its last known keys, and ASP.NET Core would cache those for a day. This class prevents that
+/// by cancelling the cache's expiration token after a short delay. Thread-safe.
 /// </summary>
 internal sealed class KeyRingExpiration : IKeyManager, IDisposable
 {
-    /// <summary>The delay that ASP.NET Core itself uses after a reload has thrown.</summary>
+    /// <summary>
+    /// The delay before a failed reload is retried. ASP.NET Core uses the same delay when a reload throws.
+    /// </summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMinutes(2);
 
     private readonly IKeyManager _keys;

@@ -7,20 +7,29 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.DataProtection.Internal;
 
-/// <summary>Stores each element in its own key. The interface is synchronous, so every call blocks.</summary>
-/// <param name="scheduleReload">Called when the last known elements are returned in place of a read.</param>
+/// <summary>
+/// Stores each XML element of the key ring in its own key. The repository interface is synchronous, so every call
+/// blocks.
+/// </summary>
+/// <param name="scheduleReload">Called when a read has failed and the last known elements are returned instead.</param>
 internal sealed partial class KeyRingRepository(IKvOperations keys, string prefix, ILogger log, Action scheduleReload)
     : IDeletableXmlRepository
 {
-    /// <summary>Held during each call, so that a slow read cannot replace a newer revocation.</summary>
+    /// <summary>
+    /// Serializes reads and writes, so that a slow read cannot overwrite <see cref="_lastKnown"/> with a list that
+    /// lacks a newer revocation.
+    /// </summary>
     private readonly Lock _gate = new();
 
-    /// <summary>The elements of the last read with this instance's later changes, or null before any read.</summary>
+    /// <summary>
+    /// The elements from the last successful read, updated with this instance's later writes and deletions. Null before
+    /// the first successful read.
+    /// </summary>
     private List<StoredElement>? _lastKnown;
 
     /// <summary>
-    /// Returns the last known elements in an outage, because ASP.NET Core throws the exception of a failed reload at
-    /// whichever request caused it.
+    /// Reads all elements. If the cluster is unavailable, returns the last known elements instead of throwing, because
+    /// ASP.NET Core would fail the request that happened to trigger the reload.
     /// </summary>
     public IReadOnlyCollection<XElement> GetAllElements()
     {
@@ -39,7 +48,10 @@ internal sealed partial class KeyRingRepository(IKvOperations keys, string prefi
         }
     }
 
-    /// <summary>Friendly names need not be unique, so a generated name keeps elements from being overwritten.</summary>
+    /// <summary>
+    /// Stores the element under a newly generated key. The friendly name is ignored, because it need not be unique and
+    /// could overwrite another element.
+    /// </summary>
     public void StoreElement(XElement element, string friendlyName)
     {
         ArgumentNullException.ThrowIfNull(element);
@@ -51,7 +63,10 @@ internal sealed partial class KeyRingRepository(IKvOperations keys, string prefi
         }
     }
 
-    /// <summary>One transaction deletes all chosen elements, so no reader can observe the order of deletion.</summary>
+    /// <summary>
+    /// Deletes all chosen elements in one transaction. The requested deletion order can be ignored, because no reader
+    /// can observe a partial deletion.
+    /// </summary>
     public bool DeleteElements(Action<IReadOnlyCollection<IDeletableElement>> chooseElements)
     {
         ArgumentNullException.ThrowIfNull(chooseElements);

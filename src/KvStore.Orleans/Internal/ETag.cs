@@ -7,7 +7,10 @@ namespace KvStore.Orleans.Internal;
 /// <summary>An Orleans ETag is the revision of a key's latest write. A missing key has revision 0.</summary>
 internal static class ETag
 {
-    /// <summary>The cluster never reaches this revision.</summary>
+    /// <summary>
+    /// The revision that stands for an ETag from another provider. The cluster never reaches it, so such an ETag never
+    /// matches.
+    /// </summary>
     private const ulong NoRevision = long.MaxValue;
 
     public static string Of(ulong revision) => revision.ToString(CultureInfo.InvariantCulture);

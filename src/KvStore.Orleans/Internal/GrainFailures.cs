@@ -3,7 +3,7 @@ using KvStore.Client;
 namespace KvStore.Orleans.Internal;
 
 /// <summary>
-/// Reports failed calls in a form that can travel to a grain's caller. Orleans cannot serialize a
+/// Converts failures into exceptions that Orleans can send to a grain's caller. Orleans cannot serialize a
 /// <see cref="KvException"/>, even as an inner exception, so only its type and message are kept.
 /// </summary>
 internal static class GrainFailures

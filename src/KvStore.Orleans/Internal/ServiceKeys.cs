@@ -18,7 +18,10 @@ internal sealed record ServiceKeys(IKvOperations Keys, string Prefix)
             $"{KeyPrefix.Validate(options.Prefix)}{Segment(service)}/");
     }
 
-    /// <summary>The two segments that identify a grain. Its type and key are arbitrary bytes.</summary>
+    /// <summary>
+    /// Returns the <c>TYPE/KEY</c> part of a key, which identifies a grain. Both segments are escaped, because a
+    /// grain's type and key can be arbitrary bytes.
+    /// </summary>
     public static string Segments(GrainId grain) => $"{Segment(grain.Type.AsSpan())}/{Segment(grain.Key.AsSpan())}";
 
     public static string Segment(string name) => Segment(Encoding.UTF8.GetBytes(name));

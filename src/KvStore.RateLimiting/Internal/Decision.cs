@@ -2,7 +2,10 @@ using System.Threading.RateLimiting;
 
 namespace KvStore.RateLimiting.Internal;
 
-/// <summary>The result of an acquisition. Disposing it returns no permits, because they belong to a window.</summary>
+/// <summary>
+/// The result of a request for permits. Disposing it does not release the permits, because they stay used until the
+/// time window ends.
+/// </summary>
 internal sealed class Decision : RateLimitLease
 {
     public static readonly Decision Granted = new(null, null);

@@ -12,8 +12,9 @@ namespace KvStore.RateLimiting.Internal;
 internal readonly record struct WindowState(bool Granted, long Available, TimeSpan? Remaining);
 
 /// <summary>
-/// Counts the permits of the current window in one key. The write that creates the key sets its TTL and later writes
-/// keep the deadline, so the key's expiry closes the window. The count exceeds the limit only when no permit is left.
+/// Counts the used permits of the current time window in one key. The write that creates the key sets its TTL, and
+/// later writes do not change it, so the window ends when the key expires. Rejected requests can raise the count above
+/// the limit, but only after all permits have been granted.
 /// </summary>
 internal sealed class WindowCounter(IKvOperations keys, string name, string partition, KvFixedWindowOptions options)
 {
@@ -27,8 +28,9 @@ internal sealed class WindowCounter(IKvOperations keys, string name, string part
 
     public async Task<WindowState> TakeAsync(int permits, CancellationToken cancellationToken)
     {
-        // An increment cannot conflict with other instances. It is safe only for a single permit, because a larger
-        // request that is rejected would use up the permits that remain.
+        // Take a single permit with an atomic increment, which never conflicts with other instances. Larger requests
+        // use compare-and-swap, because an increment that overshot the limit would use up the remaining permits
+        // although the request is rejected.
         if (permits == 1)
         {
             var count = (await keys.IncrementAsync(Key, 1, _write, cancellationToken).ConfigureAwait(false)).Value;
@@ -56,7 +58,8 @@ internal sealed class WindowCounter(IKvOperations keys, string name, string part
                 $"The key '{entry.KeyText}' contains no counter. Delete it, or give the rate limiter another prefix.");
 
     /// <summary>
-    /// Returns a valid key for any partition text, because the text often comes from an untrusted request.
+    /// Returns the key of a partition's counter. A long partition name is replaced by its hash, because the name often
+    /// comes from an untrusted request and could exceed the key size limit.
     /// </summary>
     private static byte[] KeyOf(string limiter, string partition) => Encoding.UTF8.GetBytes(
         Encoding.UTF8.GetByteCount(partition) <= PartitionBytesMax

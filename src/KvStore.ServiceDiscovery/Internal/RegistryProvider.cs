@@ -22,7 +22,7 @@ internal sealed class RegistryProvider(ServiceAddresses registry, string service
 
     public async ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
     {
-        // An earlier provider, such as the configuration, has resolved the name.
+        // Do nothing if an earlier provider, such as the configuration provider, has already resolved the name.
         if (endpoints.Endpoints.Count > 0) return;
         if (_listing is null)
         {
@@ -73,7 +73,7 @@ internal sealed class RegistryProvider(ServiceAddresses registry, string service
     {
         foreach (var address in addresses)
         {
-            // The framework parses almost any other text as a relative URL.
+            // Reject relative URLs, because the framework parses almost any invalid address as one.
             if (ServiceEndpoint.TryParse(address, out var endpoint)
                 && endpoint.EndPoint is not UriEndPoint { Uri.IsAbsoluteUri: false })
                 yield return endpoint;

@@ -17,14 +17,18 @@ internal sealed class RegistryProviderFactory(KvServiceRegistry registry, KvServ
         provider = null;
         if (!options.ShouldResolve(NameWithPort(query))) return false;
         var schemes = discovery.ApplyAllowedSchemes(query.IncludedSchemes);
-        // To a provider, an empty list means any scheme. Here it means that every requested scheme is forbidden.
+        // Create no provider if every requested scheme is forbidden. A provider would interpret the empty list as
+        // allowing any scheme.
         if (schemes.Count == 0 && query.IncludedSchemes.Count > 0) return false;
         var service = query.EndpointName is { } endpoint ? $"_{endpoint}.{query.ServiceName}" : query.ServiceName;
         provider = new RegistryProvider(_addresses, service, schemes, logger);
         return true;
     }
 
-    /// <summary>The query's service name omits the port, which only its original text has.</summary>
+    /// <summary>
+    /// Returns the service name, followed by the port if the query has one. The port is parsed from the query's
+    /// original text, because its service name omits it.
+    /// </summary>
     private static string NameWithPort(ServiceEndpointQuery query)
     {
         var text = query.ToString()!;

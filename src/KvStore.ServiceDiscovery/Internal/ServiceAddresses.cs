@@ -7,8 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.ServiceDiscovery.Internal;
 
 /// <summary>
-/// Reads the addresses of serving instances, and remembers the last list of each service for an outage. The lists
-/// must outlive the providers, which <c>IHttpClientFactory</c> replaces every two minutes. Thread-safe.
+/// Reads the addresses of serving instances, and keeps the last list of each service for use during a cluster outage.
+/// The lists are stored here instead of in the providers, because <c>IHttpClientFactory</c> replaces the providers
+/// every two minutes. Thread-safe.
 /// </summary>
 internal sealed class ServiceAddresses(KvServiceRegistry registry, TimeSpan lookupTimeout, ILogger logger)
 {
@@ -47,7 +48,8 @@ internal sealed class ServiceAddresses(KvServiceRegistry registry, TimeSpan look
 
     private string[] Remember(string service, IEnumerable<KvServiceInstance> instances)
     {
-        // A crashed instance and its replacement can both be listed with the same address until the old lease expires.
+        // Remove duplicates. A crashed instance and its replacement can both be listed with the same address until the
+        // old lease expires.
         string[] addresses =
         [
             .. instances.Where(instance => instance.Health == KvServiceHealth.Serving)

@@ -4,7 +4,7 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The largest responses of the etcd API, to a transaction that writes and to one that only reads.</summary>
+/// <summary>Tests the response size limits of the etcd API, for both a writing and a read-only transaction.</summary>
 internal sealed class EtcdResponses : ILimit
 {
     public async Task FillAsync(LimitClients clients)

@@ -2,7 +2,7 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The most keyspaces of a cluster, with the longest names.</summary>
+/// <summary>Tests the limits on the number of keyspaces in a cluster and on the length of their names.</summary>
 internal sealed class Keyspaces : ILimit
 {
     private const int Count = 256, NameLength = 63;

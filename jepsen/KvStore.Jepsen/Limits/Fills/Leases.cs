@@ -5,7 +5,9 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The longest TTL, the largest keep-alive request, and a lease table that is full of long keys.</summary>
+/// <summary>
+/// Tests the limits on a lease's TTL and on the size of a keep-alive request, and fills the lease table with long keys.
+/// </summary>
 internal sealed class Leases : ILimit
 {
     private const int PerRequest = 1000, KeysPerLease = 64;

@@ -4,7 +4,9 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The longest queue of one lock, and then a full lock table, with the largest names and values.</summary>
+/// <summary>
+/// Fills the wait queue of one lock and then the whole lock table, using names and values of the maximum size.
+/// </summary>
 internal sealed class Locks : ILimit
 {
     private const int NameBytes = 1024, ValueBytes = 4096, Waiting = 10_000, TableBytes = 64 * Mebibyte, Callers = 64;

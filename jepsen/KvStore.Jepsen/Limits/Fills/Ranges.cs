@@ -1,6 +1,6 @@
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The most ranges of a cluster.</summary>
+/// <summary>Tests the limit on the number of ranges in a cluster.</summary>
 internal sealed class Ranges : ILimit
 {
     private const int Count = 1024;

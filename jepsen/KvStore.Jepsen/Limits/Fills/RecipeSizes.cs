@@ -3,7 +3,10 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The longest name of a recipe, the most permits and the largest payload of a scheduled job.</summary>
+/// <summary>
+/// Tests the limits of the SDK's coordination recipes: the length of a name, the number of permits and the payload size
+/// of a scheduled job.
+/// </summary>
 internal sealed class RecipeSizes : ILimit
 {
     public async Task FillAsync(LimitClients clients)

@@ -4,7 +4,9 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The largest keys, values and TTLs, in an ordinary keyspace and in an etcd keyspace.</summary>
+/// <summary>
+/// Tests the limits on key size, value size and TTL, in an ordinary keyspace and in an etcd keyspace.
+/// </summary>
 internal sealed class RecordSizes : ILimit
 {
     public async Task FillAsync(LimitClients clients)

@@ -26,7 +26,8 @@ internal sealed class SlowReaders : ILimit
         var list = new Etcd.V3.RangeRequest { Key = Key("slow/"), RangeEnd = Key("slow0") };
         using var reader = new Watch.WatchClient(clients.Connect(Node)).Watch();
         await reader.RequestStream.WriteAsync(watch);
-        // Queued watch events may take a sixteenth of the node's memory, so this opens one watch per MiB of that limit.
+        // A node allows queued watch events to use one sixteenth of its memory. Open one watch per MiB of that
+        // allowance.
         for (var i = 0; i < clients.Sizes.MemoryMebibytes / 16; i++)
             await StallAsync(clients, "kvstore.v1.Watch", "Watch", watch);
         for (var i = 1; i < Events; i++) await clients.PutAsync(Key($"slow/{i}"), Mebibyte, EtcdKeyspace);

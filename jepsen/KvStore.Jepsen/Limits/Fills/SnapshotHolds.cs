@@ -4,7 +4,10 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The most intervals of a snapshot, and the most exports that retain the history of one range.</summary>
+/// <summary>
+/// Tests the limits on the number of key intervals in a snapshot, and on the number of exports that can protect one
+/// range's history from compaction at the same time.
+/// </summary>
 internal sealed class SnapshotHolds : ILimit
 {
     private const int Intervals = 1000, Holds = 256;

@@ -3,7 +3,7 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The most and the longest spread prefixes of a keyspace.</summary>
+/// <summary>Tests the limits on the number and the length of a keyspace's spread prefixes.</summary>
 internal sealed class SpreadPrefixes : ILimit
 {
     private const string Keyspace = "spread";

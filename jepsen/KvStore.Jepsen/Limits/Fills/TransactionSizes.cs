@@ -4,7 +4,9 @@ using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
 
-/// <summary>The largest request, response and nesting of a transaction, and the most keys that it examines.</summary>
+/// <summary>
+/// Tests a transaction's limits on request size, response size, nesting depth and the number of keys examined.
+/// </summary>
 internal sealed class TransactionSizes : ILimit
 {
     private const int Quarter = Mebibyte - 512, Keys = 10_000;
@@ -26,7 +28,8 @@ internal sealed class TransactionSizes : ILimit
             // An etcd transaction may examine ten million keys, which keeps all replicas busy for seconds. That limit
             // is therefore tested only with --size full.
             if (keyspace == EtcdKeyspace && clients.Sizes != LimitSizes.Full) continue;
-            // One key is left out, because the transaction also examines the key that it writes.
+            // Load one key fewer than the target count, because the key that the transaction writes also counts as
+            // examined.
             await clients.LoadAsync("examined", 1, Keys - 1, keyspace);
             await clients.CommitAsync(Counts(keys / Keys), keyspace);
             await ExpectAsync(Invalid, $"{keys} keys", () => clients.CommitAsync(Counts(keys / Keys + 1), keyspace));

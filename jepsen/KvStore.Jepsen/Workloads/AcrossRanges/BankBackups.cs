@@ -32,8 +32,9 @@ internal sealed class BankBackups : IAsyncDisposable
     /// <summary>Starts the full backups, unless they are running. The recorder's clock must have started.</summary>
     public void StartFullBackups() => _ = _full.Value;
 
-    /// <summary>Waits until the continuous backup covers an instant.</summary>
-    /// <exception cref="InvalidOperationException">The backup has a gap.</exception>
+    /// <summary>Waits until the continuous backup can restore the given point in time.</summary>
+    /// <exception cref="InvalidOperationException">The backup has more than one recovery window, so the time between
+    /// them cannot be restored.</exception>
     /// <exception cref="TimeoutException">The backup does not catch up.</exception>
     public async Task<KvRecoveryWindow> AwaitWindowAsync(DateTimeOffset instant, CancellationToken cancellationToken)
     {
@@ -52,8 +53,8 @@ internal sealed class BankBackups : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops the backups and verifies the files of the continuous one. It first waits for a full backup if the faults
-    /// have prevented all so far.
+    /// Stops all backups and verifies the files of the continuous backup. If the faults have prevented every full
+    /// backup so far, the method first waits for one to finish.
     /// </summary>
     /// <returns>The finished full backups, each with the period in which it was taken.</returns>
     public async Task<IReadOnlyList<(string Location, long From, long Until)>> StopAsync()
@@ -80,7 +81,8 @@ internal sealed class BankBackups : IAsyncDisposable
     }
 
     /// <summary>
-    /// Runs the continuous backup, and interrupts it regularly. It must resume without a gap each time.
+    /// Runs the continuous backup, and interrupts it regularly. After each interruption, the backup must resume without
+    /// missing any change.
     /// </summary>
     private async Task RunContinuousAsync()
     {

@@ -71,8 +71,8 @@ internal sealed class BankHistory
     {
         var receipts = (read.Out!["receipts"] as JsonArray ?? throw new FormatException("expected receipts"))
             .Select(id => (int?)id ?? throw new FormatException("expected the id of a transfer")).ToHashSet();
-        // A restored backup shows an earlier state. The request of that operation gives the period in which the state
-        // must have existed.
+        // Determine the period in which the observed state must have existed. For a read, that is the duration of the
+        // call. A restored backup shows an earlier state, so its period is recorded in the entry's request.
         var (from, until) = read.In is JsonArray and [{ } first, { } last]
             ? ((long)first, (long)last) : (read.Call, read.Return);
         var expected = Enumerable.Repeat(Bank.Deposit, Bank.Accounts).ToArray();

@@ -28,7 +28,8 @@ internal sealed class CrossAppendWorkload : IWorkload
             < 14 => AppendOnceAsync(actor, keys),
             _ => AppendUntilCommittedAsync(actor, keys),
         });
-        // Just after a commit is acknowledged, the groups other than the coordinator may not have applied it yet.
+        // Read a key immediately after the write, to try to catch a stale read. When a commit is acknowledged, the
+        // groups other than the coordinator may not have applied it yet.
         if (actor.Role == RecordingClientRole.Writer) await RegisterOperations.GetAsync(actor, keys[1]);
         await ThinkTime.RestAsync(actor, Rest, stop);
     }
@@ -84,9 +85,9 @@ internal sealed class CrossAppendWorkload : IWorkload
     }
 
     /// <summary>
-    /// Reads all keys and appends to some. The history records only the last attempt, with its reads as conditions. All
-    /// attempts append the same element, so a body that wrongly runs again after a commit leaves a duplicate that the
-    /// checker detects.
+    /// Reads all keys and appends to some of them, retrying until the transaction commits. The history records only the
+    /// last attempt, with its reads as conditions. All attempts append the same element. If the transaction callback
+    /// wrongly runs again after a commit, the checker therefore finds a duplicate.
     /// </summary>
     private Task<bool> AppendUntilCommittedAsync(RecordingClient actor, List<string> keys)
     {

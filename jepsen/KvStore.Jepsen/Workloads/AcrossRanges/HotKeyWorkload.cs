@@ -7,9 +7,10 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads.AcrossRanges;
 
 /// <summary>
-/// Each writer runs several concurrent transactions on its connection, so that they take turns and share commits. Every
-/// transaction increments two keys in different groups, with or without reading them first. The history treats the pair
-/// as one counter, which <see cref="HotKeyHistory"/> checks.
+/// Tests transactions that contend for the same keys. Each writer runs several concurrent transactions on its
+/// connection, so that they queue for the keys and can be combined into one commit. Every transaction increments two
+/// keys in different groups, with or without reading them first. The history treats the pair as one counter, which
+/// <see cref="HotKeyHistory"/> checks.
 /// </summary>
 internal sealed class HotKeyWorkload : IWorkload
 {
@@ -34,7 +35,8 @@ internal sealed class HotKeyWorkload : IWorkload
     private static Task<bool> IncrementAsync(RecordingClient actor, string key)
     {
         var kind = actor.Random.Next(8);
-        // Some transactions keep the default, so that separate and shared commits alternate in one queue.
+        // Disable ShareCommit for one transaction in five, so that the queue for a key mixes transactions that commit
+        // alone with transactions that commit together.
         var options = new KvRunOptions { ShareCommit = actor.Random.Next(5) > 0 };
         return actor.WriteAsync(key, kind < 3 ? HotKeyHistory.Add : HotKeyHistory.Increment, null,
             client => client.RunAsync<JsonNode?>(async tx =>
@@ -49,8 +51,8 @@ internal sealed class HotKeyWorkload : IWorkload
     }
 
     /// <summary>
-    /// Increments a key, either directly or with a get and a put. The get reads the whole entry, so that transaction
-    /// cannot share a commit with an earlier write of the key.
+    /// Increments a key, either directly or with a get and a put. The get reads the whole entry, which prevents the
+    /// transaction from being combined into one commit with an earlier write of the key.
     /// </summary>
     private static async Task<long> IncrementAsync(IKvTransactionContext tx, string key, int kind)
     {

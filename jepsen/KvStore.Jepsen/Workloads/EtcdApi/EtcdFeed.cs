@@ -66,8 +66,8 @@ internal sealed class EtcdFeed(long start)
     }
 
     /// <summary>
-    /// Follows one stream until <paramref name="goal"/>. Without a goal it follows until the stream breaks or the time
-    /// is over, and requests progress after every few events.
+    /// Reads one watch stream until it reaches the revision <paramref name="goal"/>. If the goal is null, it reads
+    /// until the stream fails or the duration has elapsed, and requests a progress notification after every few events.
     /// </summary>
     private static async Task<JsonNode?> FollowAsync(EtcdConnection etcd, Cursor cursor, TimeSpan duration, long? goal)
     {

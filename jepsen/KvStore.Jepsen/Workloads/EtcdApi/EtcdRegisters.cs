@@ -10,7 +10,10 @@ namespace KvStore.Jepsen.Workloads.EtcdApi;
 internal sealed class EtcdRegisters
 {
     private readonly RotatingKeys _keys = new("etcd", 4, TimeSpan.FromSeconds(10));
-    /// <summary>The last value that any client has seen of each key, so that many swaps succeed.</summary>
+    /// <summary>
+    /// The last value that any client has seen for each key. Swaps use it as their expected value, so that many of them
+    /// succeed.
+    /// </summary>
     private readonly ConcurrentDictionary<string, string?> _guesses = new();
     private int _values;
 

@@ -46,7 +46,8 @@ internal sealed class EtcdWorkload : IWorkload
     public async Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         var etcd = ConnectionOf(actor);
-        // A client reads after a failure, because many writes of unknown outcome make the history expensive to check.
+        // After a failure, the client only reads until a call succeeds. Further writes could have unknown outcomes, and
+        // many of those make the history expensive to check.
         var operation = (actor.Role, actor.Random.Next(100)) switch
         {
             _ when etcd.HasFailed => _registers.GetAsync(actor, etcd),
@@ -67,7 +68,8 @@ internal sealed class EtcdWorkload : IWorkload
                 key => AttemptAsync(_registers.GetAsync(actor, etcd, key)))
             && await FinalReads.RepeatAsync(() => AttemptAsync(_feed!.ReadWholeAsync(actor, etcd)));
 
-        // Unlike the SDK, these calls fail at once while a node or its connection is still recovering.
+        // Pauses after a failed read, before the caller retries. Unlike SDK calls, these calls fail immediately while a
+        // node or its connection is still recovering.
         async Task<bool> AttemptAsync(Task<bool> read)
         {
             if (etcd.Record(await read)) return true;

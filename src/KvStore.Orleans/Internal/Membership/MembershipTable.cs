@@ -4,9 +4,9 @@ using KvStore.Client.Transactions;
 namespace KvStore.Orleans.Internal.Membership;
 
 /// <summary>
-/// Stores the table under <c>clusters/ID/</c>, in the keys <c>version</c>, <c>silos/ADDRESS</c> and
-/// <c>heartbeats/ADDRESS</c>. A heartbeat has its own key, so it changes no ETag and cannot conflict with a vote.
-/// A table without a version key is empty and has version 0.
+/// Stores the Orleans membership table under <c>clusters/ID/</c>, in the keys <c>version</c>, <c>silos/ADDRESS</c> and
+/// <c>heartbeats/ADDRESS</c>. A heartbeat has its own key, so writing it changes no ETag and cannot conflict with
+/// another silo's vote to declare the silo dead. A table without a version key is empty and has version 0.
 /// </summary>
 internal sealed class MembershipTable(ServiceKeys service, string clusterId) : IMembershipTable
 {
@@ -16,7 +16,10 @@ internal sealed class MembershipTable(ServiceKeys service, string clusterId) : I
 
     private string VersionKey => $"{_prefix}version";
 
-    /// <summary>Nothing has to be created. The read reports a wrong address or a missing permission early.</summary>
+    /// <summary>
+    /// Reads the version key, so that a wrong address or a missing permission is reported at startup. The table itself
+    /// needs no initialization.
+    /// </summary>
     public Task InitializeMembershipTableAsync(bool tryInitTableVersion,
         CancellationToken cancellationToken = default) =>
         service.Keys.GetAsync(VersionKey, null, cancellationToken).AsTask();
@@ -120,8 +123,8 @@ internal sealed class MembershipTable(ServiceKeys service, string clusterId) : I
     }
 
     /// <summary>
-    /// Returns the time of the entry's last change. It includes the suspicion votes, so a silo that was just declared
-    /// dead stays visible to the other silos.
+    /// Returns the latest of the silo's start time, its last heartbeat and the votes to declare it dead. The votes
+    /// count so that a silo that was just declared dead is not cleaned up before the other silos have seen its status.
     /// </summary>
     private static DateTime LastUpdateOf(MembershipEntry entry) =>
         (entry.SuspectTimes ?? []).Select(vote => vote.Item2).Append(entry.StartTime).Append(entry.IAmAliveTime).Max();

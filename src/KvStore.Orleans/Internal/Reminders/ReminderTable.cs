@@ -4,8 +4,8 @@ using KvStore.Client.Transactions;
 namespace KvStore.Orleans.Internal.Reminders;
 
 /// <summary>
-/// Stores each reminder in the key <c>reminders/HASH/TYPE/KEY/NAME</c>. The grain's hash has eight hexadecimal digits,
-/// so a silo reads its part of the hash ring with a scan.
+/// Stores each reminder in the key <c>reminders/HASH/TYPE/KEY/NAME</c>. The grain's hash is always written as eight
+/// hexadecimal digits, so the keys sort by hash and a silo can read its interval of the hash ring with a scan.
 /// </summary>
 internal sealed class ReminderTable(ServiceKeys service) : IReminderTable
 {
