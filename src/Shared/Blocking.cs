@@ -2,8 +2,9 @@ namespace KvStore.Shared;
 
 /// <summary>Implements the synchronous members of framework interfaces.</summary>
 /// <remarks>
-/// The caller may be a continuation of another client call. The client sends the calls that such a continuation starts
-/// only after it has returned, so the call is started on another thread.
+/// The asynchronous call is started on another thread to avoid a deadlock. The caller may be a continuation of another
+/// client call, and the client sends the calls that such a continuation starts only after the continuation has
+/// returned.
 /// </remarks>
 internal static class Blocking
 {

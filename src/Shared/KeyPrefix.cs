@@ -6,7 +6,8 @@ namespace KvStore.Shared;
 internal static class KeyPrefix
 {
     /// <summary>
-    /// Keys under a valid prefix are in one range, so one scan reads a snapshot and one transaction can write them.
+    /// Returns the prefix if it is valid. All keys under a valid prefix are in one range, so one scan reads a
+    /// consistent snapshot of them and one transaction can write them.
     /// </summary>
     /// <exception cref="KvInvalidArgumentException">The prefix does not end with a slash, or starts with one.
     /// </exception>

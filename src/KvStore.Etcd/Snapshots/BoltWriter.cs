@@ -49,7 +49,9 @@ internal sealed class BoltWriter(Stream output)
         return bytes;
     }
 
-    /// <summary>Returns the entry that makes a finished tree a bucket.</summary>
+    /// <summary>
+    /// Returns the directory entry that names a finished tree as a bucket and points to its root page.
+    /// </summary>
     public static BoltEntry Bucket(byte[] name, ulong root)
     {
         var value = new byte[BucketHeaderBytes];
@@ -107,7 +109,7 @@ internal sealed class BoltWriter(Stream output)
         _leafBytes = PageHeaderBytes;
     }
 
-    /// <summary>Writes a branch page for the first pages of a level that have no parent yet.</summary>
+    /// <summary>Writes a branch page whose children are the first pages of a level that have no parent yet.</summary>
     private void WriteBranch(int level, int count)
     {
         var children = _orphans[level][..count];

@@ -29,7 +29,8 @@ internal sealed class SnapshotFile
         Hash = Convert.ToHexStringLower(VerifyHash(file, file.Length - trailer, cancellationToken));
         foreach (var (key, value, _) in Required(SnapshotSchema.Meta))
         {
-            // A compaction takes effect when it is scheduled, and etcd finishes it after a restart.
+            // A scheduled compaction counts like a finished one, because it takes effect when it is scheduled, and etcd
+            // finishes it after a restart.
             if (key.Span.SequenceEqual(SnapshotSchema.FinishedCompaction)
                 || key.Span.SequenceEqual(SnapshotSchema.ScheduledCompaction))
                 _compaction = Math.Max(_compaction, SnapshotSchema.ParseRevision(value.Span).Revision);
@@ -85,7 +86,8 @@ internal sealed class SnapshotFile
             var (revision, sub, isDeletion) = SnapshotSchema.ParseRevision(entry.Key.Span);
             if (revision < 2)
                 throw new InvalidDataException($"has a write at revision {revision}, but etcd's first write is at 2");
-            // Without a checksum, only a gap in the history reveals that a page has lost entries.
+            // If the file has no checksum, require consecutive revisions after the compaction. A missing revision is
+            // then the only sign that a page has lost entries.
             if (!HasChecksum && previous.Revision > _compaction
                 && (revision, sub) != (previous.Revision, previous.Sub + 1)
                 && (revision, sub) != (previous.Revision + 1, 0))

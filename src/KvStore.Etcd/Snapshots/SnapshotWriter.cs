@@ -80,8 +80,8 @@ internal sealed class SnapshotWriter(SnapshotContent content)
             }
         }
 
-        // etcd resumes at the revision of its last write or its compaction, whichever is higher. If the newest revision
-        // has no write, the file can therefore record it only as the compaction revision.
+        // If the newest revision has no write, store it as the compaction revision. The file has no other way to record
+        // it, because etcd resumes at the revision of its last write or its compaction, whichever is higher.
         IEnumerable<BoltEntry> Limits() =>
             (newest < content.Revision ? content.Revision : content.Compaction) is > 0 and var oldest
                 ? [new(FinishedCompaction, RevisionKey(oldest)), new(ScheduledCompaction, RevisionKey(oldest))] : [];

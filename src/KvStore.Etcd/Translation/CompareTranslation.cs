@@ -15,8 +15,8 @@ internal static class CompareTranslation
             conditions.Add(Constant(On(interval), HoldsForMissingKey(compare)));
             return;
         }
-        // A native condition is true for an interval without keys, whereas etcd evaluates the comparison as for a
-        // missing key.
+        // A native condition is always true for an empty interval, whereas etcd evaluates the comparison as for a
+        // missing key. If that result is false, the interval must therefore also be required to contain a key.
         if (interval.HasEnd && !HoldsForMissingKey(compare))
         {
             var exists = On(interval);
@@ -48,8 +48,8 @@ internal static class CompareTranslation
             return condition;
         }
         var number = NumberOf(compare);
-        // Stored numbers are unsigned, so they are all greater than a negative operand. Only a lease id can equal a
-        // negative operand.
+        // The result is constant for an unknown target or a negative operand, because stored numbers are unsigned and
+        // so always greater. The exception is a lease id, which can equal a negative operand.
         if (!Enum.IsDefined(compare.Target) || (number < 0 && !IsLeaseIdentity(compare)))
             return Constant(condition, HoldsForMissingKey(compare));
         condition.Relation = compare.Result switch

@@ -33,7 +33,8 @@ internal static class RangeTranslation
         };
         if (scan.CountOnly) return scan;
         (scan.Limit, scan.KeysOnly) = (LimitOf(request), request.KeysOnly);
-        // Without a limit or a filter, the result has all keys, and a second pass to count them is not needed.
+        // Request a separate count only with a limit or a filter. Otherwise the result has all keys, so its length is
+        // the count.
         scan.TotalCount = request.Limit > 0 || HasFilter(request);
         (scan.SortBy, scan.Descending) = OrderOf(request);
         (scan.MinModRevision, scan.MaxModRevision) = (Positive(request.MinModRevision), (ulong)request.MaxModRevision);

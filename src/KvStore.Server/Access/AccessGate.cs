@@ -15,13 +15,13 @@ namespace KvStore.Server.Access;
 internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions options, Func<ClusterMap?> map,
     UserRateLimiter rateLimiter, AuditLog? audit)
 {
-    /// <summary>False if calls need neither authorization nor auditing, so that they can bypass the gate.</summary>
+    /// <summary>Whether access control or auditing is enabled. If neither is, calls can bypass this class.</summary>
     public bool IsOn => IsGuarding || audit is { IsExplicitlyEnabled: true };
 
     /// <summary>The last user table that this node has seen, which may be arbitrarily stale.</summary>
     public UserTable LastUsers => users.Last;
 
-    /// <summary>The mode according to <see cref="LastUsers"/>.</summary>
+    /// <summary>The security mode according to <see cref="LastUsers"/>.</summary>
     public SecurityMode Mode => new SecurityState(options, users.Last).Mode;
 
     /// <summary>
@@ -46,8 +46,8 @@ internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions opti
     }
 
     /// <summary>
-    /// Refuses a caller who is not a user, before the request is read or relayed. The request itself is decided later,
-    /// so a caller who passes is neither audited nor charged here.
+    /// Refuses a caller who is not authenticated as a user, before the request is read or relayed. The request itself
+    /// is authorized later, so an accepted caller is neither audited nor charged to a rate limit here.
     /// </summary>
     /// <exception cref="NodeException">The caller is refused.</exception>
     public async ValueTask RequireUserAsync(Caller caller, string method, MetaGroupLossPolicy policy,
@@ -68,8 +68,8 @@ internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions opti
     /// </summary>
     public NodeError? Check(Caller caller, AccessRequest access)
     {
-        // Return early, because asking for a recent user table causes a check with the meta group, which is unnecessary
-        // if this node checks no permissions.
+        // If this node checks no permissions, return before asking for a recent user table, which would cause an
+        // unnecessary call to the meta group.
         if (!IsGuarding) return null;
         var state = users.Recent() is { } recent ? new SecurityState(options, recent)
             : new SecurityState(options, users.Last) { IsStale = true, Map = map() };
@@ -100,13 +100,14 @@ internal sealed class AccessGate(UserTableCache users, KvStoreServerOptions opti
         }
         catch (NodeException)
         {
-            // Check uses the last known user table, and refuses requests if that table is too old.
+            // The failure can be ignored. Check uses the last known user table, and refuses requests if that table is
+            // too old.
         }
     }
 
     /// <summary>
-    /// Returns the mode. The table is refreshed first if it has no users, because another node may just have created
-    /// the first one, and with it the key that signs tokens.
+    /// Returns the current security mode. If the user table has no users, it is refreshed first, because another node
+    /// may just have created the first user together with the key that signs tokens.
     /// </summary>
     public async ValueTask<SecurityMode> ConfirmModeAsync(CancellationToken cancellationToken)
     {

@@ -20,8 +20,8 @@ internal sealed class AccessRequest(string method, Scope scope)
     public bool AllowsEtcdRoot { get; init; }
 
     /// <summary>
-    /// The call returns only revisions or TTLs, which a backup needs. A native caller may therefore make it on a
-    /// protected etcd keyspace of a cluster without users.
+    /// Whether the call returns only revisions or TTLs, which backups need. In a cluster without users, a caller of the
+    /// native API may make such a call even on an etcd keyspace that has authentication enabled.
     /// </summary>
     public bool IsNeededByBackups { get; init; }
 
@@ -40,14 +40,14 @@ internal sealed class AccessRequest(string method, Scope scope)
     public uint? LeaseUser { get; init; }
 
     /// <summary>
-    /// The id of the user whose lease claims the locks in <see cref="Keys"/>. If it is set, that user's permissions are
-    /// checked instead of the caller's, which were checked earlier.
+    /// For a check of a lease's lock claims, the id of the user who granted the lease. If it is set, <see cref="Keys"/>
+    /// is checked against that user's permissions. The caller's own permissions were checked earlier.
     /// </summary>
     public uint? ClaimUser { get; init; }
 
     /// <summary>
-    /// A forwarding node relays this request without inspecting it, so the receiving node must audit it and charge it
-    /// to the rate limit.
+    /// Whether a forwarding node would relay this request without inspecting it. In that case, the receiving node must
+    /// audit the request and charge it to the rate limit.
     /// </summary>
     public bool IsRelayedUnchecked { get; init; }
 

@@ -63,7 +63,7 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges)
             case ProclaimRequest r: KeyAccessBuilder.Lock(access, KeyPermissions.Write, r.Name); break;
             case DescribeLockRequest r: KeyAccessBuilder.Lock(access, KeyPermissions.Read, r.Name); break;
             case LeaderRequest r: KeyAccessBuilder.Lock(access, KeyPermissions.Read, r.Name); break;
-            // The service leaves out the locks that the caller may not read.
+            // No keys are added, because the service itself omits the locks that the caller may not read.
             case ListLocksRequest: break;
             // LeaseAccess checks the ownership of leases, because only a lease's group knows the owner.
             case OpenSessionRequest or LeaseGrantRequest or LeaseRevokeRequest or LeaseTimeToLiveRequest

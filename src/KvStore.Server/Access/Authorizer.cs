@@ -95,8 +95,9 @@ internal static class Authorizer
 
     private static NodeError? StaleRefusal(in SecurityState state, Caller caller, AccessRequest access)
     {
-        // A stale table matters only for requests that may touch an etcd keyspace, whose authentication may have been
-        // enabled meanwhile. Users of the cluster cannot be created while this node accepts plain text.
+        // Despite the stale user table, allow a request that cannot touch an etcd keyspace. Only such a keyspace can
+        // have become protected in the meantime, because cluster users cannot be created while this node accepts plain
+        // text.
         if (state.Mode == SecurityMode.EtcdUsers && EtcdAuthorizer.FindKeyspace(caller, access, state.Map,
             static (map, name) => map?.FindKeyspace(name) is not { IsEtcd: false }) is null)
             return null;
@@ -105,12 +106,14 @@ internal static class Authorizer
 
     private static NodeError? CertificateRefusal(in SecurityState state, Caller caller, AccessRequest access)
     {
-        // In this mode, only a caller with a certificate is identified as an etcd user.
+        // An etcd user is accepted too, because in this mode a caller is identified as one only if it has presented a
+        // certificate.
         if (caller.Kind is CallerKind.Certificate or CallerKind.Node or CallerKind.EtcdUser
             || access.Scope == Scope.Anybody)
             return null;
         if (state.IsStale) return MetaGroupLost;
-        // While a cluster migrates to TLS, other nodes still admit plain-text callers and forward their calls.
+        // Accept an anonymous call if it was forwarded. While a cluster migrates to TLS, other nodes still admit
+        // plain-text callers and forward their calls.
         return caller is { IsForwarded: true, Kind: CallerKind.Anonymous } ? null : NoCertificate;
     }
 

@@ -88,8 +88,8 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
     }
 
     /// <summary>
-    /// Returns the batch without its refused operations, because a client combines the operations of many callers into
-    /// one batch. The remaining batch must be checked again.
+    /// Returns the batch without its refused operations. A client combines the operations of many callers into one
+    /// batch, so one refusal must not fail the others. The remaining batch must be checked again.
     /// </summary>
     private ReadOnlyMemory<byte> RemoveRefused(ReadOnlyMemory<byte> batch, in BatchHeader header)
     {

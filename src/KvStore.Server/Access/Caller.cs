@@ -16,7 +16,8 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
     public bool IsForwarded { get; init; }
 
     /// <summary>
-    /// Whether the call reached this node through the etcd API. Any native call for this caller is then nested in it.
+    /// Whether the call reached this node through the etcd API. If so, any native call for this caller is made by the
+    /// handler of that etcd call.
     /// </summary>
     public bool UsesEtcdApi { get; init; }
 
@@ -34,7 +35,10 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
 
     private static readonly Caller Unidentified = new(CallerKind.Anonymous, "", "");
 
-    /// <summary>Returns the call's caller, who is anonymous if the call began while the gate was off.</summary>
+    /// <summary>
+    /// Returns the caller. The caller is anonymous if access control and auditing were both disabled when the call
+    /// began.
+    /// </summary>
     public static Caller Of(ServerCallContext context) =>
         context.GetHttpContext().Features.Get<Caller>() ?? Unidentified;
 }

@@ -40,7 +40,8 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
         var caller = ByCertificate(http.Connection);
         if (Router.IsForwarded(http))
         {
-            // A forwarded call never gets the permissions of the forwarding node.
+            // If the connection comes from a node, look for the original caller, because a forwarded call must never
+            // get the permissions of the forwarding node.
             if (caller.Kind == CallerKind.Node)
             {
                 var original = Parse(http.Request.Headers[Header].ToString());

@@ -17,7 +17,10 @@ namespace KvStore.Server.Access;
 /// </summary>
 internal sealed class ClaimAccess(KvNode node, Router router, AccessGate gate, LeaseAccess leases)
 {
-    /// <summary>Whether renewals in this group need a check. A lock's leases belong to the lock's group.</summary>
+    /// <summary>
+    /// Whether lease renewals in this group need a permission check. They do if the cluster has users and the group
+    /// stores locks, because a lease that claims a lock belongs to the lock's group.
+    /// </summary>
     public bool AppliesTo(GroupId group) => !gate.LastUsers.IsEmpty && node.Map is { } map
         && map.Ranges.Any(range => range.Group == group && range.Keyspace == KeyspaceId.System);
 
@@ -32,7 +35,8 @@ internal sealed class ClaimAccess(KvNode node, Router router, AccessGate gate, L
     public async Task AdmitClaimAsync(ServerCallContext context, LeaseId lease, string name)
     {
         if (gate.LastUsers.IsEmpty) return;
-        // The gate has checked the caller's own permission, and the claim itself reports an unknown lease.
+        // Only another user's lease needs a check, because the caller's own permission has already been checked. An
+        // unknown lease is reported later, when the claim is applied.
         if (await leases.FindGranterAsync(context, lease).ConfigureAwait(false) is not { } granter
             || granter == 0 || granter == leases.UserOf(context))
             return;
@@ -64,7 +68,8 @@ internal sealed class ClaimAccess(KvNode node, Router router, AccessGate gate, L
         };
         foreach (var name in locks) KeyAccessBuilder.Lock(request, KeyPermissions.Write, name);
         var caller = Caller.Of(context);
-        // Only refusals reach the audit log, which would otherwise record every renewal.
+        // Check without auditing first, and make an audited decision only after a refusal. The audit log would
+        // otherwise record every renewal.
         return gate.Check(caller, request) is null
             ? null : await gate.DecideAsync(caller, request, context.CancellationToken).ConfigureAwait(false);
     }

@@ -24,7 +24,7 @@ internal sealed class EarlyAuthenticator(AccessGate gate, CallerAuthenticator ca
         var isEtcd = name[1].Split('.')[0] is not ("kvstore" or "grpc");
         try
         {
-            // The caller of a stream was identified when the stream began.
+            // Identify the caller only once. For a stream, this already happened when the stream began.
             if (isEtcd && http.Features.Get<Caller>() is null)
                 await etcdCallers.IdentifyAsync(call).ConfigureAwait(false);
             var caller = http.Features.Get<Caller>() ?? await callers.IdentifyAsync(http).ConfigureAwait(false);

@@ -38,7 +38,10 @@ internal static class EtcdAuthorizer
             + "API, or create users of the cluster with kvctl user init");
     }
 
-    /// <summary>Returns the first matching keyspace that the request would need an etcd user for, or null.</summary>
+    /// <summary>
+    /// Returns the first of the request's keyspaces that satisfies the predicate, or null. Native calls that backups
+    /// need always yield null, because they require no etcd user.
+    /// </summary>
     public static string? FindKeyspace<T>(Caller caller, AccessRequest access, T state, Func<T, string, bool> matches)
     {
         if (caller.Keyspace is { } called)

@@ -1,8 +1,8 @@
 namespace KvStore.Server.Access;
 
 /// <summary>
-/// The authorization rules for etcd API calls that are guarded directly. The other calls are authorized by the native
-/// handlers that serve them.
+/// The authorization rules for the etcd API calls that have their own permission check. The other etcd calls are
+/// authorized by the native handlers that serve them.
 /// </summary>
 internal static class EtcdRules
 {
@@ -12,7 +12,7 @@ internal static class EtcdRules
         // Each watch of the stream is authorized separately.
         ("etcdserverpb.Watch", "Watch") => new(Scope.User),
         ("etcdserverpb.Maintenance", "Status" or "Alarm") => new(Scope.User, MetaGroupLossPolicy.UseLastKnownUsers),
-        // These calls make a scan, which needs read permission on the whole keyspace.
+        // Any user is admitted here, because these calls run a scan that checks read permission on the whole keyspace.
         ("etcdserverpb.Maintenance", "Hash" or "HashKV" or "Snapshot") => new(Scope.User),
         ("etcdserverpb.Maintenance", "Defragment") => new(Scope.Cluster) { AllowsEtcdRoot = true },
         // The keyspace's root role is not sufficient here, because the group may also hold other keyspaces.

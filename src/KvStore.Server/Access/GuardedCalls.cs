@@ -35,7 +35,7 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
         }
         catch (NodeException e)
         {
-            // A denial takes precedence, so that an unauthorized caller learns nothing from this error.
+            // Report this error only after authorization, so that an unauthorized caller learns nothing from it.
             invalid = e.Error;
         }
         var refusal = await gate.DecideAsync(caller, access, context.CancellationToken).ConfigureAwait(false);
@@ -81,7 +81,7 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
         catch (Exception e) when (call.EndedBy is { } refusal && e is OperationCanceledException or RpcException)
         {
             gate.Conclude(caller, access, refusal);
-            // The call may already have taken effect while it was still permitted.
+            // Report the outcome as unknown, because the call may have taken effect before the permission was revoked.
             throw Errors.ToRpc(refusal with { OutcomeUnknown = true });
         }
     }

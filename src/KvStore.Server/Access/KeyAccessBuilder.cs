@@ -35,7 +35,8 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
         Add("watch", KeyPermissions.Read, start, end);
 
     /// <summary>
-    /// Checks the interval from the scan's resume position, because the caller may have forged that position.
+    /// Adds the interval that the scan will read from its resume position. The requested interval is not sufficient,
+    /// because the caller may have forged that position.
     /// </summary>
     public void Scan(ScanRequest scan)
     {
@@ -57,7 +58,8 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
     public void Transaction(TransactionRequest transaction, CallerKind caller = CallerKind.Anonymous)
     {
         var isStrict = caller != CallerKind.EtcdUser;
-        // Even a transaction without keys returns the keyspace's revision.
+        // Require some permission in the keyspace, because even a transaction without keys returns the keyspace's
+        // revision.
         access.Keyspace = keyspace;
         foreach (var compare in transaction.Compares)
             Add("compare", KeyPermissions.Read, compare.Key, compare.HasEnd ? compare.End : null);
@@ -74,7 +76,9 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
         }
     }
 
-    /// <summary>In each of its keyspaces, a snapshot reads its intervals, or all keys if it has no intervals.</summary>
+    /// <summary>
+    /// Adds read access to the snapshot's intervals in each of its keyspaces, or to all keys if it has no intervals.
+    /// </summary>
     public static void Snapshot(AccessRequest access, SnapshotRequest snapshot)
     {
         foreach (var keys in SnapshotService.KeyspacesOf(snapshot).Select(name => new KeyAccessBuilder(access, name)))
@@ -86,7 +90,7 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
         }
     }
 
-    /// <summary>A reservation blocks writers, so it requires write permission.</summary>
+    /// <summary>Adds write access to the intervals, because reserving them blocks other writers.</summary>
     public void Reserve(IEnumerable<KeyInterval> intervals)
     {
         foreach (var interval in intervals)
@@ -104,8 +108,9 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
     }
 
     /// <summary>
-    /// Access to a lock is checked as access to the lock's key. A fenced write counts as a write of that key, because
-    /// the next grant of the lock must wait for the fenced group.
+    /// Adds access to a lock, which is checked as access to the lock's key. A write that is fenced by the lock also
+    /// counts as a write of that key, because it makes the next grant of the lock wait for the group that was written
+    /// to.
     /// </summary>
     public static void Lock(AccessRequest access, KeyPermissions rights, string name) =>
         access.Keys.Add(new KeyAccess(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));

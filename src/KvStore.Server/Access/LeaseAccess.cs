@@ -34,7 +34,9 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     public uint UserOf(ServerCallContext context) =>
         EtcdAuthorizer.UserOf(gate.LastUsers, Caller.Of(context))?.Id ?? gate.UserIdOf(Caller.Of(context));
 
-    /// <summary>Returns false if the caller may renew and revoke every lease.</summary>
+    /// <summary>
+    /// Whether the caller is restricted to certain leases, instead of being allowed to renew and revoke every lease.
+    /// </summary>
     public bool IsLimited(ServerCallContext context, LeaseKeyspace? keyspace) =>
         (keyspace is not null && gate.LastUsers.IsEmpty && gate.IsGuarding) || Lacks(context, Scope.Cluster);
 
@@ -78,8 +80,8 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         var (caller, method, cancellationToken) = (Caller.Of(context), context.Method, context.CancellationToken);
         try
         {
-            // A lease that was migrated from etcd has no owner, so only this check denies it to users of other
-            // keyspaces.
+            // Require a permission in the lease's keyspace. A lease that was migrated from etcd has no owner, so users
+            // of other keyspaces could otherwise use it.
             if (keyspace is not null && new AccessRequest(method, Scope.Keys) { Keyspace = keyspace.Name } is var inside
                 && gate.Check(caller, inside) is not null
                 && await gate.DecideAsync(caller, inside, cancellationToken).ConfigureAwait(false) is { } outsider)
@@ -110,8 +112,9 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         AskGroupAsync(FindUserAsync(context, lease, keyspace));
 
     /// <summary>
-    /// Returns an error unless the caller may write all keys of the lease, because attaching another key could lock out
-    /// the users who may write only the present keys. Returns null for a missing lease, which the write itself reports.
+    /// Returns an error unless the caller may write all keys of the lease. Otherwise the caller could attach a key that
+    /// the lease's current users may not write, and they could no longer use the lease. Returns null for a missing
+    /// lease, which the write itself reports.
     /// </summary>
     private async Task<NodeError?> AttachRefusalAsync(ServerCallContext context, ulong lease, LeaseKeyspace keyspace)
     {
@@ -162,7 +165,9 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     private bool Lacks(ServerCallContext context, Scope scope) =>
         gate.IsGuarding && Lacks(context, new AccessRequest(context.Method, scope));
 
-    /// <summary>Whether the caller lacks a required permission. The gate must already have admitted the call.</summary>
+    /// <summary>
+    /// Whether the caller lacks a required permission. The call itself must already have been authorized.
+    /// </summary>
     private bool Lacks(ServerCallContext context, AccessRequest access) =>
         Authorizer.PermissionRefusal(gate.LastUsers, Caller.Of(context), access) is not null;
 

@@ -5,7 +5,7 @@ internal readonly record struct MethodAccessRule(Scope Scope,
     MetaGroupLossPolicy OnMetaGroupLoss = MetaGroupLossPolicy.Unavailable)
 {
     /// <summary>
-    /// Whether this unary call can block indefinitely, so that it must be checked again like a stream.
+    /// Whether this unary call can block indefinitely. Like a stream, such a call is authorized again while it runs.
     /// </summary>
     public bool Waits { get; init; }
 

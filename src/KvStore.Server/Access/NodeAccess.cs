@@ -45,7 +45,9 @@ internal sealed class NodeAccess : IDisposable
     public EtcdTokens EtcdTokens { get; }
     public Passwords Passwords { get; }
 
-    /// <summary>Returns the authorizer for a watch stream, or null if the gate is off.</summary>
+    /// <summary>
+    /// Returns the authorizer for a watch stream, or null if access control and auditing are both disabled.
+    /// </summary>
     public WatchAccess? ForWatches(ServerCallContext context) =>
         Gate.IsOn ? new WatchAccess(Gate, _running, _ranges, Caller.Of(context)) : null;
 

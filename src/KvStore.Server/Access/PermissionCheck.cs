@@ -6,8 +6,8 @@ using KvStore.StateMachine.Users;
 namespace KvStore.Server.Access;
 
 /// <summary>
-/// Decides whether the permissions of a user, of the cluster or of an etcd keyspace, cover a request. A denial never
-/// depends on stored keys, and it names only a key that the request itself contains.
+/// Decides whether a user's permissions cover a request. It applies to both cluster users and etcd keyspace users. A
+/// denial reveals nothing about stored data: it never depends on stored keys, and names only a key from the request.
 /// </summary>
 internal static class PermissionCheck
 {

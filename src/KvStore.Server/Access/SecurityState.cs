@@ -20,8 +20,9 @@ internal readonly struct SecurityState(KvStoreServerOptions options, UserTable u
     public ClusterMap? Map { get; init; }
 
     /// <summary>
-    /// Whether a node with these settings checks permissions even while it knows no users. Users can be created, and
-    /// etcd keyspaces protected, only if all nodes do, because any node's table may be stale.
+    /// Whether a node with these settings checks permissions even while it knows of no users. Creating users or
+    /// protecting an etcd keyspace requires this of every node, because a node with a stale user table would otherwise
+    /// allow every call.
     /// </summary>
     public static bool IsNeverOpen(KvStoreServerOptions options) =>
         options.Tls == TlsMode.Required || options.EtcdPasswordsWithoutTls;

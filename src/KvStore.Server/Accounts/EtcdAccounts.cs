@@ -23,7 +23,8 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
     /// <summary>Imports a keyspace's users and roles, unless this cluster has no such keyspace.</summary>
     public async Task ImportIfExistsAsync(EtcdAuthRecord saved, ServerCallContext context)
     {
-        // The keyspace may have been created a moment ago through another node.
+        // Wait for the meta group's latest state, because the keyspace may have been created a moment ago through
+        // another node.
         await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
         if (ranges.Map.FindKeyspace(saved.Keyspace) is not null)
             await ImportAsync(saved, context).ConfigureAwait(false);
@@ -67,7 +68,7 @@ internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate
             };
             if (await changes.TryProposeAsync(change, context).ConfigureAwait(false)) break;
         }
-        // This node must enforce the change by the time it responds.
+        // Refresh the cached user table, so that this node enforces the change by the time it responds.
         await gate.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
     }
 

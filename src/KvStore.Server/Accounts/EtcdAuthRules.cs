@@ -11,8 +11,8 @@ internal static class EtcdAuthRules
 {
     public const int NameBytesMax = 512;
     /// <summary>
-    /// The size limits of one keyspace's record, which every change proposes as a whole, and of all records together,
-    /// which an export returns in one message.
+    /// The size limits for the users and roles of one keyspace, and of all keyspaces together. They are needed because
+    /// every change proposes the keyspace's whole record, and an export returns all records in one message.
     /// </summary>
     private const int KeyspaceBytesMax = 512 << 10, ClusterBytesMax = 2 << 20;
 

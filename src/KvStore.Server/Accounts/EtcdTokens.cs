@@ -15,8 +15,9 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
     public const string Prefix = "etcd.";
 
     /// <summary>
-    /// The header that carries KEYSPACE,TOKEN in a forwarded call. Without TLS, the forwarding node cannot prove that
-    /// it is a node, so it presents a new token for the user. The client's own token could expire during a stream.
+    /// The header that identifies the etcd user of a forwarded call, as KEYSPACE,TOKEN. A token is needed because,
+    /// without TLS, the forwarding node cannot prove that it is a node. That node creates a new token, because the
+    /// client's own could expire during a stream.
     /// </summary>
     public const string Header = "kvstore-etcd-user";
 
@@ -55,12 +56,13 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
     /// <param name="caller">The caller according to the connection.</param>
     public async ValueTask<Caller> ReadAsync(string token, string keyspace, Caller caller, HttpContext http)
     {
-        // A token is no substitute for the certificate that this mode requires.
+        // Ignore the token of a caller without a certificate if the node requires client certificates.
         if (caller is { Kind: CallerKind.Anonymous, IsForwarded: false } && gate.Mode == SecurityMode.Certificates
             && await gate.ConfirmModeAsync(http.RequestAborted).ConfigureAwait(false) == SecurityMode.Certificates)
             return caller;
         if (Read() is { } user) return user;
-        // Authentication may have been enabled a moment ago through another node.
+        // Refresh the user table and try again, because authentication may have been enabled a moment ago through
+        // another node.
         await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
         var needsToken = gate.Mode == SecurityMode.Users || gate.LastUsers.Protects(keyspace)
             || caller.Kind == CallerKind.EtcdUser;

@@ -27,7 +27,7 @@ internal sealed class PasswordAuthenticator(AccessGate gate, UserTableCache user
         var matches = await MatchesAsync().ConfigureAwait(false);
         if (!matches)
         {
-            // The password may have been set a moment ago through another node.
+            // Refresh the user table, because the password may have been set a moment ago through another node.
             await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
             (var tried, user) = (user, users.Last.FindUser(name));
             matches = !Equals(tried?.Password, user?.Password) && await MatchesAsync().ConfigureAwait(false);

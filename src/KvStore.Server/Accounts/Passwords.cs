@@ -16,7 +16,9 @@ namespace KvStore.Server.Accounts;
 internal sealed partial class Passwords(SemaphoreSlim slots)
 {
     public const int LengthMin = 8, LengthMax = 1024, WaitingMax = 16;
-    /// <summary>A hash with the highest cost occupies a hashing slot for about a second.</summary>
+    /// <summary>
+    /// The allowed range of the bcrypt cost. At the maximum, computing one hash takes about a second.
+    /// </summary>
     public const int BcryptCostMin = 4, BcryptCostMax = 14;
     /// <summary>
     /// The maximum number of queued bcrypt hashes. It is high because all etcd clients of a restarting fleet sign in at

@@ -119,7 +119,7 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
         Scope scope = Scope.Users) => AnswerAsync(async () =>
     {
         await changes.MakeAsync(context, scope, edit).ConfigureAwait(false);
-        // This node must enforce the change by the time it responds.
+        // Refresh the cached user table, so that this node enforces the change by the time it responds.
         await gate.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
         return new UsersChanged();
     });

@@ -40,7 +40,7 @@ internal sealed class AuditLog : IDisposable
     }
 
     /// <summary>
-    /// Whether auditing was configured explicitly. Calls then pass the gate even if it checks no permissions.
+    /// Whether auditing was configured explicitly. If so, calls are audited even while access control is disabled.
     /// </summary>
     public bool IsExplicitlyEnabled { get; }
 
@@ -106,8 +106,8 @@ internal sealed class AuditLog : IDisposable
     };
 
     /// <summary>
-    /// If the write fails, the call proceeds unaudited. Otherwise a full disk would lock out the administrators who
-    /// could free space.
+    /// Appends an audit line. If the write fails, the call proceeds unaudited, because a full disk would otherwise lock
+    /// out the administrators who could free space.
     /// </summary>
     private void Write(AuditFile file, in AuditLine line)
     {

@@ -478,7 +478,10 @@ public sealed record KvStoreServerOptions
     internal IEnumerable<IPEndPoint> EtcdEndPoints =>
         EtcdPortList.Parse(EtcdPorts)!.Ports.Select(port => new IPEndPoint(ClientEndPoint.Address, port));
 
-    /// <summary>A host name binds all interfaces, because the address behind the name may change.</summary>
+    /// <summary>
+    /// Returns the endpoint to bind for an address. For a host name, it binds all interfaces, because the IP address
+    /// behind the name may change.
+    /// </summary>
     private static IPEndPoint Parse(string address)
     {
         var colon = address.LastIndexOf(':');

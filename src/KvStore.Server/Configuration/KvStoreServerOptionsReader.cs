@@ -50,8 +50,9 @@ public static class KvStoreServerOptionsReader
     }
 
     /// <summary>
-    /// An initial member keeps its <c>Founders</c> list even if <c>Join</c> is set. If its replica of the meta group is
-    /// corrupt, only that list proves that the data directory belongs to this cluster.
+    /// Whether this node is listed in <c>Founders</c>. Such a node keeps that list even if <c>Join</c> is set, because
+    /// if its replica of the meta group is corrupt, only the list proves that the data directory belongs to this
+    /// cluster.
     /// </summary>
     private static bool IsInitialMember(KvStoreServerOptions options) =>
         options.Founders.Any(founder => (founder.NodeId, founder.ClientAddress, founder.PeerAddress)

@@ -14,7 +14,8 @@ internal static class OptionsValidator
         var source = new SettingSource();
         foreach (var setting in SettingDefinition.OfNode)
         {
-            // A default counts as not set, and so does the NodeId 0 of a node that gets its id from the cluster.
+            // Treat a default value as not set. The same applies to NodeId 0, which means that the cluster assigns the
+            // id.
             var value = setting.Get(options) ?? "";
             if (value.Equals(setting.Default) || value is 0UL || setting.Key == options.UncheckedSetting) continue;
             Add(setting, value);

@@ -7,7 +7,8 @@ namespace KvStore.Server.Configuration;
 internal static class StateSizeLimits
 {
     /// <summary>
-    /// The limit for client sessions. It allows for a group storing its sessions twice during a range move.
+    /// The limit for client sessions. It leaves room for the second copy of the sessions that a group stores during a
+    /// range move.
     /// </summary>
     public const int SessionMebibytesMax = 512;
 

@@ -15,8 +15,8 @@ internal sealed class EventJournal(TimeProvider wallClock, ITimeSource time) : I
     private const int UnwrittenMax = 2000;
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
     /// <summary>
-    /// A smaller change in the offset between the wall clock and the monotonic clock may be just a delay between the
-    /// two readings.
+    /// The smallest change in the offset between the wall clock and the monotonic clock that counts as a clock step. A
+    /// smaller change may be just a delay between the two readings.
     /// </summary>
     private static readonly TimeSpan ClockStepMin = TimeSpan.FromMilliseconds(100);
 
@@ -66,7 +66,10 @@ internal sealed class EventJournal(TimeProvider wallClock, ITimeSource time) : I
         }
     }
 
-    /// <summary>If the wall clock has been stepped, the times of this process's events are adjusted to match.</summary>
+    /// <summary>
+    /// Returns the recorded events. If the wall clock has been stepped, the times of this process's events are shifted
+    /// by the same amount.
+    /// </summary>
     public IEnumerable<JournalRecord> ReadEvents()
     {
         var origin = ClockOrigin;

@@ -23,7 +23,10 @@ internal sealed class NodeEvents(EventJournal journal) : IClusterEvents
 
     public void Stopped() => journal.Add(new JournalRecord(JournalKind.Node, StopText));
 
-    /// <summary>The event is dated at the start of the stall, so it precedes the elections that it causes.</summary>
+    /// <summary>
+    /// Records a stall. The event gets the time at which the stall began, so that it is listed before any elections
+    /// that the stall caused.
+    /// </summary>
     public void Stalled(string description, TimeSpan duration) =>
         journal.Add(new JournalRecord(JournalKind.Stall, description), duration);
 

@@ -47,7 +47,8 @@ internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router route
             keyspace.RaisedAlarms.Count > 0 || _space.IsAnyDiskFull(keyspace.Group) ? [AlarmType.Nospace] : []);
 
     /// <summary>
-    /// Lists or disarms the alarms of all replicas that respond, or only this node's if another node asks.
+    /// Lists or disarms the alarms of all replicas that respond. A request from another node covers only this node's
+    /// alarms.
     /// </summary>
     public async Task<IEnumerable<AlarmMember>> ServeAsync(AlarmRequest request, EtcdKeyspace keyspace,
         ServerCallContext context)

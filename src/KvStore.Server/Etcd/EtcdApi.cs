@@ -50,7 +50,8 @@ internal sealed class EtcdApi
         var leader = new RequiredLeader(node, keyspaces, timeouts.ElectionTimeoutMax, timeouts.WatchLeaderlessMax);
         inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
             new EtcdWatchService(node, keyspaces, revisions, headers, leader, access.ForWatches, stopping)))));
-        // A service needs no guard of its own if it reaches data only through the guarded native handlers.
+        // A service needs no authorization of its own if it reaches data only through the native handlers, which check
+        // permissions.
         ServerServiceDefinition[] services =
         [
             inner.Add(relay.Wrap(KV.BindService(

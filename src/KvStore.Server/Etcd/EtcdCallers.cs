@@ -11,7 +11,10 @@ internal sealed class EtcdCallers(AccessGate gate, CallerAuthenticator callers, 
 {
     private const string TokenHeader = "token";
 
-    /// <summary>Attaches the caller to the call, unless the gate is off.</summary>
+    /// <summary>
+    /// Identifies the caller and attaches it to the call. Does nothing if access control and auditing are both
+    /// disabled.
+    /// </summary>
     public ValueTask IdentifyAsync(ServerCallContext context) =>
         gate.IsOn ? AttachAsync(context) : ValueTask.CompletedTask;
 
@@ -36,7 +39,9 @@ internal sealed class EtcdCallers(AccessGate gate, CallerAuthenticator callers, 
         return text.Length == 0 ? null : CallerAuthenticator.BearerTokenOf(text) ?? text;
     }
 
-    /// <summary>A certificate names a user of the keyspace only if the cluster has no user of that name.</summary>
+    /// <summary>
+    /// Maps a certificate's common name to a user of the keyspace, unless the cluster has a user of that name.
+    /// </summary>
     private Caller ByCommonName(Caller caller, string keyspace) =>
         gate.LastUsers is var users && users.EtcdAuthOf(keyspace) is { Record.Enabled: true } auth
         && users.FindUser(caller.Name) is null && auth.FindUser(caller.Name) is { } user

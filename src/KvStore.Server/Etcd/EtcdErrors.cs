@@ -44,11 +44,12 @@ internal static class EtcdErrors
         {
             (_, ErrorReason.DuplicateKey) => EtcdError.DuplicateKey,
             (_, ErrorReason.KeyNotFound) => EtcdError.KeyNotFound,
-            // A lease is the only thing that the etcd API creates exclusively.
+            // Only a lease grant can fail with AlreadyExists in the etcd API.
             (_, ErrorReason.AlreadyExists) => EtcdError.LeaseExists,
-            // Clients retry this code, so a client that was switched over too early recovers after the cut-over.
+            // Clients retry this error, so a client that was pointed at this cluster too early recovers once the
+            // migration is complete.
             (_, ErrorReason.Migrating) => EtcdError.Migrating,
-            // etcd has no such error, so the message keeps the cause and the remedy.
+            // etcd has no equivalent error, so the native message with its cause and remedy is kept.
             (_, ErrorReason.MemoryFull) => null,
             (ErrorCode.Compacted, _) => EtcdError.Compacted,
             (ErrorCode.FutureRevision, _) => EtcdError.FutureRevision,

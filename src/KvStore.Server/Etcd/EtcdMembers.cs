@@ -13,8 +13,8 @@ internal sealed class EtcdMembers(KvNode node, RangeResolver ranges, EtcdPortLis
 {
     public IEnumerable<Member> Of(EtcdKeyspace keyspace, ServerCallContext context)
     {
-        // Clients replace their endpoints with these URLs. Behind a proxy that terminates TLS, only the proxy's own
-        // address accepts https.
+        // Clients replace their endpoints with these URLs. If a proxy terminates TLS, advertise the address that the
+        // client used, because only the proxy accepts https.
         var http = context.GetHttpContext();
         var scheme = http.HasTls() ? "https" : "http";
         var proxy = http.Request.IsHttps ? ClientAddresses.AuthorityOf(context) : null;
@@ -42,7 +42,8 @@ internal sealed class EtcdMembers(KvNode node, RangeResolver ranges, EtcdPortLis
         var address = ClientAddresses.Find(node, member, ClientAddresses.AuthorityOf(context));
         if (address.Length == 0 || ports.KeyspaceOn(context.GetHttpContext().Connection.LocalPort) is null)
             return address;
-        // The keyspace was selected by the port, so a member's main client port would select a different keyspace.
+        // Advertise the member's dedicated port for this keyspace. The caller selected the keyspace by port, and the
+        // member's main client port would select a different one.
         return (member.Id == node.Id ? ports : EtcdPortList.Parse(member.EtcdPorts))?.PortOf(keyspace.Name) is { } port
             ? FormattableString.Invariant($"{AddressText.HostOf(address)}:{port}") : "";
     }

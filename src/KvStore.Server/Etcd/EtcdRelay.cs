@@ -9,8 +9,9 @@ using KvStore.Server.Routes;
 namespace KvStore.Server.Etcd;
 
 /// <summary>
-/// Relays whole calls from a node that has no replica of the keyspace, because replicas move and the endpoint lists of
-/// etcd clients do not. The handlers behind the relay can therefore read this node's replica.
+/// Relays whole etcd calls to another node if this node has no replica of the keyspace. This is needed because replicas
+/// move between nodes, while etcd clients have fixed endpoint lists. The wrapped handlers can therefore assume a local
+/// replica.
 /// </summary>
 internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspaces, AccessGate gate,
     CancellationToken stopping)
@@ -31,7 +32,10 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         return builder.Build();
     }
 
-    /// <summary>Relays to the leader, because a relayed write is not forwarded a second time.</summary>
+    /// <summary>
+    /// Serves the call locally if this node has a replica. Otherwise it relays the call directly to the leader, because
+    /// a follower would not forward a relayed write a second time.
+    /// </summary>
     public Task<TResponse> ServeAsync<TRequest, TResponse>(TRequest request, ServerCallContext context,
         CallEffect effect, Func<TRequest, ServerCallContext, Task<TResponse>> here,
         Func<GrpcChannel, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there)
@@ -54,9 +58,10 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
     }
 
     /// <summary>
-    /// In a cluster without users, the serving node accepts a forwarded anonymous caller, because the first node may
-    /// still allow plain text. Only this node can therefore enforce its requirement of a client certificate. Without
-    /// TLS, the serving node also cannot learn that the caller's token was invalid.
+    /// Before a call is relayed, refuses an anonymous caller or an invalid token if this node requires authentication.
+    /// The serving node cannot make this check. In a cluster without users, it accepts forwarded anonymous calls,
+    /// because the forwarding node may still allow plain text. Without TLS, it also cannot learn that the token was
+    /// invalid.
     /// </summary>
     private ValueTask RefuseAnonymousAsync(ServerCallContext context) =>
         Caller.Of(context) is { Kind: CallerKind.Anonymous or CallerKind.BadToken } caller

@@ -8,7 +8,8 @@ namespace KvStore.Server.Grpc;
 /// <summary>
 /// Rejects two kinds of calls before they reach a handler. The first is a request that is not valid protobuf, which the
 /// gRPC server would report as a handler failure (UNKNOWN). The second is a unary call whose deadline has already
-/// passed, which the gRPC server would run, and without any deadline if less than one tick remained.
+/// passed. The gRPC server would still run such a call, and would even drop its deadline if less than one tick
+/// remained.
 /// </summary>
 internal sealed class InvalidCallFilter(ServerServiceDefinition.Builder builder) : PassThroughBinder(builder)
 {

@@ -34,7 +34,8 @@ internal sealed class OpenStreams
         var http = context.GetHttpContext();
         ConnectionStreamLimiter.Admit(http);
         Interlocked.Increment(ref _open);
-        // When the handler returns, its last bytes have not been written yet.
+        // Count the stream as closed only when the response is complete, because its last bytes are still unwritten
+        // when the handler returns.
         http.Response.OnCompleted(static streams => ((OpenStreams)streams).Leave(), this);
         try
         {

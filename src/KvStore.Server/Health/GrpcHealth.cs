@@ -23,8 +23,8 @@ internal static class GrpcHealth
     }
 
     /// <summary>
-    /// Returns the service that polls the node's health. Disposing its host does not stop its timer, which would keep
-    /// the node in memory for the life of the process.
+    /// Returns the hosted service that polls the node's health, so that it can be stopped explicitly. Disposing the
+    /// host does not stop its timer, which would keep the node in memory for the life of the process.
     /// </summary>
     public static IHostedService PublisherOf(IServiceProvider services) => services.GetServices<IHostedService>()
         .Single(service => service.GetType().Assembly == typeof(HealthCheckService).Assembly);

@@ -22,7 +22,8 @@ internal static class BackgroundGcKeeper
     /// </summary>
     public static IDisposable Start()
     {
-        // Fragmentation would otherwise cause blocking collections. The mode is ignored without background collection.
+        // This mode prevents the blocking collections that fragmentation would cause. It has no effect if background
+        // collection is disabled.
         GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
         return new Timer(static _ => CollectIfNeeded(), state: null, Interval, Interval);
     }

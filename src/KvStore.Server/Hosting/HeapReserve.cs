@@ -54,7 +54,7 @@ internal sealed class HeapReserve(IMemoryGauge process) : IMemoryGauge
         }
         catch (InvalidOperationException)
         {
-            // The heap has outgrown its limit again since the collection.
+            // The heap has outgrown the original limit again since the collection, so keep the doubled limit.
             Open();
         }
     }

@@ -46,7 +46,10 @@ internal sealed class CopyDetection : IDisposable
     /// <summary>The newest durable batch of this node's write-ahead log.</summary>
     public ulong WalBatch => _node.WalBatches.Synced;
 
-    /// <summary>Adds this node's run and its evidence about the other node to a handshake.</summary>
+    /// <summary>
+    /// Adds two things to a handshake: this node's current run (the period since its last start), and the newest
+    /// progress that it has seen from the other node.
+    /// </summary>
     public void Describe(Hello hello)
     {
         hello.ProcessId = ProcessId;
@@ -56,8 +59,9 @@ internal sealed class CopyDetection : IDisposable
     }
 
     /// <summary>
-    /// Whether the sender is a new process on an outdated copy of its directory: it lacks a state that this node has
-    /// seen, or it has already been told so by another node.
+    /// Whether the sender is a new process that runs on an outdated copy of its data directory. This is the case if it
+    /// lacks a state that this node has seen, or if another node has already found it to be outdated and it has not
+    /// been rebuilt since.
     /// </summary>
     public bool IsFromCopy(Hello hello)
     {
@@ -104,8 +108,9 @@ internal sealed class CopyDetection : IDisposable
     }
 
     /// <summary>
-    /// Records the progress in an incoming frame. The progress of an outdated copy counts only after its rebuild.
-    /// Otherwise a refused clone that restarts during a partition would make the original look rolled back.
+    /// Records the sender's progress from an incoming frame. A sender that runs on an outdated copy of its data
+    /// directory is ignored until it has been rebuilt. Otherwise a refused clone that restarts during a partition would
+    /// make the original node look rolled back.
     /// </summary>
     /// <param name="hello">The handshake of the connection.</param>
     /// <param name="frame">The frame.</param>

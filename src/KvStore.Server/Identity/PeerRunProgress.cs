@@ -4,8 +4,8 @@ using KvStore.Node.Peer;
 namespace KvStore.Server.Identity;
 
 /// <summary>
-/// The progress that a run of another node has announced on one connection. Only the thread of that connection updates
-/// it; any thread may read it.
+/// The progress that another node has announced on one connection during one run, which lasts from one start of that
+/// node to the next. Only the thread of that connection updates it; any thread may read it.
 /// </summary>
 internal sealed class PeerRunProgress(ByteString incarnation, ulong run, ulong process)
 {

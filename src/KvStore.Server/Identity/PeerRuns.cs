@@ -10,9 +10,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Identity;
 
 /// <summary>
-/// The newest run of each other node and its progress: the evidence by which those nodes detect a rollback. The file
-/// PEER-RUNS is written in the background, so after a crash the evidence may be a few seconds old, but it is never
-/// wrong. Thread-safe.
+/// Remembers the latest start (run) of each other node, and the progress that the node has announced since. Those nodes
+/// use this evidence to detect that their data directory was rolled back. The file PEER-RUNS is written in the
+/// background, so after a crash the evidence may be a few seconds old, but it is never wrong. Thread-safe.
 /// </summary>
 internal sealed class PeerRuns : IDisposable
 {

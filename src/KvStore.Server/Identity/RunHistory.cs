@@ -16,7 +16,10 @@ internal sealed class RunHistory
     private const string FileName = "RUNS";
     private const string FirstLine = "kvstore-runs 1";
     private const int RunsKept = 1000;
-    /// <summary>A handshake must stay shorter than 790 bytes, or its length would look like the start of TLS.</summary>
+    /// <summary>
+    /// The number of recent runs that a handshake lists. It keeps the handshake below 790 bytes, from which its length
+    /// field could look like the start of a TLS connection.
+    /// </summary>
     private const int RunsAnnounced = 8;
 
     /// <summary>Consecutive runs. The last one is the current run.</summary>
@@ -47,7 +50,8 @@ internal sealed class RunHistory
         }
         catch (DiskFullException full)
         {
-            // A node with a full disk still serves reads. The other nodes keep their record of the previous run.
+            // Start without recording the run, because a node with a full disk can still serve reads. The other nodes
+            // keep their record of the previous run.
             IdentityLogMessages.NotStored(logger, FileName, full.Message);
             return new RunHistory(runs, 0);
         }
@@ -84,7 +88,10 @@ internal sealed class RunHistory
             ? $"batch {seen.WalBatch} of this node's write-ahead log, which ended at batch {reached}" : null;
     }
 
-    /// <summary>A corrupted history counts as empty, so the node is rebuilt if another node remembers a run.</summary>
+    /// <summary>
+    /// Reads the stored runs. A corrupt file counts as empty, which causes the node to be rebuilt if another node
+    /// remembers one of its runs.
+    /// </summary>
     private static List<Run> Read(IFileSystem fileSystem, string directory, ILogger logger)
     {
         if (DurableFile.Read(fileSystem, $"{directory}/{FileName}") is not { } content) return [];

@@ -88,10 +88,10 @@ internal static class CommandResponses
     };
 
     /// <summary>
-    /// Adjusts an error for a client that routes its own requests and tracks its own attempts, as every SDK does. An
-    /// attempt that finds its session expired is never applied, so its outcome is reported as known. Released SDKs open
-    /// a new session only in that case. They report an unknown outcome themselves if an earlier attempt may have been
-    /// applied.
+    /// Reports an expired session as a known outcome, because the attempt that finds its session expired is never
+    /// applied. This is for clients that route their own requests and track their own attempts, as every SDK does.
+    /// Released SDKs open a new session only if the outcome is known. If an earlier attempt may have been applied, they
+    /// report an unknown outcome themselves.
     /// </summary>
     public static NodeError ForThisAttempt(NodeError error) =>
         error.Code == NodeErrorCode.SessionExpired ? error with { OutcomeUnknown = false } : error;

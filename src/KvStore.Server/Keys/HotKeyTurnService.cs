@@ -11,8 +11,8 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 namespace KvStore.Server.Keys;
 
 /// <summary>
-/// Implements Kv.TakeTurn. The leader of the key's group serves the call, and the turn ends at the latest when the call
-/// ends.
+/// Implements Kv.TakeTurn, which grants one transaction the right to update a contended key next. The leader of the
+/// key's group serves the call. The right expires at the latest when the call ends.
 /// </summary>
 internal sealed class HotKeyTurnService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
     CallRecorder calls, ITimeSource time)

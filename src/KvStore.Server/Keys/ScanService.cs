@@ -123,7 +123,10 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
                 ? new ScanPosition(origin, answer.Revision.Value, boundary) : new(0, 0, boundary)).Encode();
     }
 
-    /// <summary>Whether the key lies inside a range that one of the hand-offs in the map has replaced.</summary>
+    /// <summary>
+    /// Whether the key lies inside a range that has been replaced by a split, move or merge recorded in the cluster
+    /// map.
+    /// </summary>
     private bool WasSplitAt(ulong range, ReadOnlySpan<byte> key) =>
         ranges.Map.HandOffs.Concat(ranges.Map.EndedHandOffs).SelectMany(handOff => handOff.Sources)
             .FirstOrDefault(source => source.Id.Value == range) is { } replaced

@@ -21,8 +21,9 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
     public const uint ClientHoldsMax = 256;
 
     /// <summary>
-    /// The maximum number of retention holds per range for backups. It exceeds the limit for clients, so that their
-    /// holds cannot prevent a backup.
+    /// The maximum number of retention holds per range for backups. A hold keeps a snapshot's history from being
+    /// compacted. The limit is higher than that for clients, so that clients cannot prevent a backup by using up all
+    /// holds.
     /// </summary>
     public const uint BackupHoldsMax = 512;
 
@@ -56,7 +57,8 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
         }
         catch (NodeException e)
         {
-            // Any key locks that a failed attempt left behind are released automatically and change no data.
+            // Report the outcome as known, because a failed attempt changes no data. Any key locks that it left behind
+            // are released automatically.
             throw Errors.ToRpc(e.Error with { OutcomeUnknown = false });
         }
     }

@@ -50,7 +50,8 @@ internal sealed class WriteCompletions(CallRecorder calls) : IThreadPoolWorkItem
         }
 
         Interlocked.Decrement(ref _items);
-        // A write that was added before the decrement relies on this work item.
+        // Check the queue again, because a write that was added before the decrement has not scheduled a work item of
+        // its own.
         if (Volatile.Read(ref _waiting) > 0 && Volatile.Read(ref _items) == 0) Start();
     }
 

@@ -8,9 +8,9 @@ namespace KvStore.Server.Keys;
 
 /// <summary>
 /// Batches the proposals of unary writes, because a log entry costs about the same however many writes it holds
-/// (docs/internals/decisions/threads.md). Writes wait while fewer are queued than are in flight. A thread pool work
-/// item then proposes them. It runs after the requests that are already in the pool's queue, so those join the batch,
-/// and it runs the replica loop inline, so no thread has to be woken.
+/// (docs/internals/decisions/threads.md). Writes are queued until their number reaches the number of writes in flight.
+/// A thread pool work item then proposes them. Requests that are already in the pool's queue run before that item, so
+/// their writes join the batch. The item also runs the replica loop inline, so no thread has to be woken.
 /// </summary>
 internal sealed class WriteProposals : IThreadPoolWorkItem
 {

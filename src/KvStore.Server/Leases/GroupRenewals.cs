@@ -13,7 +13,9 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Server.Leases;
 
-/// <summary>Renews leases of one group, except those that claim a lock which their user may no longer write.</summary>
+/// <summary>
+/// Renews leases of one group. A lease is not renewed if it claims a lock that the lease's user may no longer write.
+/// </summary>
 internal sealed class GroupRenewals(KvNode node, ClaimAccess claims, ITimeSource time)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -59,7 +61,7 @@ internal sealed class GroupRenewals(KvNode node, ClaimAccess claims, ITimeSource
             await claims.RefusedRenewalsAsync(context, group, leases, context.CancellationToken).ConfigureAwait(false);
         foreach (var (lease, refusal) in refused)
         {
-            // Clients stop renewing a lease that is listed as ended, and warn its holder at once.
+            // List the lease as ended, so that the client stops renewing it and immediately warns its holder.
             if (refusal.Code == NodeErrorCode.PermissionDenied) response.Ended.Add(lease);
             response.Error = Errors.ToProto(refusal);
         }

@@ -186,8 +186,9 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     }
 
     /// <summary>
-    /// Backup clients of earlier releases look up the leases of saved keys without naming a keyspace. They find a
-    /// keyspace's lease if the server assigned its id, because such an id identifies the owning group.
+    /// Whether the lease belongs to the request's keyspace. Backup clients of earlier releases name no keyspace when
+    /// they look up the leases of saved keys. They still find a keyspace's lease if the server assigned its id, because
+    /// such an id identifies the owning group.
     /// </summary>
     private bool MatchesKeyspace(LeaseView lease, LeaseTimeToLiveRequest request) =>
         LeaseKeyspace.Find(ranges, request.Keyspace) is { } keyspace
@@ -203,8 +204,9 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             (channel, options) => there(new Proto.Lease.LeaseClient(channel), options));
 
     /// <summary>
-    /// One log entry deletes only a limited number of keys. Revoking a keyspace's lease, or granting the id of a lease
-    /// that has just ended, is therefore repeated until all keys are deleted.
+    /// Proposes a lease command, and repeats it while keys of an ended lease remain to be deleted. One log entry
+    /// deletes only a limited number of keys, which affects revoking a keyspace's lease and granting the id of a lease
+    /// that has just ended.
     /// </summary>
     private async Task<CommandResult> CallAsync(GroupId group, GroupCommand command, ServerCallContext context)
     {
@@ -223,8 +225,9 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     }
 
     /// <summary>
-    /// Chooses among the reachable groups that own ranges, in round-robin order. A group without ranges may have just
-    /// been added, and may have no leader yet or not have raised its lease numbers above those of a restored backup.
+    /// Chooses a group for a new lease, in round-robin order among the reachable groups that own ranges. A group
+    /// without ranges is skipped because it may have just been added. It may then have no leader yet, or may assign
+    /// lease numbers that a restored backup already uses.
     /// </summary>
     private GroupId AnyGroup()
     {

@@ -62,14 +62,16 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         var seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
         using var directory = JoiningDirectory.Open(options.DataDirectory, files, seed);
         if (directory is null) return;
-        // A process that cannot run as this node must not take its identity.
+        // Check the certificate before joining, so that a process that cannot run as this node does not take over its
+        // identity.
         if (options.NodeId > 0) tls?.RequireCertificateFor(new NodeId(options.NodeId));
         var request = Request(options.NodeId, directory.Incarnation);
         for (int attempt = 0, refusals = 0; ; attempt++)
         {
             var url = nodes[attempt % nodes.Count];
             var response = await RequestAdmissionAsync(url, request, cancellationToken).ConfigureAwait(false);
-            // A node that lost its disk a moment ago still counts as alive, so its replacement retries a few times.
+            // Retry a refusal a few times, because the cluster still considers a node alive just after it has lost its
+            // disk, and so refuses its replacement.
             var mayRetry = options.NodeId > 0 && refusals < ReplacementAttempts;
             if (response.Outcome == AdmissionOutcome.Refused) refusals++;
             switch (response)
@@ -80,7 +82,8 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
                     JoinLogMessages.Joined(logger, given.NodeId, Convert.ToHexStringLower(given.ClusterId.Span));
                     return;
                 case { Outcome: AdmissionOutcome.AwaitingOperator } when options.ReplaceLostNode:
-                    // The next request receives the identity, even if the response to this call is lost.
+                    // Request the replacement. Its response may be lost without harm, because the next join request
+                    // receives the node identity.
                     response = response with
                     {
                         Reason = await RequestReplacementAsync(url, cancellationToken).ConfigureAwait(false),
@@ -119,7 +122,8 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         for (var attempt = 0; node.Membership.AwaitsAdmission && nodes.Count > 0; attempt++)
         {
             var url = nodes[attempt % nodes.Count];
-            // This directory could not use an identity in another cluster, so it must not request one.
+            // Do not ask a node of another cluster for admission, because this data directory could not use an identity
+            // from that cluster.
             var response = await ClusterAtAsync(url, cancellationToken).ConfigureAwait(false) is { } there
                 && there != Convert.ToHexStringLower(node.ClusterId.Span)
                 ? new AdmissionResponse(AdmissionOutcome.Refused,
@@ -139,7 +143,10 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         }
     }
 
-    /// <summary>Omits this node from a list that all nodes share, because it cannot answer before it starts.</summary>
+    /// <summary>
+    /// Returns the listed endpoints without this node's own. All nodes may share one list, and this node cannot answer
+    /// before it has started.
+    /// </summary>
     private IReadOnlyList<string>? NodesToAsk(string list)
     {
         var all = AddressesOf(list, options.Tls);

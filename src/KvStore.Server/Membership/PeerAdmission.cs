@@ -5,8 +5,9 @@ using KvStore.Raft;
 namespace KvStore.Server.Membership;
 
 /// <summary>
-/// The part of the peer handshake that establishes which data directory holds a node identity. Each side sends its own
-/// highest lost replica id (<c>joined_after</c>) and the one that it knows for the other side (<c>lost_replica_id</c>).
+/// The part of the peer handshake that establishes which data directory holds a node identity. Each side sends two ids:
+/// the highest replica id that its own node has lost with an earlier data directory (<c>joined_after</c>), and the same
+/// id for the other node as far as it knows (<c>lost_replica_id</c>).
 /// </summary>
 internal sealed class PeerAdmission(KvNode node)
 {

@@ -3,8 +3,8 @@ using KvStore.Node.Memory;
 namespace KvStore.Server.Memory;
 
 /// <summary>
-/// One part of the <see cref="MemoryBudget"/>, with the reservations that hold it or wait for it. The budget's lock
-/// guards all changes.
+/// The portion of the <see cref="MemoryBudget"/> for one kind of message. It tracks the reservations that use this
+/// memory or wait for it. The budget's lock guards all changes.
 /// </summary>
 internal sealed class BudgetQueue(long bytesMax, MemoryPressure pressure)
 {

@@ -20,7 +20,8 @@ internal sealed class BudgetedResponses(ServerServiceDefinition.Builder builder)
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
         UnaryServerMethod<TRequest, TResponse>? handler)
     {
-        // These handlers cannot reserve room, because they learn the size of the response only with the result.
+        // These methods may exceed the budget. They cannot reserve memory in advance, because the size of the response
+        // is known only once the result exists.
         var mayOverdraw = method.Name is "Transaction" or "CompareAndSwap" or "Txn" or "DeleteRange" or "List"
             or "TimeToLive" or "LeaseLeases" or "LeaseTimeToLive" or "ReadChanges";
         Builder.AddMethod(method, async (TRequest request, ServerCallContext context) =>

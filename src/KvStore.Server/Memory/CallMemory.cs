@@ -58,7 +58,8 @@ internal sealed class CallMemory
         try
         {
             await next(http).ConfigureAwait(false);
-            // The gRPC server leaves a unary response in Kestrel's buffer, and Kestrel does not report when it is sent.
+            // Flush the response before its memory is released. The gRPC server leaves a unary response in Kestrel's
+            // buffer, and Kestrel does not report when it has been sent.
             if (call.Response.IsInTransfer
                 && http.Features.Get<IServerCallContextFeature>()?.ServerCallContext.Status.StatusCode == StatusCode.OK)
                 await http.Response.BodyWriter.FlushAsync().ConfigureAwait(false);

@@ -170,7 +170,8 @@ internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITi
 
     private void Assign(Reservation reservation, long bytes, bool isInTransfer)
     {
-        // Restart the time limit, except for a transfer that has not shrunk, because it has made no progress.
+        // Restart the time limit, unless the message was already being transferred and has not shrunk, which means that
+        // the client has made no progress.
         if (!isInTransfer || !reservation.IsInTransfer || bytes < reservation.Bytes) reservation.Since = time.Now;
         reservation.Queue?.Remove(reservation);
         (reservation.Bytes, reservation.IsInTransfer) =

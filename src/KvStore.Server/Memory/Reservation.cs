@@ -41,8 +41,8 @@ internal sealed class Reservation(CallMemory call, int copies)
     public bool TryHold(long bytes) => bytes < BytesMin || call.Budget?.TryHold(this, bytes) != false;
 
     /// <summary>
-    /// Waits until the reservation has at least this size. It holds nothing meanwhile, so the caller must first drop
-    /// the data that it can read again.
+    /// Waits until the reservation has at least this size. The memory reserved so far is released during the wait, so
+    /// the caller must first drop the data that it can read again.
     /// </summary>
     /// <exception cref="global::Grpc.Core.RpcException">Too many requests of the connection are waiting.</exception>
     public Task HoldAsync(long bytes, CancellationToken cancellationToken) =>

@@ -56,7 +56,8 @@ internal sealed class LoadHistory : IDisposable
     public void Dispose() => _timer.Dispose();
 
     /// <summary>
-    /// Returns 0 if the disk has failed, which shows in the chart. An exception in a timer would terminate the process.
+    /// Returns the free disk space, or 0 if the disk has failed. It must not throw, because an exception in the timer
+    /// callback would terminate the process.
     /// </summary>
     private double DiskFreeBytes()
     {

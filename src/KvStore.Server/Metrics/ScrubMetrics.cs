@@ -19,7 +19,8 @@ internal static class ScrubMetrics
         meter.CreateObservableCounter("kvstore_scrub_corruptions_total", () => scrubber.Status.FindingsTotal,
             description: "Corrupt files that the scrubber has found. Investigate if it increases.");
         meter.CreateObservableGauge("kvstore_scrub_unrepaired",
-            // A reader may have found a corrupt record before the scrubber.
+            // Also count replicas that report corruption, because a read may find a corrupt record before the scrubber
+            // does.
             () => (long)Math.Max(scrubber.Status.Unrepaired, node.Status().Replicas.Count(r => r.Corruption != null)),
             description: "Corrupt files that have not been repaired yet. Investigate if it stays above 0 for minutes.");
     }

@@ -13,7 +13,10 @@ namespace KvStore.Server.Ranges;
 /// </summary>
 internal static class AdviceMessages
 {
-    /// <summary>A prefix with other bytes is given in hexadecimal, so that the command is safe to paste.</summary>
+    /// <summary>
+    /// The bytes that a suggested command may contain literally. A prefix with any other byte is written in
+    /// hexadecimal, so that the command is safe to paste.
+    /// </summary>
     private static readonly SearchValues<byte> Plain =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._-:+"u8);
 

@@ -5,10 +5,13 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Ranges;
 
-/// <summary>Converts hand-offs to kvstore.v1 messages.</summary>
+/// <summary>Converts hand-offs (splits, moves and merges of ranges) to kvstore.v1 messages.</summary>
 internal static class HandOffMessages
 {
-    /// <summary>Only the leader of the source group knows the progress of the copy.</summary>
+    /// <summary>
+    /// Returns the status of a split, move or merge. The progress of the copy is included only on the source group's
+    /// leader, because no other node knows it.
+    /// </summary>
     public static HandOffStatus ToProto(HandOff handOff, CopyProgress? copy)
     {
         var progress = copy ?? default;
@@ -28,7 +31,7 @@ internal static class HandOffMessages
         };
     }
 
-    /// <summary>Returns the ranges that exist after the hand-off commits, in key order.</summary>
+    /// <summary>Returns the ranges that exist after the split, move or merge commits, in key order.</summary>
     public static StateMachine.Placement.RangeDescriptor[] ResultsOf(HandOff handOff) =>
         handOff.Kept is not { } kept ? [handOff.Moved]
         : HandOffRules.Precedes(kept, handOff.Moved) ? [kept, handOff.Moved] : [handOff.Moved, kept];

@@ -16,8 +16,8 @@ using V1 = KvStore.Protocol.V1;
 namespace KvStore.Server.Ranges;
 
 /// <summary>
-/// Implements kvstore.v1.Ranges. The meta group's leader begins a hand-off, because it has the newest map. Repeated
-/// requests go to the source group's leader, which knows the progress.
+/// Implements kvstore.v1.Ranges. The meta group's leader starts each split, move or merge, because it has the newest
+/// cluster map. Repeated requests go to the source group's leader, which knows the progress.
 /// </summary>
 internal sealed class RangesService(KvNode node, RangeResolver ranges, Router router, ITimeSource time)
     : V1.Ranges.RangesBase
@@ -130,7 +130,8 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
         var map = ranges.Map;
         var response = new HandOffResponse { HandOffId = id };
         if (map.FindHandOff(id) is not { } handOff) return response;
-        // The target of an aborted hand-off may stay unavailable, so the caller does not wait for the end.
+        // Report an aborted split, move or merge immediately instead of waiting for it to end, because its target group
+        // may stay unavailable.
         if (handOff.Phase == HandOffPhase.Aborted)
             throw Error(NodeErrorCode.FailedPrecondition,
                 $"hand-off {id} was aborted, and the ranges are unchanged: {handOff.AbortReason}");

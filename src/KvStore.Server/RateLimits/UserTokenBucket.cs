@@ -16,7 +16,10 @@ internal sealed class UserTokenBucket(string user, UserRateLimit limit, ITimeSou
     private const long RetrySpreadMax = Second;
 
     private readonly Lock _lock = new();
-    /// <summary>Guarded by _lock. The times at which the quota will have covered all usage so far.</summary>
+    /// <summary>
+    /// Guarded by _lock. For operations and for bytes, the time at which the bucket will have refilled enough to cover
+    /// all usage so far.
+    /// </summary>
     private long _operationsPaid = long.MinValue, _bytesPaid = long.MinValue;
     /// <summary>
     /// Guarded by _lock. The retry time for the next throttled call. It advances with each refusal, so that the retries

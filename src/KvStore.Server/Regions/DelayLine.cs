@@ -15,7 +15,9 @@ namespace KvStore.Server.Regions;
 /// <param name="nextDelay">Returns the delay of the bytes that have just been read.</param>
 internal sealed class DelayLine(Socket from, Socket to, PreciseTimer clock, Func<TimeSpan> nextDelay)
 {
-    /// <summary>Allows about 1 GB per second at a round trip of 60 ms.</summary>
+    /// <summary>
+    /// The maximum number of bytes that wait for delivery. It allows about 1 GB per second at a round trip of 60 ms.
+    /// </summary>
     private const int InFlightBytesMax = 32 << 20;
     private const int SegmentBytes = 64 << 10;
     private const int ReadBytesMin = 4 << 10;
@@ -49,7 +51,7 @@ internal sealed class DelayLine(Socket from, Socket to, PreciseTimer clock, Func
                 .ConfigureAwait(false) is > 0 and var length)
             {
                 _bytes.Writer.Advance(length);
-                // The bytes are readable at once. The task only waits for room.
+                // The flushed bytes are readable immediately. The returned task only waits for space in the buffer.
                 var room = _bytes.Writer.FlushAsync(cancellationToken);
                 _reads.Writer.TryWrite((length, clock.Now + nextDelay()));
                 await room.ConfigureAwait(false);
@@ -80,7 +82,7 @@ internal sealed class DelayLine(Socket from, Socket to, PreciseTimer clock, Func
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
-            // The receiver has gone, which the line of the opposite direction reports to the sender.
+            // The receiver has disconnected. The DelayLine of the opposite direction reports that to the sender.
         }
     }
 }

@@ -18,8 +18,9 @@ internal static class Errors
         Message = MessageOf(error),
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfterMs = (uint)Math.Clamp(error.RetryAfter.TotalMilliseconds, 0, uint.MaxValue),
-        // Given the keyspace name, SDK 0.2.0 would replace a split range with this one part, and its descending scans
-        // would skip the other part. Without the name, it fetches the whole map instead.
+        // Omit the keyspace name from a range that may result from a split. With the name, SDK 0.2.0 would replace the
+        // old range with just this half, and its descending scans would skip the other half. Without the name, it
+        // fetches the whole map.
         Range = error.Range is { } range ? ToProto(range, range.Epoch > 1 ? null : error.Keyspace) : null,
         RangeKeyspace = error.Keyspace ?? "",
         LeaderNode = error.LeaderNode.Value,
@@ -67,8 +68,8 @@ internal static class Errors
     public static string TextOf(NodeError error) => Convert.ToBase64String(ToProto(error).ToByteArray());
 
     /// <summary>
-    /// Returns the error's message with any remedy. The remedy is appended here, because the original text is part of
-    /// the replicated state.
+    /// Returns the error's message with any remedy appended. The remedy cannot be added where the error is created,
+    /// because that text is part of the replicated state.
     /// </summary>
     private static string MessageOf(NodeError error) => error.Code == NodeErrorCode.NotColocated
         ? $"{error.Message}. From cluster version 3 on, allow any keys with AcrossRanges() in the SDK, "

@@ -66,7 +66,8 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
     {
         if (time.Now >= _until) throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, error.Message));
         (_hint, _firstGuess, _refusals) = (NodeId.None, null, 0);
-        // This node's map normally has the new range by the time of the refusal.
+        // Retry immediately the first time, because this node's map normally has the new range by the time of the
+        // refusal.
         if (_hasMoved) await Task.Delay(PauseMin, Timers, context.CancellationToken).ConfigureAwait(false);
         _hasMoved = true;
     }

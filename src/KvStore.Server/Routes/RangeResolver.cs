@@ -57,7 +57,8 @@ internal sealed class RangeResolver(KvNode node)
     {
         var found = map.Find(new RangeId(range));
         if (found is not null && found.Epoch == epoch) return found;
-        // The caller may have learned of a hand-off before this node. Its request then waits for the map.
+        // The caller may have learned of a split, move or merge before this node. If the map announces the new range,
+        // accept the route, and the request waits for the map to catch up.
         return HandOffRouting.FindPromised(map, new RangeRoute(new RangeId(range), epoch))
             ?? throw new NodeException(Stale(map, found, range, epoch, key));
     }

@@ -181,6 +181,9 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 internal readonly record struct Routing(ReplicaRequirement Wanted, CallEffect Effect,
     Forwarding Forwarding = Forwarding.Once, string? AtDeadline = null)
 {
-    /// <summary>The request has no route, so the node finds its range again after a hand-off.</summary>
+    /// <summary>
+    /// Whether the node looks up the range again after a split, move or merge. This applies to requests without a
+    /// route.
+    /// </summary>
     public bool FollowsMoves { get; init; }
 }

@@ -32,7 +32,8 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     /// </summary>
     public const int PieceBytesMax = 64 << 10;
     /// <summary>
-    /// Held responses are sent once they reach this size, so that the client can read while more are produced.
+    /// The size at which delayed responses are sent even though a scope still delays them, so that the client can read
+    /// while more are produced.
     /// </summary>
     private const int HeldBytesMax = 16 << 10;
     private readonly Lock _lock = new();
@@ -181,7 +182,10 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         return new HoldScope(this);
     }
 
-    /// <summary>Writes the held responses. Call it before slow work, which must not delay them.</summary>
+    /// <summary>
+    /// Writes the responses that were delayed for batching. Call it before slow work, so that they do not wait for that
+    /// work.
+    /// </summary>
     public void EndHold()
     {
         lock (_lock)

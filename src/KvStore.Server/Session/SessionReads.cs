@@ -37,7 +37,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     {
         var answered = 0;
         RecordedCall? recorded = null;
-        // This reservation obtains memory for each large result until the output takes over the accounting.
+        // This reservation covers the memory of each large result until the result is queued in the output, which then
+        // counts it.
         var memory = output.Call.NewResponse();
         try
         {
@@ -156,7 +157,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     private async Task OneByOneAsync(Batch batch, RangeDescriptor range, BatchTelemetry telemetry,
         SessionOutput output, Reservation memory, CancellationToken cancellationToken)
     {
-        // Send the held responses first, because a scan can occupy this thread for a long time.
+        // First send the responses that were delayed for batching, because a scan can occupy this thread for a long
+        // time.
         output.EndHold();
         var buffer = new ResultBuffer(batch.Operations.Count * BytesPerGet);
         for (var i = 0; i < batch.Operations.Count; i++)

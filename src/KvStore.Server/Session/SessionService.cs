@@ -198,7 +198,8 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         var range = node.Map?.Find(new RangeId(header.Range));
         if (limits.Check(batch, range, out var validated) is { } refusal)
         {
-            // A range that this node does not know yet may belong to a new etcd keyspace, so the caller tries again.
+            // If this node does not know the range yet, it may belong to a new etcd keyspace with higher limits. If the
+            // batch fits those limits, return an error that makes the caller retry.
             Refuse(header, range is null && limits.SuitsEtcd(batch)
                 ? new NodeError(NodeErrorCode.EpochNotMatch, $"route: there is no range {header.Range}")
                 : NodeError.Of(refusal), telemetry, output);

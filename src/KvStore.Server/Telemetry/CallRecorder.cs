@@ -19,7 +19,9 @@ internal sealed class CallRecorder(SlowCalls slow, ITimeSource time)
 {
     public OperationSampler Operations { get; } = new(time.Now);
 
-    /// <summary>Each sample is one wait, and its amount is in microseconds.</summary>
+    /// <summary>
+    /// The sampled lock waits. Each sample is one wait, and its amount is the duration in microseconds.
+    /// </summary>
     public Sampler LockWaits { get; } = new(time.Now);
 
     public SlowCalls Slow => slow;

@@ -31,13 +31,14 @@ internal sealed class PeerProcesses
     {
         var node = new NodeId(hello.NodeId);
         var probe = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
-        // Probes are counted instead of timed, so that a pause of this process does not use up the timeout.
+        // Count probes instead of measuring elapsed time, so that a pause of this process does not use up the timeout.
         for (var probesLeft = (int)(timeLimit / ProbeInterval); ; probesLeft--)
         {
             Process? first;
             lock (_lock)
             {
-                // Another incarnation gets this far only if it has replaced the node, so it is not a duplicate.
+                // A process with a different incarnation (data directory id) is not a duplicate, because it passes the
+                // earlier checks only if it has replaced the node.
                 if (!_admitted.TryGetValue(node, out first) || first.Id == hello.ProcessId || probesLeft <= 0
                     || first.Incarnation != hello.Incarnation)
                 {

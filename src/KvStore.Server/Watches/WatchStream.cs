@@ -125,7 +125,8 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
             {
                 var request = await access.AdmitAsync(query, cancellationToken).ConfigureAwait(false);
                 lock (_lock) watch.AccessRequest = request;
-                // The users may have changed since the decision, and the periodic check may have skipped this watch.
+                // Check the permission again. The user table may have changed since the watch was authorized, and the
+                // periodic check may have skipped this watch.
                 EndIfRevoked(watch);
             }
             var begun = await node.Watches.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);

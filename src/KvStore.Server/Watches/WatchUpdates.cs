@@ -42,8 +42,8 @@ internal static class WatchUpdates
         bytes = EventOverheadBytes;
         var hasAdvanced = revision > Math.Max(watch.ReportedRevision, beforeFirst);
         watch.ReportedRevision = revision;
-        // Clients resume after the last event or bookmark. A final bookmark keeps them from resuming at an old
-        // revision, whose history may have been compacted.
+        // Send a final bookmark before the watch ends. Clients resume after the last event or bookmark, and would
+        // otherwise resume at an old revision whose history may have been compacted.
         if (piece.Kind == WatchBatchKind.Ended && hasAdvanced)
         {
             update.Bookmark = new WatchBookmark();

@@ -43,7 +43,8 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, ConsolePolic
 
     public async Task<SessionView> DescribeAsync(HttpContext http, ConsoleCalls calls)
     {
-        // Unlike WhoAmI, this call works while the node is cut off, when the overview is needed most.
+        // Use the map call rather than WhoAmI, because it also works while the node is partitioned from the cluster,
+        // which is when the overview is needed most.
         var map = await calls.MapAsync().ConfigureAwait(false);
         var name = gate.LastUsers.IsEmpty ? null : await NameAsync(calls).ConfigureAwait(false);
         var rights = name is null ? null : gate.LastUsers.RightsOf(name);

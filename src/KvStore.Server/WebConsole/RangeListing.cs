@@ -1,7 +1,7 @@
 namespace KvStore.Server.WebConsole;
 
 /// <summary>The statistics are null while no replica has reported them.</summary>
-/// <param name="MovingToGroup">The target of a running hand-off, or null.</param>
+/// <param name="MovingToGroup">The target group of a running split, move or merge, or null.</param>
 internal sealed record RangeView(ulong Id, string Keyspace, ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End,
     ulong Group, ulong Leader, ulong? Keys, ulong? Bytes, double? OperationsPerSecond, ulong? MovingToGroup);
 

@@ -38,8 +38,8 @@ internal sealed class TransferWindow(int piecesMin)
         _pieces--;
         _bytes -= flight.Bytes;
         if (flight.IsRepeated && latency < _baseLatency) latency = _baseLatency;
-        // A piece that was in flight alone did not queue behind this transfer's data, so its latency may also raise the
-        // base latency.
+        // The base latency is normally the lowest one seen. A piece that was in flight alone may also raise it, because
+        // that piece did not queue behind this transfer's own data.
         if (flight.BytesInFlight == flight.Bytes || latency < _baseLatency) _baseLatency = latency;
         var unqueued = _baseLatency < distance ? _baseLatency : distance;
         Limit = unqueued <= TimeSpan.Zero ? 0

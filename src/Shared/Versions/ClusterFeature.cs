@@ -28,14 +28,17 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature Queries = new(3, "a query by revision, total count, sort order or filter");
     public static readonly ClusterFeature Reconciling = new(3, "reconciling fences and leases after a recovery");
     public static readonly ClusterFeature RecordedBackups = new(3, "recording a backup");
-    /// <summary>From this version on, log entries also record the cluster version.</summary>
+    /// <summary>
+    /// A key's version stops at its maximum instead of wrapping around. From the same cluster version on, log entries
+    /// also record the cluster version.
+    /// </summary>
     public static readonly ClusterFeature SaturatingVersions = new(3, "a key version that stops at its maximum");
     public static readonly ClusterFeature Snapshots = new(3, "a snapshot");
     public static readonly ClusterFeature SpreadPrefixes = new(3, "spreading a prefix");
 
     /// <summary>
-    /// An explicit compaction and the quota move with their range, a refused merge changes no revision, and a merged
-    /// range records the revisions that it has skipped.
+    /// Three changes to splits, moves and merges. An explicit compaction and the quota move with their range. A refused
+    /// merge changes no revision. A merged range records the revisions that it has skipped.
     /// </summary>
     public static readonly ClusterFeature CompleteHandOffs = new(4, "moving a range with its compaction and quota");
     public static readonly ClusterFeature EtcdAuth = new(4, "managing the users of an etcd keyspace");

@@ -76,7 +76,10 @@ internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, 
     private static LockOwner OwnerOf(string id, CallOrigin origin) =>
         new() { Id = id, User = origin.User ?? "", Client = CallOrigins.AddressOf(origin.Client) };
 
-    /// <summary>If an attempt has no coordinator, the term field of its id holds a node id.</summary>
+    /// <summary>
+    /// Formats the id of a transaction attempt. If the attempt has no coordinator, the id's term field holds a node id
+    /// and is printed as such.
+    /// </summary>
     private static string IdOf(AttemptId id) => id.Coordinator == Node.Transactions.AttemptIds.NoCoordinator
         ? FormattableString.Invariant($"n{id.Term}.{id.Counter}") : id.ToString();
 

@@ -16,7 +16,9 @@ internal sealed class OperationSampler(MonotonicTime started)
     private const int KeysPerTransactionMax = 16;
     private const uint ResultTag = 1 << 3 | WireReader.LengthDelimited;
 
-    /// <summary>Each sample counts operations, and its amount is in bytes.</summary>
+    /// <summary>
+    /// The sampled operations. A sample's count is a number of operations, and its amount is their size in bytes.
+    /// </summary>
     public Sampler Samples { get; } = new(started);
 
     public void Add(CallOrigin origin, KeyspaceId keyspace, ReadOnlySpan<byte> key, long bytes, MonotonicTime now)

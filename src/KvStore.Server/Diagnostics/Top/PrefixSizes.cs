@@ -84,8 +84,8 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
             catch (Exception e) when (e is SnapshotEndedException or ObjectDisposedException
                 or RecordCorruptException)
             {
-                // The range has just been split or moved, so a later estimate counts its successors. A corrupt index
-                // page is reported by the scrubber.
+                // Skip the range. If it has just been split or moved, a later estimate counts the ranges that replace
+                // it. If an index page is corrupt, the scrubber reports it.
             }
         }
         return [.. sizes.Values.OrderByDescending(size => size.Bytes).Take(PrefixesMax)];

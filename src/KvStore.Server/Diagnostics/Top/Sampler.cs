@@ -115,7 +115,10 @@ internal sealed class Sampler(MonotonicTime started)
         }
     }
 
-    /// <summary>Lowers the probability of a sample to what the current threshold allows.</summary>
+    /// <summary>
+    /// Lowers a sample's probability to the value for the current threshold, and decides at random whether the sample
+    /// is kept at that lower probability.
+    /// </summary>
     private bool Survives(long weight, ref float probability)
     {
         var (before, allowed) = (probability, ProbabilityOf(weight, _threshold));

@@ -16,7 +16,9 @@ internal sealed class EtcdAuthEdits(EtcdAuthRecord auth)
     public EtcdRoleRecord RoleOf(string name) =>
         auth.Roles.FirstOrDefault(role => role.Name == name) ?? throw EtcdError.RoleNotFound.ToException();
 
-    /// <summary>As in etcd, this is the only change that does not advance the revision.</summary>
+    /// <summary>
+    /// Enables authentication. As in etcd, this is the only change that does not advance the auth revision.
+    /// </summary>
     public void Enable()
     {
         var root = auth.Users.FirstOrDefault(user => user.Name == Root)
@@ -54,7 +56,7 @@ internal sealed class EtcdAuthEdits(EtcdAuthRecord auth)
         auth.Revision++;
     }
 
-    /// <summary>The role root can be granted without having been added.</summary>
+    /// <summary>Grants a role to a user. The role root can be granted even if it has not been created.</summary>
     public void GrantRole(string name, string role)
     {
         var user = UserOf(name);
@@ -88,7 +90,7 @@ internal sealed class EtcdAuthEdits(EtcdAuthRecord auth)
         auth.Revision++;
     }
 
-    /// <summary>A permission on the same keys is replaced.</summary>
+    /// <summary>Grants a permission to a role, replacing any existing permission on the same keys.</summary>
     public void Grant(string name, Permission? permission)
     {
         Require(permission is not null, EtcdError.PermissionNotGiven);

@@ -185,7 +185,8 @@ internal sealed class EtcdAuthService(EtcdKeyspaces keyspaces, EtcdHeaders heade
     private async Task<EtcdKeyspace> AdmitAsync(ServerCallContext context, string subject, Scope scope = Scope.Users)
     {
         var keyspace = keyspaces.Of(context);
-        // A caller who arrived while the gate was off has no keyspace yet.
+        // Set the caller's keyspace, which is missing if access control and auditing were both disabled when the call
+        // began.
         var caller = keyspace.Caller with { Keyspace = keyspace.Name };
         context.GetHttpContext().Features.Set(caller);
         var access = new AccessRequest(context.Method, scope)

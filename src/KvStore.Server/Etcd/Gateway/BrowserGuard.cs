@@ -14,8 +14,9 @@ internal static class BrowserGuard
         + "remove the Origin and Sec-Fetch-Site headers, or use the web console";
 
     /// <summary>
-    /// A Sec-Fetch-Site of "none" means that the user typed the address. Sec-Fetch-Mode is not checked, because the
-    /// fetch function of Node.js sends it.
+    /// Whether a web page made the request, judging by the headers that browsers add. A Sec-Fetch-Site of "none" is
+    /// allowed, because it means that the user typed the address. Sec-Fetch-Mode is not checked, because the fetch
+    /// function of Node.js sends it too.
     /// </summary>
     public static bool IsFromWebPage(HttpRequest request) => request.Headers.ContainsKey("Origin")
         || request.Headers["Sec-Fetch-Site"].ToString() is not ("" or "none");

@@ -38,8 +38,8 @@ internal sealed class EtcdProbes(KvNode node, EtcdKeyspaces keyspaces, EtcdAlarm
     public Task LiveAsync(HttpContext http) => WriteChecksAsync(http, ("serializable_read", node.Failure?.Message));
 
     /// <summary>
-    /// A node whose disk is full is ready, because it still serves reads and deletes. No node is a learner in etcd's
-    /// sense, because every node serves every call.
+    /// Serves /readyz. A node whose disk is full counts as ready, because it still serves reads and deletes. A node is
+    /// never reported as a learner, because every node serves every call.
     /// </summary>
     public Task ReadyAsync(HttpContext http)
     {

@@ -51,7 +51,8 @@ internal sealed class GatewayMethods : ServiceBinderBase
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
         DuplexStreamingServerMethod<TRequest, TResponse>? handler) => _handlers[method.FullName] = http =>
     {
-        // A client may keep its request stream open and idle, as it may with gRPC.
+        // Remove the rate and size limits for a streamed request body, so that a client can keep it open and idle, as
+        // with gRPC.
         if (http.Request.ContentLength is null)
         {
             http.Features.GetRequiredFeature<IHttpMinRequestBodyDataRateFeature>().MinDataRate = null;
@@ -123,8 +124,8 @@ internal sealed class GatewayMethods : ServiceBinderBase
     }
 
     /// <summary>
-    /// A handler may still try to write after it has failed. Such a write must not reach the connection, which may
-    /// already carry the next request's response.
+    /// The response stream of a gateway call. It blocks writes after it is closed, because a failed handler may still
+    /// try to write while the connection already carries the next request's response.
     /// </summary>
     private sealed class Results<T>(HttpContext http) : IServerStreamWriter<T>
     {

@@ -55,7 +55,10 @@ internal static class JsonResponses
         }, http.RequestAborted);
     }
 
-    /// <summary>A single write makes a single HTTP chunk. Some clients parse each chunk as one message.</summary>
+    /// <summary>
+    /// Writes a message in a single write, so that it forms one HTTP chunk. Some clients parse each chunk as one
+    /// message.
+    /// </summary>
     private static Task WriteLineAsync(HttpContext http, string name, Action<Utf8JsonWriter> write,
         CancellationToken cancellationToken)
     {

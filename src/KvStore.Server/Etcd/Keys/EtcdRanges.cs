@@ -11,8 +11,8 @@ namespace KvStore.Server.Etcd.Keys;
 internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
 {
     /// <summary>
-    /// The overhead that is counted per entry. It is half of the real size of the entry's objects, because the memory
-    /// budget counts each response twice.
+    /// The memory overhead that is counted for each entry of a response. It is half of the real size of the entry's
+    /// objects, because the memory budget doubles the size of each response.
     /// </summary>
     private const int EntryOverheadBytes = 128;
     /// <summary>

@@ -72,7 +72,8 @@ internal sealed class ReadOnlyTxn(EtcdRanges ranges, ResponseSizeTracker size, E
         }
         catch (RpcException e) when (EtcdErrors.NativeOf(e)?.Code == Native.ErrorCode.FutureRevision)
         {
-            // Another node has supplied the revision, and this replica has not applied it yet.
+            // The revision came from another node, and this replica has not applied it yet. Repeat the read as a
+            // linearizable one.
             pinned.Serializable = false;
             return await ranges.ReadAsync(keyspace, pinned, size, context).ConfigureAwait(false);
         }

@@ -92,10 +92,12 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
         await foreach (var ids in KeepAliveBatches.ReadAsync(requestStream, context.CancellationToken)
             .ConfigureAwait(false))
         {
-            // Refuse renewals until the cut-over of a migration, because a migrated lease would be reported as expired.
+            // Refuse renewals while the keyspace is being migrated from etcd, because a migrated lease would be
+            // reported as expired.
             revisions.RequireOpen(keyspace);
             var renewed = await _renewals.RenewAsync(keyspace, ids, context).ConfigureAwait(false);
-            // A native renewal does not return the TTL, and the lease id may have been reused with a different TTL.
+            // Look up each lease's TTL, because a native renewal does not return it. The TTL cannot be cached, because
+            // the lease id may have been reused with a different one.
             var leases = await Task.WhenAll(ids.Select(id => renewed.Contains(id)
                 ? FindAsync(keyspace, new LeaseTimeToLiveRequest { ID = id }, context)
                 : Task.FromResult<Native.LeaseTimeToLiveResponse?>(null))).ConfigureAwait(false);
@@ -133,7 +135,8 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
         }
         catch (NodeException)
         {
-            // The change has been made, so an error that invites a retry would be wrong.
+            // Fall back to this node's own revision. The change has already been made, so an error would wrongly make
+            // the client retry it.
             return headers.Of(keyspace);
         }
     }

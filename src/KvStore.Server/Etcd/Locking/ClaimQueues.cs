@@ -43,7 +43,9 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
             },
         }, context).ConfigureAwait(false);
         var claim = joined.Responses[1].ResponseRange.Kvs[0];
-        // A repeated call that is cancelled must not release a lock that the lease already held.
+        // Return if the claim is first in the queue. If the call was cancelled, a newly created claim is withdrawn
+        // below instead. A claim from an earlier call (version above 1) is kept, because the lease already held the
+        // lock.
         if (joined.Responses[2].ResponseRange.Kvs[0].Key == claim.Key
             && (claim.Version > 1 || !context.CancellationToken.IsCancellationRequested))
             return (joined.Header, claim);
@@ -84,7 +86,10 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
     public static (ByteString Start, ByteString End) IntervalOf(ByteString name) =>
         (ByteString.CopyFrom([.. name.Span, (byte)'/']), ByteString.CopyFrom([.. name.Span, (byte)'/' + 1]));
 
-    /// <summary>Each waiter watches only its predecessor, so a release wakes one waiter.</summary>
+    /// <summary>
+    /// Waits until the claim is first in the queue. Each waiter watches only its predecessor, so a release wakes only
+    /// one waiter.
+    /// </summary>
     private async Task<(ResponseHeader, KeyValue?)> WaitAsync(ByteString name, KeyValue claim,
         ServerCallContext context)
     {
@@ -159,7 +164,10 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
         };
     }
 
-    /// <summary>Go prints a negative number in hexadecimal as a sign and a magnitude.</summary>
+    /// <summary>
+    /// Returns the claim key for a lease. A negative lease id is written as a sign and a hexadecimal magnitude, as Go
+    /// formats it.
+    /// </summary>
     private static ByteString KeyOf(ByteString name, long lease)
     {
         var suffix = (lease < 0 ? "/-" : "/") + Int128.Abs(lease).ToString("x", CultureInfo.InvariantCulture);

@@ -15,7 +15,8 @@ internal sealed class EtcdMetrics(KvNode node, EtcdKeyspaces keyspaces, EtcdRevi
     private static readonly (string Native, string Etcd, string? Label)[] Renamed =
     [
         ("kvstore_log_sync_seconds", "etcd_disk_wal_fsync_duration_seconds", null),
-        // Like etcd's backend commit, applying is the step between the log and the store that writes wait for.
+        // Applying entries is the closest equivalent of etcd's backend commit: both move a write from the log to the
+        // store while the client waits.
         ("kvstore_apply_seconds", "etcd_disk_backend_commit_duration_seconds", null),
         ("kvstore_watches", "etcd_debugging_mvcc_watcher_total", null),
         ("kvstore_peer_sent_bytes_total", "etcd_network_peer_sent_bytes_total", "To"),
@@ -45,7 +46,10 @@ internal sealed class EtcdMetrics(KvNode node, EtcdKeyspaces keyspaces, EtcdRevi
         ]);
     }
 
-    /// <summary>A node without a replica of the keyspace has no figures for it. It only relays calls.</summary>
+    /// <summary>
+    /// Returns the metrics of the called keyspace. A node without a replica only relays calls, so it has no figures for
+    /// the keyspace.
+    /// </summary>
     private List<MetricFamily> OfKeyspace(HttpContext http)
     {
         try
@@ -66,7 +70,7 @@ internal sealed class EtcdMetrics(KvNode node, EtcdKeyspaces keyspaces, EtcdRevi
                 MetricFamily.Gauge("etcd_server_proposals_applied_total", "Raft applied index.", replica.Applied.Value),
                 MetricFamily.Gauge("etcd_server_quota_backend_bytes",
                     "The size at which the keyspace's quota or the disk refuses writes.",
-                    // The quota limits the live keys, so the history comes on top of it.
+                    // The quota limits only the live keys, so the size of the history is added to it.
                     alarms.QuotaOf(keyspace) is > 0 and var quota
                         ? Math.Min(bytesMax, (double)store.RecordBytes + quota - store.Bytes) : bytesMax),
                 MetricFamily.Gauge("etcd_mvcc_db_total_size_in_bytes", "Size of the keys with their history.",

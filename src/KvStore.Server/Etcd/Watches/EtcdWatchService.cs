@@ -29,7 +29,8 @@ internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, Etc
         catch (NodeException e) when (EtcdError.NoLeader.Matches(EtcdErrors.Translate(e.Error, context))
             && !leader.IsMissing(context))
         {
-            // Go's client closes its watches on "no leader", and resumes them on any other Unavailable.
+            // Report "leader changed", because Go's client closes its watches on "no leader" but resumes them on any
+            // other Unavailable error.
             throw new RpcException(EtcdError.LeaderChanged.Status, Errors.TrailersOf(e.Error));
         }
     }

@@ -133,12 +133,13 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
         }
         watch.Id = watch.Request.WatchId != 0 ? watch.Request.WatchId : NextId();
         _watches.Add(watch.Id, watch);
-        // A client resumes a watch without a start revision after the revision of this header.
+        // Report the revision at which the watch was opened. If the watch has no start revision, a reconnecting client
+        // resumes it after the revision in this header.
         var header = watch.OpenedAt is { } revision ? headers.Of(keyspace, revision) : headers.Of(keyspace);
         if (watch.Sequenced is { } sequenced) _sequencer.Add(sequenced, new Revision((ulong)header.Revision));
         await responses.WriteAsync(new WatchResponse { Header = header, WatchId = watch.Id, Created = true })
             .ConfigureAwait(false);
-        // The users may have changed since the watch was admitted.
+        // Check the permission again, because the user table may have changed since the watch was authorized.
         await (compacted is null ? EndIfWithdrawnAsync(watch) : EndAsync(watch, compacted)).ConfigureAwait(false);
         OnBatchAvailable(watch);
     }
@@ -177,7 +178,10 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
     private ValueTask EndIfWithdrawnAsync(EtcdWatch watch) =>
         access?.Recheck(watch.Admission!) is { } refusal ? EndAsync(watch, refusal) : ValueTask.CompletedTask;
 
-    /// <summary>Clients treat a cancellation as final, so a transient error fails the whole stream instead.</summary>
+    /// <summary>
+    /// Cancels a watch with an error. A transient error fails the whole stream instead, because clients never resume a
+    /// cancelled watch.
+    /// </summary>
     private async ValueTask EndAsync(EtcdWatch watch, NodeError error)
     {
         Remove(watch);

@@ -29,7 +29,8 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
             await OpenAsync(new EtcdWatch(request.CreateRequest, hasNews), cancellationToken).ConfigureAwait(false),
         WatchRequest.RequestUnionOneofCase.CancelRequest =>
             new PreparedWatchRequest.Cancel(request.CancelRequest.WatchId),
-        // A caller without a permission in the keyspace has no watch whose progress could be reported.
+        // Ignore the progress request of a caller without any permission in the keyspace, because such a caller has no
+        // watches.
         WatchRequest.RequestUnionOneofCase.ProgressRequest when headers.MayInspect(keyspace) =>
             new PreparedWatchRequest.Progress(await revisions.ReadAsync(keyspace, cancellationToken)
                 .ConfigureAwait(false)),

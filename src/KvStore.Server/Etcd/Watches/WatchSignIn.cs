@@ -7,8 +7,9 @@ using KvStore.Server.Grpc;
 namespace KvStore.Server.Etcd.Watches;
 
 /// <summary>
-/// Refuses each watch of a caller who is not signed in, and passes the streams of all others to the guarded service.
-/// Clients sign in again after such a refusal, but close their watches for good if the whole stream fails.
+/// If the caller is not signed in, refuses each of its watches separately instead of failing the stream. Clients sign
+/// in again after a refused watch, but close their watches permanently if the stream fails. The streams of other
+/// callers go to the regular watch service.
 /// </summary>
 internal sealed class WatchSignIn(LocalServices etcd, AccessGate gate, EtcdKeyspaces keyspaces, EtcdHeaders headers)
     : Watch.WatchBase

@@ -1,10 +1,11 @@
 namespace KvStore.Server.Hosting.Workers;
 
 /// <summary>
-/// Lets a thread that wakes a worker run the worker's iteration inline. This avoids waking the worker's own thread,
-/// which costs 32 µs for each hand-off on the write path (docs/internals/decisions/threads.md). Inlining happens only
-/// within <see cref="Collect"/>, and for at most two iterations: that of the first woken worker whose iterations are
-/// brief, and that of the first such worker that it wakes. A longer chain would delay the calling thread's own work.
+/// Lets a thread that wakes a worker run the worker's next iteration itself. This saves waking the worker's own thread,
+/// which costs 32 µs at each step of the write path (docs/internals/decisions/threads.md). It happens only within
+/// <see cref="Collect"/>, and only for brief workers, whose next iteration is short and does not block. At most two
+/// iterations run inline: that of the first brief worker that is woken, and that of the first brief worker that it
+/// wakes in turn. A longer chain would delay the calling thread's own work.
 /// </summary>
 internal static class InlineIterations
 {

@@ -63,8 +63,8 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
     }
 
     /// <summary>
-    /// Runs one iteration on the calling thread, if the worker is still brief. Any further work is left to the
-    /// dedicated thread.
+    /// Runs one iteration on the calling thread, if the worker still reports that it will be short and will not block.
+    /// Any further work is left to the dedicated thread.
     /// </summary>
     public void TakeTurn()
     {
@@ -107,7 +107,8 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
             RunOnce();
             return;
         }
-        // A slow worker mostly produces work for a brief worker. Running that worker inline saves a wake-up.
+        // A worker with long iterations mostly produces work for one with short iterations. Running that second worker
+        // on this thread saves a wake-up.
         using (InlineIterations.Collect()) RunOnce();
     }
 
@@ -137,7 +138,8 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
 
     private void SleepFor(TimeSpan time)
     {
-        // After a long sleep, the counters would mostly describe the time before the timer was due.
+        // Measure a late wake-up only for short sleeps. After a long sleep, the thread's counters would mostly describe
+        // the time before the timer was due.
         var stalls = time > TimeSpan.Zero && time <= StallMonitor.Threshold ? _stalls : null;
         var timer = stalls is null ? default : stalls.StartTimer();
         _gate.Wait(time);

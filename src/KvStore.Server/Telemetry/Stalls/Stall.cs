@@ -28,7 +28,8 @@ internal sealed class Stall
         .OrderByDescending(part => part.Value).Select(part => (part.Key, part.Value));
 
     /// <summary>
-    /// Explains a long iteration. A worker spends little time in the kernel except for page faults and I/O.
+    /// Attributes a worker's long iteration to its causes. It assumes that a worker spends little time in the kernel
+    /// except for page faults and I/O.
     /// </summary>
     public static Stall OfTurn(IWorker worker, TimeSpan duration, in ThreadUsage usage)
     {
