@@ -3,8 +3,9 @@ using KvStore.Raft;
 namespace KvStore.Node.Admission;
 
 /// <summary>
-/// The budget that all background work of a node shares (docs/internals/decisions/admission.md). It is unlimited while
-/// no client writes. Otherwise its rate grows until about one write in a hundred is slow. Thread-safe.
+/// A rate limit, in bytes per second, that all background work of a node shares
+/// (docs/internals/decisions/admission.md). The limit does not apply while no client is writing. Otherwise it is raised
+/// gradually until about one client write in a hundred is slow. Thread-safe.
 /// </summary>
 internal sealed class BackgroundAdmission
 {
@@ -18,14 +19,16 @@ internal sealed class BackgroundAdmission
     private const double GrowthAtStart = 1.15, Growth = 1.05;
 
     /// <summary>
-    /// A write is slow if it takes this many times the usual p99. The rate grows until writes are slow, so the factor
-    /// must be below the slowdown that is acceptable.
+    /// A write counts as slow if it takes longer than this multiple of the usual p99 latency. The background rate is
+    /// raised until writes become slow, so this factor must be lower than the slowdown that clients can accept.
     /// </summary>
     private const double SlowFactor = 2.5;
 
     /// <summary>
-    /// The rate falls in proportion to the fraction of slow writes. In a window with few writes, a single outlier
-    /// exceeds the permitted fraction, so the reduction is chosen to cancel out the growth at about that fraction.
+    /// The fraction of slow writes that is tolerated per measurement window, and the factor by which a larger fraction
+    /// is multiplied to give the reduction of the rate. In a window with few writes, a single outlier exceeds the
+    /// tolerated fraction. The factor is therefore chosen so that, near that fraction, reductions and growth cancel
+    /// out.
     /// </summary>
     private const double SlowShareMax = 0.01, ReductionPerSlowShare = 3;
 
@@ -41,12 +44,13 @@ internal sealed class BackgroundAdmission
     internal static readonly TimeSpan QueueMax = TimeSpan.FromMilliseconds(25);
 
     /// <summary>
-    /// A piece of background work contains the bytes that the rate allows in this time, or in the usual p99 latency if
-    /// that is longer. On a node with slow writes, smaller pieces would keep a task from reaching its rate.
+    /// The minimum duration of one piece of background work. A piece contains the bytes that the rate allows in this
+    /// time, or in the usual p99 latency if that is longer. On a node with slow writes, smaller pieces would keep a
+    /// task from reaching its rate.
     /// </summary>
     private static readonly TimeSpan PieceTimeMin = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>The longest delay with which a task may start its next piece without losing throughput.</summary>
+    /// <summary>How late a task may start its next piece and still be allowed to make up for the lost time.</summary>
     private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(10);
 
     private readonly Lock _lock = new();
@@ -98,7 +102,10 @@ internal sealed class BackgroundAdmission
         return secondsMax < (admitted - now).TotalSeconds ? now + TimeSpan.FromSeconds(secondsMax) : admitted;
     }
 
-    /// <summary>Returns the size of a copy's next piece. A client's write may have to wait for one piece.</summary>
+    /// <summary>
+    /// Returns how many bytes a copy may process in its next piece. The size is limited while clients are writing,
+    /// because a client's write may have to wait for a whole piece.
+    /// </summary>
     public int PieceBytes(int bytesMax, MonotonicTime now)
     {
         lock (_lock)
@@ -127,7 +134,8 @@ internal sealed class BackgroundAdmission
     {
         if (_slowWrites <= SlowShareMax * _writes)
         {
-            // The rate grows to at most twice the measured rate, because an unused rate has not been tested.
+            // Raise the limit to at most twice the rate that was actually used, because nothing shows yet that a higher
+            // rate is harmless.
             _rate = Math.Clamp(Math.Min(_rate * _growth, 2 * usedRate), _rate, BytesPerSecondMax);
             return;
         }

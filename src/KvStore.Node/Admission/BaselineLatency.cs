@@ -1,8 +1,9 @@
 namespace KvStore.Node.Admission;
 
 /// <summary>
-/// Estimates the p99 of a node's writes without background work. It takes the lowest p99 of the recent blocks of
-/// writes, because a node does not notice the background work that other nodes send to it. Not thread-safe.
+/// Estimates the p99 latency that a node's writes have when no background work runs. Writes are measured in blocks, and
+/// the estimate is the lowest p99 of the recent blocks. The lowest is used because a block may have been slowed by
+/// background work from other nodes, which this node cannot detect. Not thread-safe.
 /// </summary>
 internal sealed class BaselineLatency
 {

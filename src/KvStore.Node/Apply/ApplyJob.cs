@@ -58,7 +58,10 @@ internal readonly struct ApplyJob
     /// <summary>Starts a checkpoint.</summary>
     public static ApplyJob Cut(ReplicaApplier applier) => new(ApplyJobKind.Cut, applier);
 
-    /// <summary>Writes some tombstones of a deleted interval, and frees some compacted history.</summary>
+    /// <summary>
+    /// Performs one step of deferred cleanup: writes some of the tombstones for a deleted key interval, and frees some
+    /// compacted history.
+    /// </summary>
     public static ApplyJob BacklogStep(ReplicaApplier applier) => new(ApplyJobKind.BacklogStep, applier);
 
     /// <summary>
@@ -68,7 +71,10 @@ internal readonly struct ApplyJob
     public static ApplyJob Inspect(ReplicaApplier applier, Action<ReplicaApplier> inspect) =>
         new(ApplyJobKind.Inspect, applier, inspect);
 
-    /// <summary>Installs a new state. This is the only job that a detached replica runs.</summary>
+    /// <summary>
+    /// Installs the state from a snapshot. This is the only job that runs while the replica is detached, that is, while
+    /// its state is being replaced.
+    /// </summary>
     public static ApplyJob Attach(ReplicaApplier applier, Action<ReplicaApplier> attach) =>
         new(ApplyJobKind.Attach, applier, attach);
     /// <summary>The payload of an inspect or attach job.</summary>

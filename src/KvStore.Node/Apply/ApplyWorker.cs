@@ -25,7 +25,8 @@ internal sealed class ApplyWorker : NodeWorker
     public override WorkerRole Role => WorkerRole.Apply;
 
     /// <summary>
-    /// The node's index budget. While index pages are evicted to disk, any write may need a disk read.
+    /// The node's memory budget for indexes. It shows whether index pages have been evicted to disk, in which case any
+    /// write may need a disk read.
     /// </summary>
     public IndexBudget? Index { get; init; }
 
@@ -33,7 +34,10 @@ internal sealed class ApplyWorker : NodeWorker
     public override bool IsBrief => Volatile.Read(ref _load) is var load && load <= FastEntryClassifier.BytesMax
         && (load == 0 || Index is not { HasPagesOnDisk: true });
 
-    /// <summary>The results of quick entries. They are sent after the last queued job, or before a slow job.</summary>
+    /// <summary>
+    /// Collects the results of entries that are quick to apply. The results are sent after the last queued job, or
+    /// before a slow job starts.
+    /// </summary>
     public PendingResponses Responses { get; } = new();
 
     public void Post(ApplyJob job)
@@ -48,7 +52,7 @@ internal sealed class ApplyWorker : NodeWorker
         {
             Interlocked.Add(ref _load, -job.Load);
             var applier = job.Applier;
-            // A new replica may have replaced a removed one of the same group.
+            // Always overwrite the group's applier, because a new replica may have replaced a removed one.
             _appliers[applier.Replica.Group] = applier;
             applier.Do(job);
             if (applier.Touched) continue;

@@ -20,7 +20,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     ApplierServices services)
 {
     /// <summary>
-    /// The minimum number of voters with which a group still has a quorum to replace a stopped replica.
+    /// The smallest number of voters for which a group keeps its quorum when one replica stops, and can therefore
+    /// replace that replica.
     /// </summary>
     private const int VotersToReplaceOne = 3;
 
@@ -42,7 +43,10 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private IReadOnlyList<PendingRemoval> _removals = [];
     private bool _isBacklogStepPosted;
     private ApplierPhase _phase;
-    /// <summary>The reason for a stop that waits until the slow worker has returned the replica.</summary>
+    /// <summary>
+    /// If the replica was asked to stop while the slow worker was applying its entries, the reason for that request.
+    /// The replica stops when the slow worker has finished.
+    /// </summary>
     private string? _deferredStop;
     private bool _configurationApplied;
     /// <summary>
@@ -124,8 +128,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     }
 
     /// <summary>
-    /// Whether the whole node must fail instead of this replica. The WAL discards the entries of a stopped replica, so
-    /// a later restart could no longer repair a replica that its group depends on.
+    /// Whether the corruption must stop the whole node instead of only this replica. That is the case if a restart
+    /// would repair the corruption and the group has too few voters to replace the replica. If only the replica
+    /// stopped, the WAL would discard its entries, and a later restart could no longer repair it.
     /// </summary>
     private bool NeedsRestart(RecordCorruptException corruption) => corruption.IsRepairedByReopening
         && _machine.Configuration is { Voters.Count: < VotersToReplaceOne } group && group.IsVoter(Replica.Id);
@@ -194,8 +199,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         {
             _lastHandOff = _machine.HandOffs.LastEnded;
             services.HandOffChanged();
-            // Checkpoint the new map. If the node restarts without a quorum, a recovery sees only the checkpointed
-            // ranges.
+            // Request a checkpoint, because the hand-off has changed this group's ranges. If the node restarts without
+            // a quorum, a recovery sees only the ranges in the checkpoint.
             if (services.Options.CheckpointsEachMap) Checkpoint.Request(this);
         }
         if (_machine.Users.Version > _usersVersion)
@@ -208,12 +213,13 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         foreach (var (node, report) in _reports) services.Frames.To(node).Hashes.Add(report);
         _reports.Clear();
         services.Frames.Send();
-        // The barrier follows the publication of the revisions. A watch that registers too late to be woken here
-        // therefore sees the new revisions itself.
+        // The barrier makes the new revisions visible before the watches are woken. A watch that registers too late to
+        // be woken here therefore sees the new revisions itself.
         Interlocked.MemoryBarrier();
         Replica.Watching?.Wake();
         if (_isBacklogStepPosted || (_store.TombstoneBacklog.IsEmpty && _store.CompactionBacklog.IsEmpty)) return;
-        // The step queues behind the jobs that are waiting, so a large backlog delays none of them for long.
+        // Post the next cleanup step behind the waiting jobs, so that a large backlog of tombstones or compacted
+        // history delays none of them for long.
         _isBacklogStepPosted = true;
         Replica.ApplyWorker.Post(ApplyJob.BacklogStep(this));
     }
@@ -265,7 +271,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         _results.Clear();
         var map = _machine.Map;
         _machine.Apply(entry, waiting is null ? null : _results);
-        // A follower that is catching up may apply old changes, so it cannot give their events a correct time.
+        // Report map changes as events only on a leader or an up-to-date follower. A follower that is catching up may
+        // be applying old changes, and would give their events the wrong time.
         if (map is not null && map != _machine.Map && (Replica.HasCaughtUp || Replica.View.IsLeader))
             services.Events?.MapChanged(map, _machine.Map!);
         Replica.Applied = entry.Index;
@@ -314,7 +321,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     }
 
     /// <summary>
-    /// Whether a hand-off rejected the whole batch. If any command was applied, the batch must not be proposed again.
+    /// Whether every command of the batch was rejected because its range is being split, moved or merged. Only then may
+    /// the batch be proposed again, because none of its commands has been applied.
     /// </summary>
     private static bool MeetsHandOff(ReadOnlySpan<CommandResult> results)
     {
@@ -402,7 +410,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     }
 
     /// <summary>
-    /// Returns false if the replica has already stopped, or will stop when its long-running entries are done.
+    /// Marks the replica as stopped and fails its waiting callers. Returns false if the replica has already stopped, or
+    /// if the stop is deferred until the slow worker has finished applying its entries.
     /// </summary>
     private bool TryEnd(string reason)
     {
@@ -414,7 +423,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         }
         Replica.StoppedReason = reason;
         Replica.Loop.Post(LoopInput.StopReplica(Replica));
-        // Inspect jobs also run in a stopped replica, because removals and snapshots wait for them.
+        // Process the queued jobs now. Inspect jobs must run even in a stopped replica, because replica removals and
+        // snapshots wait for them.
         DoHeld();
         Abandon(Replica.StoppedError());
         return true;

@@ -3,7 +3,8 @@ using KvStore.StateMachine.Commands;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// The pending commands of a <see cref="Transactions.ParkedWrite"/>, proposed again. It is never parked itself.
+/// A batch that proposes the pending commands of a <see cref="Transactions.ParkedWrite"/> again. Unlike the original
+/// write, this batch is never parked (set aside for a later retry).
 /// </summary>
 internal sealed class RetriedBatch(Action<RetriedBatch, CommandResult[]> applied, Action<NodeError> failed,
     Action withdrawn) : WriteBatch

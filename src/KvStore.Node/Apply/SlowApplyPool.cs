@@ -14,7 +14,10 @@ internal sealed class SlowApplyPool(IWorkerHost host, NodeFailure failure)
     private readonly Lock _lock = new();
     private readonly SlowApplyWorker?[] _workers = new SlowApplyWorker?[Workers];
 
-    /// <summary>Posts the entries to the least busy worker. In a tie, a group always uses the same worker.</summary>
+    /// <summary>
+    /// Posts the entries to the least busy worker. If several workers are equally busy, the same group always picks the
+    /// same worker.
+    /// </summary>
     public void Post(ReplicaApplier applier, ApplyJob.Committed entries)
     {
         lock (_lock) WorkerFor(applier.Replica.Group).Post(applier, entries);

@@ -23,8 +23,8 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
     private const int NameLengthMax = 64;
 
     /// <summary>
-    /// The time that is reserved before the deadline for proposing the release of a retention hold a second time, after
-    /// the running hand-offs have ended.
+    /// The time that is reserved, before the caller's deadline, for a second attempt to release a retention hold. The
+    /// second attempt follows a wait for running range splits, moves and merges, and this reserve limits that wait.
     /// </summary>
     private static readonly TimeSpan SecondReleaseTime = TimeSpan.FromSeconds(1.5);
 
@@ -67,13 +67,14 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
         var map = Require(ClusterFeature.HoldingHistory);
         var results = await ProposeToAllAsync(Holders(map), command, deadline);
         var isRefused = results.Exists(IsRefused);
-        // A range that was closed before the release reached it carries the retention hold to its new group, so the
-        // release must be repeated.
+        // Repeat the release if a range is moving or has moved. A range that was closed for its move before the release
+        // reached it carries the retention hold to its new group.
         if (Map is { } now && (HandOffs(now).Any() || HasRangeMoved(map)))
         {
             var until = deadline + SecondReleaseTime.Negate();
             foreach (var handOff in HandOffs(now)) await handOffs.WaitAsync(handOff.Id, until);
-            // Until its hand-off has ended, a closed range can move to a group that has already applied the command.
+            // An earlier refusal still counts only if one of the hand-offs has not ended. Its closed range could then
+            // still carry the retention hold to a group that has already applied the release.
             isRefused &= HandOffs(now).Any(handOff => Map?.HandOffs.Any(other => other.Id == handOff.Id) == true);
             var repeated = await ProposeToAllAsync(Holders(now), command, deadline);
             isRefused |= repeated.Exists(IsRefused);
@@ -109,7 +110,8 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
         var map = Require(ClusterFeature.Restoring);
         var command = new GroupCommand { StartAbove = new StartAbove { Number = number, LeaseNumber = leaseNumber } };
         var results = await ProposeToAllAsync(map.Groups.Select(group => group.Id), command, deadline);
-        // A range may have moved from a group that had not applied the command yet to a group that already had.
+        // Make the caller retry if a range is moving or has moved. The range may have missed the command by moving from
+        // a group that had not applied it yet to a group that already had.
         if (results.Any(result => result.Status == CommandStatus.ResourceExhausted) || HasRangeMoved(map))
             throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
         if (results.Any(result => result.Status != CommandStatus.Ok))

@@ -23,7 +23,9 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
     /// </summary>
     public ulong[] EarliestSeconds { get; private init; } = [];
 
-    /// <summary>The newest timestamp with which a transaction across ranges has written to the range.</summary>
+    /// <summary>
+    /// The timestamp, in seconds, of the newest write that a cross-range transaction has made in this range.
+    /// </summary>
     public ulong TransactionSecond { get; private init; }
 
     /// <summary>

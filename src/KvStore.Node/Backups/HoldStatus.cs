@@ -18,7 +18,7 @@ internal sealed record HoldStatus(string Name, RangeId Range, ulong SavedSecond,
 
     /// <summary>
     /// Estimates the size of the history after a revision, assuming that all revisions have the same size. The result
-    /// is exact in the case that matters, which is when compaction has reached that revision.
+    /// is exact once compaction has reached that revision, because all remaining history is then newer.
     /// </summary>
     public static long BytesAfter(RangeReader store, Revision saved)
     {

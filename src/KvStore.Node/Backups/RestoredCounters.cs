@@ -23,7 +23,8 @@ internal readonly record struct RestoredCounters(ulong Number, ulong LeaseNumber
 
     /// <param name="revision">The highest revision that the source cluster is known to have issued.</param>
     /// <param name="leases">The newest known lease ids of the source cluster.</param>
-    /// <param name="unixMicroseconds">The current time, which grows faster than any cluster's counters.</param>
+    /// <param name="unixMicroseconds">The current time. It serves as a lower bound for the result, because no cluster's
+    /// counters grow as fast as one per microsecond.</param>
     public static RestoredCounters After(ulong revision, IEnumerable<ulong> leases, ulong unixMicroseconds) => new(
         Math.Max(unixMicroseconds, Math.Min(revision, ulong.MaxValue - RevisionGap) + RevisionGap),
         leases.Select(lease => lease & LeaseNumberMask).DefaultIfEmpty().Max() + LeaseGap);

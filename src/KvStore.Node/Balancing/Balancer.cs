@@ -9,8 +9,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Runs the planner on the leader of the meta group. A round collects the leaders' reports, plans on the hand-off
-/// worker, and proposes the steps. <see cref="BalancingTasks"/> starts the rounds, one at a time. Thread-safe.
+/// Runs the balancing planner on the leader of the meta group. Each round collects the range reports of the group
+/// leaders, computes a plan on the hand-off worker, and proposes the planned splits, moves and merges.
+/// <see cref="BalancingTasks"/> starts the rounds, one at a time. Thread-safe.
 /// </summary>
 internal sealed class Balancer(HandOffServices services, RangeReports reports, Func<DateTimeOffset> wallClock)
 {
@@ -126,7 +127,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
     /// </summary>
     private void BeginSteps(LeaderTermState termState, BalanceReport report, int index)
     {
-        // A former leader's plan could duplicate the work of its successor.
+        // Stop proposing if this node is no longer the leader, because the plan could duplicate the new leader's work.
         if (index == report.Plan.Steps.Count || services.View().Find(GroupId.Meta)?.View.IsLeader != true)
         {
             EndRound(termState, report);

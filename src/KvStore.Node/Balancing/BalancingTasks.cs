@@ -28,7 +28,8 @@ internal sealed class BalancingTasks(GroupReplica replica, DriverServices servic
                 && map.Policies.Misplaced.Count == 0))
             return;
         _history = _history.With(map, now, services.WallClock().ToUnixTimeMilliseconds());
-        // Until an election timeout has passed, every node appears to be alive.
+        // Start balancing only after this replica has been the leader for an election timeout. Before that, it cannot
+        // tell which nodes are down.
         if (raft.Role == RaftRole.Leader && followers.LeadsFor(now) >= services.Options.ElectionTimeoutMax)
             balancer.Run(raft.Term, map, _history, () => LiveNodes(map, now), now);
     }

@@ -11,10 +11,15 @@ namespace KvStore.Node.Balancing;
 internal sealed record ClusterSurvey(ClusterMap Map, IReadOnlyList<GroupSurvey> Groups, HandOffHistory History,
     MonotonicTime Now)
 {
-    /// <summary>One survey for the groups of each placement policy. Ranges are balanced only within a pool.</summary>
+    /// <summary>
+    /// One survey per pool. A pool consists of the groups with the same placement policy, and ranges are balanced only
+    /// within a pool.
+    /// </summary>
     public IReadOnlyList<ClusterSurvey> Pools { get; init; } = [];
 
-    /// <summary>Why no hand-off should begin in the whole cluster, or null.</summary>
+    /// <summary>
+    /// The reason why no split, move or merge should begin anywhere in the cluster, or null if there is none.
+    /// </summary>
     public string? Obstacle { get; init; }
 
     /// <summary>Whether a group is far from its target size, but by too few bytes to justify a move.</summary>

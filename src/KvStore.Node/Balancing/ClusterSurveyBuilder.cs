@@ -6,8 +6,9 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Turns successive reports into surveys, and remembers for how long each condition has lasted. A new leader of the
-/// meta group starts with a new builder and measures these durations from zero, which can only delay hand-offs.
+/// Builds the planner's input from successive range reports, and tracks how long each group has been unbalanced and
+/// each range has been idle. A new leader of the meta group starts with a new builder and measures these durations from
+/// zero, which can only delay balancing.
 /// </summary>
 internal sealed class ClusterSurveyBuilder(BalancingPolicy policy)
 {
@@ -84,8 +85,8 @@ internal sealed class ClusterSurveyBuilder(BalancingPolicy policy)
             if (isUneven && Math.Abs(bytes - share) <= tolerated) (isUneven, isTooSmall) = (false, true);
             trend.UnevenSince = isUneven ? trend.UnevenSince ?? now : null;
             var isBusy = trend.Load > loadLimit;
-            // A short dip in the load must not reset the time that the group has been busy, and separate bursts must
-            // not add up.
+            // Add the time above the load limit, and subtract twice the time below it. A short dip in the load then
+            // does not reset the total, and separate bursts do not add up.
             if (trend.Obstacle is null)
                 trend.BusyFor = TimeSpan.FromTicks(Math.Clamp(
                     (trend.BusyFor + elapsed * (isBusy ? 1 : -2)).Ticks, 0, (policy.LoadDelay * 1.5).Ticks));
@@ -109,16 +110,18 @@ internal sealed class ClusterSurveyBuilder(BalancingPolicy policy)
     /// <summary>Records that the planner has chosen this step.</summary>
     public void NoteBegun(PlannedStep step)
     {
-        // The load has already proved to be persistent, so the target may shed a part of it without a new delay.
+        // The target group inherits the time for which the source has been busy. The load has already proved to be
+        // persistent, so the target may move some of it on without waiting again.
         if (step.Goal == BalanceGoal.Load) _groups[step.Target].BusyFor = _groups[step.Range.Group].BusyFor;
-        // If the step fails, the ranges wait again before another attempt.
+        // Reset the ranges' idle times, so that a failed step is not retried immediately.
         _idle.Remove(step.Range.Id);
         if (step.Neighbour is { } neighbour) _idle.Remove(neighbour.Id);
     }
 
     private void NotePlacement(ClusterMap map, List<GroupDescriptor> groups, MonotonicTime now)
     {
-        // A node that has just joined is about to get replicas.
+        // Treat a change in the number of active nodes as a placement change, because a node that has just joined is
+        // about to receive replicas.
         var nodes = map.Nodes.Count(node => node is { IsExpected: false, State: NodeState.Active });
         if (nodes != _nodes || groups.Exists(group => group.Wanted.Count > 0)) (_nodes, _placedAt) = (nodes, now);
         if (groups.Count == _placement.Count && groups.Zip(_placement).All(pair =>
@@ -157,7 +160,8 @@ internal sealed class ClusterSurveyBuilder(BalancingPolicy policy)
             .Where(report => report.IsFromLeader).ToList();
         var (running, isComplete) = (map.HandOffOf(group.Id), known.Count == ranges.Count);
         var isMeasured = known.TrueForAll(report => report is { OperationsPerSecond: not null, IsSampling: false });
-        // Both groups of a hand-off keep their earlier statistics, so that every byte is counted exactly once.
+        // Keep the earlier statistics while the group is the source or target of a hand-off, so that the moving data is
+        // counted exactly once.
         if (isComplete && (running is null || trend.Bytes is null))
         {
             trend.Bytes = known.Sum(report => report.Bytes);

@@ -4,15 +4,17 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Computes how much of the data each group should hold so that the nodes become even. Equal groups do not suffice,
-/// because replicas rarely divide evenly: a group on nodes with fewer replicas should be larger.
+/// Computes how much data each group should store so that all nodes store about the same amount. Groups of equal size
+/// would not achieve that, because nodes rarely have the same number of replicas. A group whose nodes have fewer
+/// replicas should be larger.
 /// </summary>
 internal static class GroupSizeTargets
 {
     private const double WeightMin = 0.7, WeightMax = 1.3;
 
     /// <summary>
-    /// The multiple of the mean node size that the tolerances aim to keep every node below, and the minimum tolerance.
+    /// <c>NodeHigh</c> is the size that no node should exceed, as a multiple of the mean node size. <c>ToleranceMin</c>
+    /// is the fraction by which a group may always exceed its target size.
     /// </summary>
     private const double NodeHigh = 1.25, ToleranceMin = 0.06;
 
@@ -20,7 +22,8 @@ internal static class GroupSizeTargets
     private const double NodePriority = 6;
 
     /// <summary>
-    /// The exponent of the power mean over a group's nodes. It gives the fullest node the most weight.
+    /// The exponent of the power mean that combines the sizes of a group's nodes. A high exponent lets the fullest node
+    /// dominate the result.
     /// </summary>
     private const double Emphasis = 8;
 
@@ -63,7 +66,7 @@ internal static class GroupSizeTargets
         var nodes = groups.Index().SelectMany(each => each.Item.Replicas, (each, replica) => (replica.Node, each.Index))
             .ToLookup(each => each.Node, each => weights[each.Index]);
         var mean = nodes.Average(node => node.Sum());
-        // No move changes the bytes of a node that holds every group.
+        // Ignore a node that has a replica of every group, because moving ranges between groups cannot change its size.
         return
         [
             .. groups.Select(group => group.Replicas.Select(replica => nodes[replica.Node])

@@ -30,8 +30,8 @@ internal sealed record GroupSurvey(GroupId Id, long Bytes, long Share, double Lo
     public TimeSpan? UnevenFor { get; init; }
 
     /// <summary>
-    /// How long the group has been too busy, or null if it is not. Time below the load limit is subtracted at twice the
-    /// rate.
+    /// How long the group has been too busy, or null if it is not too busy. Each second below the load limit reduces
+    /// this duration by two seconds.
     /// </summary>
     public TimeSpan? BusyFor { get; init; }
 

@@ -20,7 +20,9 @@ internal sealed class HandOffHistory
     /// <summary>The ended hand-offs with their end times, oldest first.</summary>
     private readonly ImmutableArray<(HandOff HandOff, MonotonicTime EndedAt)> _entries;
 
-    /// <summary>The ended hand-offs of the last map; null before the first one.</summary>
+    /// <summary>
+    /// The ended hand-offs that the previous cluster map listed, or null if no map has been seen yet.
+    /// </summary>
     private readonly IReadOnlyList<HandOff>? _seen;
 
     private HandOffHistory(ImmutableArray<(HandOff, MonotonicTime)> entries, IReadOnlyList<HandOff>? seen) =>

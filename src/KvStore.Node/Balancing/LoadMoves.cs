@@ -24,8 +24,8 @@ internal static class LoadMoves
     private const double GapUsedMax = 0.75;
 
     /// <summary>
-    /// If a source has surplus load for more targets than this, a move transfers half of the difference, so that both
-    /// groups can then shed load in parallel.
+    /// If a source group's surplus load would fill more target groups than this, a move transfers half of the load
+    /// difference between source and target. Both groups can then move load to further groups in parallel.
     /// </summary>
     private const int SerialMovesMax = 7;
 
@@ -48,7 +48,8 @@ internal static class LoadMoves
         double level)
     {
         var (surplus, gap, bytesMax) = (source.Load - level, source.Load - target.Load, draft.MoveBytes);
-        // If all groups have some load, filling each target only to the mean would create many tiny ranges.
+        // Let a target accept more load than would bring it to the mean. Otherwise, when all groups already have some
+        // load, the moves would be small and would create many tiny ranges.
         var room = Math.Max(level - target.Load, Math.Min(level / 2, Headroom * survey.LoadLimit - target.Load));
         var wanted = surplus > SerialMovesMax * room ? gap / 2 : Math.Min(surplus, room);
         return draft.TryMove(BalanceGoal.Load, source.Ranges.SelectMany(RangePart.All), target,

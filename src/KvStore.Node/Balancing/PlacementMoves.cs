@@ -3,8 +3,8 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Moves ranges to groups with the placement policy of their keyspace. An operator has asked for that, so it also
-/// happens while balancing is off or paused.
+/// Moves each range to a group that has the placement policy of the range's keyspace. These moves also happen while
+/// balancing is off or paused, because an operator has explicitly set the policy.
 /// </summary>
 internal static class PlacementMoves
 {
@@ -27,8 +27,8 @@ internal static class PlacementMoves
     }
 
     /// <summary>
-    /// Whether the target's voters already match the policy. They move before the range does, while they have little or
-    /// no data to copy.
+    /// Whether the target group's voters are already on nodes that match the policy. The voters are moved before the
+    /// range, because the group then has little or no data to copy.
     /// </summary>
     private static bool IsReady(ClusterMap map, GroupDescriptor target, PlacementPolicy policy) =>
         map.Policies.Serves(target, policy) && target.Wanted.Count == 0

@@ -8,7 +8,8 @@ namespace KvStore.Node.Balancing;
 internal sealed class PlanDraft(ClusterSurvey survey, BalancingPolicy policy)
 {
     /// <summary>
-    /// The number of targets tried per source. If no move fits these, a move to the others is unlikely to fit.
+    /// The number of target groups that are tried for each source group. If none of them can accept a move, the
+    /// remaining groups are unlikely to accept one either.
     /// </summary>
     private const int TargetsTried = 4;
 
@@ -33,8 +34,8 @@ internal sealed class PlanDraft(ClusterSurvey survey, BalancingPolicy policy)
     public double MoveBytes => Math.Max(policy.MoveBytes, survey.MeanBytes * survey.Groups.Count / 256);
 
     /// <summary>
-    /// The cost of moving a different amount than wanted. Too much costs more than too little, because the excess must
-    /// move again.
+    /// Returns the cost of a move that transfers a different size or load than wanted. Moving too much costs more than
+    /// moving too little, because the excess must be moved again.
     /// </summary>
     public static double Miss(double amount, double wanted) =>
         amount > wanted ? 3 * Math.Log(amount / wanted) : Math.Log(wanted / amount);
@@ -60,7 +61,10 @@ internal sealed class PlanDraft(ClusterSurvey survey, BalancingPolicy policy)
             .DistinctBy(group => group.Id);
     }
 
-    /// <summary>Adds the move of the part with the lowest cost. Returns false if no part may move.</summary>
+    /// <summary>
+    /// Adds a move for the candidate (a whole range or one side of a split) that has the lowest cost. Returns false if
+    /// no candidate may move.
+    /// </summary>
     /// <param name="goal">The goal of the move.</param>
     /// <param name="parts">The candidates, which belong to one group.</param>
     /// <param name="target">The receiving group.</param>

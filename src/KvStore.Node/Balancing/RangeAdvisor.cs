@@ -5,7 +5,10 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Balancing;
 
-/// <summary>Finds the prefixes that should be spread, and the busy ranges that no split can relieve.</summary>
+/// <summary>
+/// Produces advice for operators. It finds key prefixes that should be spread over several ranges, and busy ranges
+/// whose load no split can reduce.
+/// </summary>
 internal static class RangeAdvisor
 {
     public static ILookup<RangeId, RangeAdvice> Advise(ClusterMap map,
@@ -13,7 +16,8 @@ internal static class RangeAdvisor
     {
         var groups = BalancingPolicy.SharedGroups(map);
         var shared = map.Ranges.Where(range => !map.IsDedicated(range.Group) && reports.ContainsKey(range.Id)).ToList();
-        // A colocation unit is too large if it alone makes a group too large.
+        // A colocation unit (a set of keys that must stay in one range) is too large if its size alone would make a
+        // group too large.
         var bytesMax = Math.Max(
             BalancingPolicy.IsFullyReplicated(groups) ? policy.MoveBytes / 4 : policy.ClusterBytesMin,
             BalancingPolicy.SizeHigh * shared.Sum(range => reports[range.Id].Bytes) / groups.Count);

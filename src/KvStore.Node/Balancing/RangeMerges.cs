@@ -3,8 +3,8 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Merges small neighbours that have been idle for long enough and have no history left, so that no watch or backup
-/// loses anything. A merge within a group changes no group's size or load.
+/// Plans merges of small adjacent ranges that have been idle for long enough. Only ranges without remaining history are
+/// merged, so that no watch or backup misses a change. A merge within a group changes no group's size or load.
 /// </summary>
 internal static class RangeMerges
 {
@@ -15,7 +15,8 @@ internal static class RangeMerges
     private const int RangesPerGroup = 4;
 
     /// <summary>
-    /// A move for a merge must keep both groups within this fraction of their target sizes, unless it is tiny.
+    /// A range is moved to its neighbour's group for a merge only if both groups stay within this fraction of their
+    /// target sizes. Tiny ranges are exempt from this limit.
     /// </summary>
     private const double SizeTolerance = 0.1;
 
@@ -27,7 +28,8 @@ internal static class RangeMerges
         if (pairs.Count == 0) return;
         var groups = survey.Groups.ToDictionary(group => group.Id);
         var together = pairs.FindAll(pair => pair.Lower.Descriptor.Group == pair.Upper.Descriptor.Group);
-        // Before cluster version 4, an attempt to merge ranges with different revisions only aligns their revisions.
+        // Prefer pairs whose ranges have the same revision. Before cluster version 4, an attempt to merge any other
+        // pair only makes the revisions equal, and does not merge the ranges.
         var alignedFirst = together.OrderBy(pair => pair.Lower.Report.Revision != pair.Upper.Report.Revision);
         foreach (var (lower, upper) in alignedFirst)
         {
@@ -40,7 +42,8 @@ internal static class RangeMerges
         }
         if (survey.Map.Ranges.Count <= RangesPerGroup * survey.Groups.Count) return;
 
-        // A range that can be merged where it is stays there, so each move removes a border between two groups.
+        // Do not move a range that can be merged with a neighbour in its own group. Every move then reduces the number
+        // of range boundaries between different groups.
         var settled = together.SelectMany(pair => new[] { pair.Lower.Descriptor.Id, pair.Upper.Descriptor.Id })
             .ToHashSet();
         foreach (var (lower, upper) in pairs)

@@ -1,8 +1,9 @@
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Brings groups that have been too large or too small for long enough to their target size. A move is smaller than the
-/// difference between its two groups, so it lowers the sum of the squared surpluses, and balancing converges.
+/// Plans moves that bring a group to its target size after it has been too large or too small for long enough. Each
+/// move is smaller than the difference between the two groups' surpluses. It therefore lowers the sum of the squared
+/// surpluses, which guarantees that balancing converges.
 /// </summary>
 internal static class SizeMoves
 {
@@ -14,11 +15,15 @@ internal static class SizeMoves
     /// </summary>
     private const double WantedMin = 0.1, MovedMin = 0.01;
 
-    /// <summary>A group within this fraction of its target size takes no part in a direct move.</summary>
+    /// <summary>
+    /// A group within this fraction of its target size is left out of direct moves, which go from a group that is too
+    /// large to a group that is too small.
+    /// </summary>
     private const double Even = 0.05;
 
     /// <summary>
-    /// A target must stay below this fraction of the load limit, so that the part need not move again.
+    /// Fractions of the load limit. A move must keep the target group's load below <c>LoadHeadroom</c>, so that the
+    /// data need not move again. Data whose load is at most <c>LoadNegligible</c> may always move.
     /// </summary>
     private const double LoadHeadroom = 0.9, LoadNegligible = 0.02;
 
@@ -27,10 +32,11 @@ internal static class SizeMoves
     public static void Plan(ClusterSurvey survey, BalancingPolicy policy, PlanDraft draft)
     {
         if (!survey.Groups.Any(group => group.UnevenFor >= policy.SizeDelay)) return;
-        // Direct moves go from a surplus to a deficit, so each byte moves once.
+        // First plan direct moves, from groups that are too large to groups that are too small, so that each byte moves
+        // only once.
         Plan(survey, policy, draft,
             (source, target) => source.Surplus > Even * source.Share && -target.Surplus > Even * target.Share);
-        // A deficit without a matching surplus, or the reverse, is handled only when no more direct moves are possible.
+        // Only if no direct move is possible, also allow moves to or from groups that are near their target size.
         if (draft.Steps.Count == 0 && survey.Groups.All(group => group.Obstacle is null))
             Plan(survey, policy, draft, (_, _) => true);
     }

@@ -16,7 +16,7 @@ namespace KvStore.Node.Calls;
 internal abstract class CrossGroupTasks<TTask, TKey>(GroupReplica replica, GroupCalls calls) where TKey : notnull
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
-    /// <summary>How long a proposed confirmation may remain without effect before the task starts again.</summary>
+    /// <summary>How long to wait for a proposed confirmation to be applied before the task is started again.</summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
     private const int UnderWayMax = 1000;
 

@@ -36,7 +36,7 @@ internal sealed class GroupCalls : NodeWorker
     private readonly Inbox<Action> _inbox;
     private readonly SortedDictionary<ulong, OutgoingCall> _calls = [];
     private readonly List<OutgoingCall> _due = [];
-    /// <summary>The node that last answered for each group of which this node has no replica.</summary>
+    /// <summary>For each group that has no replica on this node, the node that most recently answered a call.</summary>
     private readonly Dictionary<GroupId, NodeId> _remoteLeaders = [];
     /// <summary>
     /// The last call id. It starts at a random value, so that a reply to a call from before a restart matches no

@@ -26,7 +26,9 @@ internal static class GroupQueries
         Completion completed) =>
         calls.Query(group, new RangeCheck { StatisticsOfGroup = group.Value }, deadline, completed);
 
-    /// <summary>The response is a keyspace origin with the retention holds that a new keyspace inherits.</summary>
+    /// <summary>
+    /// Reads the retention holds that a new keyspace inherits. The response carries them in a keyspace origin message.
+    /// </summary>
     public static void ReadInheritedHolds(this GroupCalls calls, GroupId group, MonotonicTime deadline,
         Completion completed) =>
         calls.Query(group, new RangeCheck { InheritedHoldsOfGroup = group.Value }, deadline, completed);
@@ -41,8 +43,9 @@ internal static class GroupQueries
         calls.QueryNode(node, new RangeCheck { AwaitedMapRevision = revision }, deadline, completed);
 
     /// <summary>
-    /// The response is the <see cref="CopyCount"/> of a committed entry. A leader of release 0.3.0 lists its ranges
-    /// instead, and does not set the result's flag.
+    /// Asks how many voters have stored a committed entry. The response is a <see cref="CopyCount"/>. A leader that
+    /// runs release 0.3.0 does not know this query, so it responds with its list of ranges and leaves the result's flag
+    /// unset.
     /// </summary>
     public static void CountCopies(this GroupCalls calls, GroupId group, LogIndex index, MonotonicTime deadline,
         Completion completed) => calls.Query(

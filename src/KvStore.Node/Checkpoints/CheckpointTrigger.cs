@@ -15,8 +15,9 @@ internal sealed class CheckpointTrigger(long writtenRecords, int stateBytes)
     internal const long RecordsMin = 128 << 10;
 
     /// <summary>
-    /// The number of records that triggers a checkpoint grows by one per this many bytes of the configured checkpoint
-    /// interval, or of the state that each checkpoint rewrites. The larger result applies.
+    /// Divisors for the number of written records that triggers a checkpoint. That number is the configured checkpoint
+    /// interval in bytes divided by the first constant, or the size of the state that each checkpoint rewrites divided
+    /// by the second, whichever is larger.
     /// </summary>
     private const int LogBytesPerRecord = 512, StateBytesPerRecord = 64;
 

@@ -16,7 +16,10 @@ internal sealed class AppendedProposals(LogIndex index, Term term, List<WriteBat
     /// <summary>The times of the stages that the entry has reached so far.</summary>
     public WriteTimes Times { get; private set; } = new(now, default, default, default);
 
-    /// <summary>Equals <see cref="FastEntryClassifier.Is"/> for the entry, but does not parse it.</summary>
+    /// <summary>
+    /// Whether the entry is quick to apply. The result equals <see cref="FastEntryClassifier.Is"/>, but is computed
+    /// without parsing the entry.
+    /// </summary>
     public bool AreBrief =>
         GroupCommands.Count == 0 && Batches.TrueForAll(static batch => batch.Commands.HasOnlyBlindWrites);
 

@@ -24,8 +24,8 @@ internal sealed class CatchingUpFollowers
         MonotonicTime Noted);
 
     /// <summary>
-    /// Starts to retain the log for a follower. A snapshot that this leader started in an earlier term continues, so
-    /// its lower index remains in effect.
+    /// Starts to retain the log for a follower. If a snapshot transfer that this leader started in an earlier term is
+    /// still running, the log remains retained from that snapshot's lower index.
     /// </summary>
     /// <param name="follower">The follower that needs a snapshot.</param>
     /// <param name="applied">The index that the snapshot will at least include.</param>

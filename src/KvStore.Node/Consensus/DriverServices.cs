@@ -25,7 +25,7 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     /// <summary>The newest applied cluster map; null before there is one.</summary>
     public required Func<StateMachine.Placement.ClusterMap?> Map { get; init; }
 
-    /// <summary>Revoked when a replica detects a faulty clock.</summary>
+    /// <summary>Whether lease reads are allowed. They are disabled when a replica detects a faulty clock.</summary>
     public required LeaseReadSwitch LeaseTrust { get; init; }
 
     public required Transport.RoundTrips RoundTrips { get; init; }

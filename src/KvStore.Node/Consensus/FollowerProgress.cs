@@ -10,7 +10,7 @@ namespace KvStore.Node.Consensus;
 /// </summary>
 internal sealed class FollowerProgress
 {
-    /// <summary>A voter counts as unresponsive if another member has answered this much more recently.</summary>
+    /// <summary>A voter counts as unresponsive if its last response is this much older than another member's.</summary>
     private static readonly TimeSpan SilenceMax = TimeSpan.FromMilliseconds(500);
 
     private readonly SortedDictionary<ReplicaId, LogIndex> _matched = [];

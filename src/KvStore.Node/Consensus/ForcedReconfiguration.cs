@@ -20,15 +20,23 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
 
     private readonly TaskCompletionSource<string?> _refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The reason why nothing changed, or null if the replica is campaigning among the survivors.</summary>
+    /// <summary>
+    /// The reason why the request was refused, or null if the replica has started an election among the surviving
+    /// voters.
+    /// </summary>
     public Task<string?> Refusal => _refusal.Task;
 
-    /// <summary>The replica with which a group without survivors starts again; null for any other group.</summary>
+    /// <summary>
+    /// If the group has lost all its voters, the replica that becomes its only member. Otherwise null.
+    /// </summary>
     public ReplicaId? OnlyMember { get; init; }
 
     private ulong Microseconds => (ulong)recovery.UnixTimeMilliseconds * 1000;
 
-    /// <summary>The command that the meta group must apply, whether it is recovered or has kept its quorum.</summary>
+    /// <summary>
+    /// Returns the command that records the lost nodes in the cluster map. The meta group must apply it, even if the
+    /// meta group itself has kept its quorum.
+    /// </summary>
     public static GroupCommand MarkOf(QuorumRecovery recovery) =>
         new() { ChangeClusterMap = new() { GiveUpNodes = ClusterMapCodec.ToRecord(recovery) } };
 
@@ -39,7 +47,8 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
         map = currentMap ?? map;
         if (OnlyMember is { } only)
         {
-            // The log of an empty replica may have the entries of an interrupted attempt, but has no configuration.
+            // Use the configuration to tell whether the replica has state. The log is not a reliable sign, because an
+            // empty replica may have entries from an interrupted recovery attempt.
             var hasState = raft.Configuration.Members().Any();
             var first = RecreateRanges(map!, hasState).Select(EntryOf).Prepend(FirstEntry(map, groupTime, hasState));
             _refusal.SetResult(raft.TakeOver(new Configuration([only]), first, now) ? null : "the group has a leader");
@@ -54,7 +63,8 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
             }
         }
         var current = raft.Configuration;
-        // A replica that has missed a membership change still lists members that have been deleted since.
+        // Use the members from the cluster map if they are newer. A replica that has missed a membership change still
+        // lists members that have since been removed.
         var newer = map?.Find(group) is { } copy
             && copy.ConfigurationIndex > raft.ConfigurationIndexAt(raft.LastIndex).Value ? copy.Replicas : null;
         if (newer is not null ? KeepsQuorum(newer)
@@ -80,8 +90,9 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
     }
 
     /// <summary>
-    /// Ensures that no revision, fencing token, lease id or session id from a lost entry is issued again. Otherwise a
-    /// watch would silently miss events, and two holders of a lock could have the same token.
+    /// Builds the first log entry after the recovery. The entry advances the counters, so that no revision, fencing
+    /// token, lease id or session id from a lost entry is issued again. Otherwise a watch would silently miss events,
+    /// and two holders of a lock could have the same token.
     /// </summary>
     private byte[] FirstEntry(ClusterMap? map, ulong groupTime, bool hasState)
     {
@@ -90,8 +101,8 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
         var above = new StartAbove { Number = Microseconds, LeaseGap = LeaseGap };
         if (OnlyMember is not null) above.LeaseNumber = LeaseNumberBound(map!);
         entry.Add(new GroupCommand { StartAbove = above });
-        // An empty replica must not replay the hand-offs of the lost replicas, because that would briefly open their
-        // ranges. It also has nothing left to give away in a running hand-off.
+        // On an empty replica, mark the group's past hand-offs as ended. Replaying them would briefly make the replica
+        // serve their ranges. Also end a running hand-off out of this group, because there is no data left to send.
         if (!hasState && map!.EndedHandOffs.Where(each => each.SourceGroup == group || each.TargetGroup == group)
             .Concat(map.HandOffs.Where(each => each.SourceGroup == group))
             .MaxBy(each => each.Id) is { } last)
@@ -119,11 +130,13 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
     /// moved by replaying their hand-offs.</param>
     private IEnumerable<GroupCommand> RecreateRanges(ClusterMap map, bool hasState)
     {
-        // The source of a running hand-off may still have the arriving range, and then copies it again.
+        // Do not recreate a range that is being moved into this group. The source group may still have the range, and
+        // then copies it again.
         var arriving = map.HandOffOf(group) is { } running && running.SourceGroup != group ? running.Moved.Id : default;
         foreach (var range in map.Ranges.Where(range => range.Group == group && range.Id != arriving))
         {
-            // The meta group does not repeat a drop that the lost replicas have confirmed.
+            // If the lost replicas had confirmed the drop of this keyspace, apply the drop here, because the meta group
+            // will not request it again.
             if (map.Find(range.Keyspace)!.Drop?.DoneGroups.Contains(group.Value) == true)
                 yield return new() { DropRanges = new() { KeyspaceId = range.Keyspace.Value } };
             else if (!hasState || range.Epoch == FirstEpoch)

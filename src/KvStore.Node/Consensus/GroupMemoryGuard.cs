@@ -51,10 +51,11 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
     }
 
     /// <summary>
-    /// Whether the message's entries may store data that this replica has no memory for. That is possible if the
-    /// leader admitted them long ago, or if it ignores this replica's memory level (as it does for a learner, and
-    /// as earlier releases do). Otherwise the entries must be accepted, because they delete keys, compact history and
-    /// renew leases. Accepted entries count as the replica's backlog.
+    /// Whether this replica must refuse the message's entries for lack of memory. The entries may store too much data
+    /// if the leader admitted them long ago, or if the leader ignores this replica's memory level (as it does for a
+    /// learner, and as earlier releases do). Other entries must be accepted even when memory is full, because they
+    /// delete keys, compact history and renew leases. Accepted entries are added to the replica's backlog of unapplied
+    /// entries.
     /// </summary>
     public bool HasNoRoomFor(RaftMessage message)
     {
@@ -91,7 +92,10 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
         return true;
     }
 
-    /// <summary>On a leader, sets the group's level and rejects the proposals that a voter has no memory for.</summary>
+    /// <summary>
+    /// On a leader, sets the group's memory level to the worst level among the voters, and rejects the proposals that a
+    /// voter has no memory for.
+    /// </summary>
     public void RefuseGrowth(ProposalQueue proposals, MonotonicTime now)
     {
         if (raft.Role != RaftRole.Leader || replica.Group == GroupId.Meta) return;
@@ -99,7 +103,8 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
             (services.Options.Id, services.Memory.Level, DeletionAdmission.KeysFor(services.Memory.FreeBytes));
         foreach (var (member, report) in _short)
         {
-            // New writes do not reach a voter that is unresponsive.
+            // Ignore the memory level of a learner or an unresponsive voter. New writes do not reach an unresponsive
+            // voter.
             if (now - report.At >= services.Options.ElectionTimeoutMax || !raft.Configuration.IsVoter(member)) continue;
             if (ObserveLag(member, now) >= services.Options.ElectionTimeoutMax && HasUsableQuorum(now)) continue;
             deletable = DeletionAdmission.Lower(deletable, report.DeletableKeys);
@@ -117,8 +122,9 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
 
     /// <summary>
     /// Returns how long a follower has been behind without any progress. A slow sync or a new term makes a follower
-    /// appear behind only briefly. A follower that stays behind receives neither writes nor deletions, so refusing
-    /// writes because of it would protect nothing and might never end.
+    /// appear behind only briefly. The caller ignores the memory level of a follower that stays behind. Such a follower
+    /// receives neither writes nor deletions, so refusing writes would not protect it, and its memory might never be
+    /// freed.
     /// </summary>
     private TimeSpan ObserveLag(ReplicaId follower, MonotonicTime now)
     {
@@ -136,8 +142,9 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
             || (level >= MemoryLevel.NearlyFull && followers.Of(follower) < raft.FirstIndex.Previous));
 
     /// <summary>
-    /// Whether the group can commit without the followers that are behind. If it cannot, the leader must respect their
-    /// memory level, because a full follower accepts entries only from a leader that respects it.
+    /// Whether the group can commit without the followers that are behind. If it cannot, the leader must keep limiting
+    /// writes by their memory levels, because a follower whose memory is full accepts entries only from a leader that
+    /// does so.
     /// </summary>
     private bool HasUsableQuorum(MonotonicTime now) => HasUsableMajority(raft.Configuration.Voters, now)
         && (!raft.Configuration.IsJoint || HasUsableMajority(raft.Configuration.Outgoing, now));

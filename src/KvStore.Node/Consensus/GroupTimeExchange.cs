@@ -4,7 +4,10 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Consensus;
 
-/// <summary>Exchanges group time between replicas by attaching it to their Raft messages.</summary>
+/// <summary>
+/// Exchanges group time (the group's shared clock, by which leases expire) between replicas by attaching it to their
+/// Raft messages.
+/// </summary>
 internal sealed class GroupTimeExchange(RaftNode raft, GroupClock clock)
 {
     /// <summary>

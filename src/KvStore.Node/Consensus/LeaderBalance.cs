@@ -5,9 +5,10 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// Transfers leadership to a voter whose node leads at least two groups fewer, so that transfers never oscillate. Nodes
-/// report their counts in heartbeat responses. Nodes on one machine share its CPUs, so leadership is not balanced among
-/// them (docs/internals/decisions/first-leaders.md). Leadership never moves to a less preferred region.
+/// Spreads leaders evenly over the nodes, which report how many groups they lead in heartbeat responses. Leadership is
+/// transferred to a voter whose node leads at least two groups fewer than this node; a smaller difference would make
+/// transfers oscillate. Leadership never moves to a less preferred region. It is also not balanced among nodes on one
+/// machine, because they share its CPUs (docs/internals/decisions/first-leaders.md).
 /// </summary>
 internal sealed class LeaderBalance(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {

@@ -40,7 +40,8 @@ internal sealed class LeadershipLogger(NodeOptions options, ILogger logger, IClu
                 group.NoneSince ??= now;
                 return;
             }
-            // The first leader that a follower hears of may have been elected long ago.
+            // Report no election event for the first leader that a follower hears of, because that leader may have been
+            // elected long ago.
             if (view.Term != group.Term && (view.IsLeader || group.Leader != NodeId.None))
                 events?.LeaderElected(replica.Group, view.Term, view.Leader, previous: group.Leader);
             group.Term = view.Term;

@@ -25,8 +25,8 @@ internal sealed class LogRetention(NodeOptions options, NodeBudgets budgets, Log
     {
         foreach (var entry in entries)
         {
-            // Indexes repeat after a truncation. The byte count is then slightly too high, which only shortens the
-            // retained log.
+            // After a log truncation, the same indexes are appended again and their bytes are counted twice. This is
+            // harmless, because it only makes the retained log slightly shorter.
             _last = entry.Index;
             _bytes += entry.Size;
         }
@@ -45,9 +45,8 @@ internal sealed class LogRetention(NodeOptions options, NodeBudgets budgets, Log
     /// Returns the last index that may be discarded now that there is a checkpoint at <paramref name="index"/>.
     /// </summary>
     /// <param name="slowest">The index of the slowest follower, or null if this replica does not know it.</param>
-    /// <param name="toForget">
-    /// The index up to which the oversized WAL must discard entries, even if they are needed.
-    /// </param>
+    /// <param name="toForget">The index up to which entries must be discarded because the WAL is too large, even if a
+    /// follower still needs them.</param>
     /// <param name="returning">The index that followers catching up from a snapshot have reached or will reach, or null
     /// if there are no such followers. More log is retained for them than for others.</param>
     public LogIndex Checkpointed(LogIndex index, LogIndex? slowest, LogIndex toForget, LogIndex? returning = null)

@@ -91,7 +91,9 @@ internal readonly struct LoopInput
     public static LoopInput StoreCorrupt(GroupReplica replica, string what) =>
         new(LoopInputKind.StoreCorrupt, replica, what);
 
-    /// <summary>The replica may have lost votes or entries, and must not handle another message.</summary>
+    /// <summary>
+    /// Stops the replica from handling further messages, because it may have lost votes or log entries.
+    /// </summary>
     public static LoopInput Outdated(GroupReplica replica, string reason) =>
         new(LoopInputKind.Outdated, replica, reason);
     public string Corruption => (string)_subject!;

@@ -22,7 +22,10 @@ internal sealed class LoopIteration(OutgoingFrames frames)
     /// </summary>
     public List<ReplicaDriver> Resuming { get; } = [];
 
-    /// <summary>Has no meaning while <see cref="Resuming"/> is empty.</summary>
+    /// <summary>
+    /// When to collect output again from the replicas in <see cref="Resuming"/>. It has no meaning while that list is
+    /// empty.
+    /// </summary>
     public MonotonicTime ResumeAt { get; private set; }
 
     public void Resume(ReplicaDriver driver, MonotonicTime? at)

@@ -28,8 +28,9 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     public bool IsEmpty => _batches.Count == 0 && _groupCommands.Count == 0 && _appended.Count == 0;
 
     /// <summary>
-    /// While set, batches wait until their deadline, and Prepare commands of transactions are rejected so that they are
-    /// retried. Other group commands continue, because they keep leases alive and release key locks.
+    /// Whether client writes are paused. While they are, write batches stay queued until their deadline, and Prepare
+    /// commands of transactions are rejected so that they are retried. Other group commands are still proposed, because
+    /// they keep leases alive and release key locks.
     /// </summary>
     public bool HoldsBatches { get; set; }
 
@@ -38,10 +39,11 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     public void Add(GroupProposal proposal) => _groupCommands.Enqueue(proposal);
 
     /// <summary>
-    /// Appends the waiting proposals, as far as the limits allow. If this replica cannot propose, they all fail with an
-    /// error that guarantees that they were not applied.
+    /// Appends the waiting proposals to the log, as far as the limits allow. If this replica cannot propose, they all
+    /// fail with an error that guarantees that they were not applied.
     /// </summary>
-    /// <returns>When to call again for proposals that wait only for the spacing of entries; otherwise null.</returns>
+    /// <returns>When to call again if proposals are waiting only for the minimum interval between entries to pass;
+    /// otherwise null.</returns>
     public MonotonicTime? Fold(RaftNode raft, Time.GroupClock clock, MonotonicTime now)
     {
         while (_batches.Count > 0 || _groupCommands.Count > 0)
@@ -53,7 +55,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
                 RefuseWaiting(replica.NotLeaderError());
                 break;
             }
-            // One entry may exceed the limit. Otherwise a stream of small entries would starve a large entry.
+            // The limit on uncommitted bytes is checked before the entry is added, so one entry may exceed it.
+            // Otherwise a stream of small entries would starve a large entry.
             if (raft.UncommittedBytes >= uncommittedBytesMax || !AppendBatchedEntry(raft, clock, now)) break;
         }
         return null;
@@ -100,8 +103,9 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     }
 
     /// <summary>
-    /// Group commands have their own space in an entry. Otherwise a stream of large writes would keep key locks from
-    /// being released and leases from being renewed.
+    /// Selects the group commands for the next entry. They have a size allowance separate from that of client writes,
+    /// because a stream of large writes would otherwise keep key locks from being released and leases from being
+    /// renewed.
     /// </summary>
     private void BatchGroupCommands(List<GroupProposal> commands, MonotonicTime now)
     {
@@ -134,8 +138,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     }
 
     /// <summary>
-    /// Returns the callers of a committed entry, or null if there are none on this node. Callers whose entries another
-    /// leader has overwritten fail.
+    /// Returns the callers that wait for a committed entry, or null if there are none on this node. It also fails the
+    /// callers whose entries were overwritten by another leader.
     /// </summary>
     public AppendedProposals? Take(Entry committed, MonotonicTime now)
     {

@@ -4,9 +4,10 @@ using KvStore.Raft;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// Decides when a leader may append its next entry. A few entries may always be in flight. On a high-latency link,
-/// these would be sent in a burst and make later proposals wait for most of a round trip, so further entries are
-/// allowed at fixed intervals. Their total size is limited, because a queue on a slow link also delays heartbeats.
+/// Decides when a leader may append its next entry. A few uncommitted entries are always allowed. On a high-latency
+/// link, the leader would send those few in a burst, and later proposals would wait for most of a round trip. Further
+/// entries are therefore allowed at fixed intervals. Their total size is limited, because data queued on a slow link
+/// also delays heartbeats.
 /// </summary>
 internal sealed class ProposalWindow(RoundTrips roundTrips, int entryBytesMax)
 {

@@ -49,7 +49,8 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
     /// <summary>
     /// Repeats the rounds whose responses are presumed lost, and begins the next round if that is allowed.
     /// </summary>
-    /// <returns>When to call again for reads that wait only for the spacing of rounds; otherwise null.</returns>
+    /// <returns>When to call again if reads are waiting only for the minimum interval between rounds to pass; otherwise
+    /// null.</returns>
     public MonotonicTime? Begin(RaftNode raft, MonotonicTime now)
     {
         FailLaggingReads(now);

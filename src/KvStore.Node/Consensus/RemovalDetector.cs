@@ -11,14 +11,16 @@ internal sealed class RemovalDetector
 
     public bool IsRemoved(GroupReplica replica, RaftNode raft, ClusterMap? map)
     {
-        // A replica whose id is above the map's greatest was created by a newer map than this node has.
+        // Ignore the map if it is older than the replica, which is the case if the replica's id is higher than any id
+        // that the map has assigned.
         if (map is null || map == _seen || replica.Id > map.LastReplica) return raft.IsRemoved;
         _seen = map;
         if (map.Find(replica.Group) is not { } group
             || group.Replicas.Concat(group.Wanted).Select(known => known.Id).Contains(replica.Id))
             return raft.IsRemoved;
         raft.LearnRemoval(new LogIndex(group.ConfigurationIndex));
-        // A replica whose move was cancelled before it learned of its membership has never voted, and can be deleted.
+        // Also treat the replica as removed if it has never seen itself in a configuration. Its move was cancelled
+        // before it could vote, so deleting it is safe.
         return raft.IsRemoved || !raft.HasBeenMember;
     }
 }

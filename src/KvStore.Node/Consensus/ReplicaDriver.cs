@@ -57,7 +57,10 @@ internal sealed class ReplicaDriver
     public GroupReplica Replica { get; }
     public ReplicaApplier Applier { get; }
 
-    /// <summary>Whether the group has never had a leader and this replica has its lowest id.</summary>
+    /// <summary>
+    /// Whether this replica should start the group's first election. That is the case if the group has never had a
+    /// leader and this replica has the lowest id in the group.
+    /// </summary>
     public bool LeadsFirst { get; init; }
 
     /// <summary>Set by the loop for replicas that need <see cref="Gather"/> in the current iteration.</summary>
@@ -137,10 +140,12 @@ internal sealed class ReplicaDriver
             NodeLogMessages.MessageRefused(_services.Logger, Replica.Group, from, refused.Message);
             return;
         }
-        // Only this node reports a snapshot to the core, after it has installed the snapshot.
+        // Ignore an InstallSnapshot message from the network. This node informs its Raft core of a snapshot itself,
+        // after it has installed the snapshot.
         if (decoded.Kind == MessageKind.InstallSnapshot) return;
         _services.Addresses.Learn(Replica.Group, decoded.From, from);
-        // A heartbeat commits only entries that this replica has acknowledged, so they must be in its log.
+        // A heartbeat's commit index covers only entries that this replica has acknowledged. If it is beyond the end of
+        // the log, the replica has lost entries.
         if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= _raft.Term && decoded.Commit > _raft.LastIndex)
         {
             var evidence = $"node {from} has an acknowledgement of entry {decoded.Commit} of group {Replica.Group}, "
@@ -184,9 +189,9 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// Issues empty reads after the start until one succeeds, which proves that this replica has applied everything
-    /// that the group had committed (<see cref="GroupReplica.HasCaughtUp"/>). The read is repeated to keep the recovery
-    /// point recent.
+    /// After the replica starts, issues empty linearizable reads until one succeeds. That proves that the replica has
+    /// applied everything that the group had committed (<see cref="GroupReplica.HasCaughtUp"/>). If a recovery point
+    /// interval is configured, the read is repeated at that interval to keep the recovery point recent.
     /// </summary>
     private void CatchUp(MonotonicTime now)
     {
@@ -268,8 +273,8 @@ internal sealed class ReplicaDriver
     public void Checkpointed(LogIndex index, LoopIteration turn)
     {
         if (_stopped) return;
-        // The apply worker reports its applied index at the end of its iteration, and a quick checkpoint may complete
-        // before that.
+        // Advance the applied index to the checkpoint first. The apply worker reports that index only at the end of its
+        // iteration, and a quick checkpoint may complete before that.
         Applied(index, turn.Now);
         var slowest = _raft.Role == RaftRole.Leader
             ? _followers.Slowest(_raft.Configuration, Replica.Id) : (LogIndex?)null;
@@ -325,8 +330,8 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// Rejects the callers' proposals for which a voter's disk has no room. The leader's own few entries continue,
-    /// because they expire leases and compact history, which frees space.
+    /// Rejects client proposals if a voter's disk has no room for them. The few entries that the leader proposes itself
+    /// are still allowed, because they expire leases and compact history, which frees space.
     /// </summary>
     private void RefuseOnFullDisk(MonotonicTime now)
     {

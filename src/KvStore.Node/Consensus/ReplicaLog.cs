@@ -71,7 +71,8 @@ internal sealed class ReplicaLog(ReplicaDriver driver, RaftNode raft, GroupClock
     {
         var toForget = services.IndexToForget(Replica.Group);
         var until = _tail.Checkpointed(index, slowest, toForget, retentionFloor);
-        // The WAL may contain entries from before the start of the Raft core's log (see Recovery.Start).
+        // If the WAL must shrink, write the compaction record even if the Raft core has nothing to discard. The WAL may
+        // still contain entries from before the start of the core's log (see Recovery.Start).
         var least = toForget == LogIndex.None ? raft.FirstIndex : raft.FirstIndex.Previous;
         if (until > index || until < least || until == LogIndex.None) return;
         turn.Wal.Records.Add(WalRecord.Compacted(Replica.Group, until, raft.TermAt(until)));

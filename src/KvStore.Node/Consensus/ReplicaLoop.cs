@@ -102,7 +102,8 @@ internal sealed class ReplicaLoop : NodeWorker
         }
         if (!_drivers.TryGetValue(input.Replica!.Group, out var driver) || driver.Replica != input.Replica)
         {
-            // The replica has been removed, and the input must not reach its replacement.
+            // Refuse the input, because its replica has been removed. It must not reach a newer replica of the same
+            // group.
             Refuse(input, input.Replica.StoppedError());
             return;
         }

@@ -22,7 +22,8 @@ internal sealed class ReplicationCountRequest(LogIndex index, Action<CommandResu
     public void Run(GroupReplica replica, RaftNode raft, FollowerProgress followers, Func<ReplicaId, NodeId> nodeOf,
         MonotonicTime now)
     {
-        // A leader that does not know of the commit may have been deposed, and may have another entry at that index.
+        // Answer only as a leader that knows that the entry is committed. Otherwise this replica may have been deposed,
+        // and may have a different entry at that index.
         if (raft.Role != RaftRole.Leader || raft.Commit < index)
         {
             Fail(replica.NotLeaderError());

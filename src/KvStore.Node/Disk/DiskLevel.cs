@@ -3,10 +3,10 @@ namespace KvStore.Node.Disk;
 /// <summary>How full a node's disk is, in increasing order.</summary>
 internal enum DiskLevel
 {
-    /// <summary>The whole reserve is free.</summary>
+    /// <summary>The reserve (the disk space that is kept free for emergencies) is untouched.</summary>
     Roomy,
 
-    /// <summary>A part of the reserve is used. Commands that store nothing may use more of it.</summary>
+    /// <summary>Some of the reserve is in use. Only commands that store no new data may use more of it.</summary>
     NearlyFull,
 
     /// <summary>The rest of the reserve is needed for checkpoints, so the node accepts no replicated entries.</summary>

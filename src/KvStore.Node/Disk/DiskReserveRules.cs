@@ -21,8 +21,9 @@ internal static class DiskReserveRules
         level == DiskLevel.Roomy || Concludes(command) || (level == DiskLevel.NearlyFull && StoresNoData(command));
 
     /// <summary>
-    /// Whether the command ends a transaction, a hand-off, a drop or a recovery. It is never refused, because reads or
-    /// other operations wait for it, and the number of such commands is bounded.
+    /// Whether the command completes a transaction, a range split, move or merge, a keyspace drop or a recovery. Such a
+    /// command is allowed even on a full disk, because reads or other operations wait for it, and the number of such
+    /// commands is bounded.
     /// </summary>
     private static bool Concludes(GroupCommand command) => command.CommandCase switch
     {
@@ -39,19 +40,21 @@ internal static class DiskReserveRules
     private static bool StoresNoData(GroupCommand command) => command.CommandCase switch
     {
         Case.OpenSession or Case.RegisterFence or Case.AdmitFence => true,
-        // A job queue's worker needs a lock before it can complete and delete a job, and the lock and lease tables have
-        // size limits. As in etcd, an etcd keyspace grants no lease while space is short.
+        // Acquiring a lock or a lease is allowed, because a job queue worker needs them to complete and delete a job,
+        // which frees space. They cannot fill the disk, because the lock and lease tables have size limits. Leases in
+        // an etcd keyspace are the exception: they are refused while space is low, as in etcd.
         Case.AcquireLock => true,
         Case.GrantLease => command.GrantLease.KeyspaceId == 0,
         Case.KeepLeasesAlive or Case.RevokeLease or Case.AdvanceLeases or Case.EndLeases or Case.ReleaseLeases => true,
         Case.ReleaseLock or Case.WithdrawClaim or Case.RemoveFence or Case.ConfirmFenceRemoval => true,
         Case.CompactRange or Case.ExpireKeys or Case.ReleaseHistory => true,
-        // History is compacted only as far as continuous backups have reported their progress.
+        // A continuous backup may report its progress, because history can be compacted only up to that point. A new
+        // backup may not begin.
         Case.HoldHistory => !command.HoldHistory.Begin,
         Case.HoldSnapshot => command.HoldSnapshot.TimeToLiveUs == 0,
         Case.PreparePart => command.PreparePart.Kind != PartKind.Transaction
             || !command.PreparePart.Shares.Any(share => HasPut(Transaction.Parser.ParseFrom(share.Transaction))),
-        // Both commands continue a transaction whose part this group has already accepted.
+        // These commands are allowed because they continue a transaction that this group has already prepared.
         Case.RerunPart or Case.DecideTransaction => true,
         Case.Migrate => command.Migrate.Abandon is not null,
         _ => false,

@@ -16,8 +16,9 @@ internal sealed class DiskSpaceGuard(IFileSystem fileSystem, NodeOptions options
     private long Available => fileSystem.AvailableBytes(options.DataDirectory);
 
     /// <summary>
-    /// Whether records of this size fit without using the reserve. Headers and padding add about a quarter. If they do
-    /// not fit, the WAL releases its spare files for the next attempt.
+    /// Whether records of this total size fit on the disk without using the reserve. The check adds about a quarter for
+    /// headers and padding. If the records do not fit, the WAL is asked to delete its spare files, so that the next
+    /// attempt may succeed.
     /// </summary>
     public bool TryFit(long recordBytes)
     {

@@ -18,9 +18,9 @@ internal static class LogGrowthLimiter
         };
 
     /// <summary>
-    /// Removes the entries that need space from a message; the leader sends them again later. Entries that the replica
-    /// already has and the first entry of a leader's term are kept. Without them, nothing is known to be committed
-    /// after a restart, not even the cluster map, and reads would fail.
+    /// Removes the entries that need disk space from a message; the leader sends them again later. The message keeps
+    /// the entries that the replica already has, and the first entry of a leader's term. Without those entries, a
+    /// restarted replica could not learn that anything is committed, not even the cluster map, and reads would fail.
     /// </summary>
     /// <returns>The reduced message, or null if it contains nothing new for the replica.</returns>
     public static RaftMessage? Reduce(RaftMessage message, RaftNode raft)
@@ -28,7 +28,8 @@ internal static class LogGrowthLimiter
         var taken = 0;
         while (taken < message.Entries.Count && NeedsNoRoom(message.Entries[taken])) taken++;
         if (taken == message.Entries.Count) return message;
-        // A response without progress would make the leader resend the same entries immediately.
+        // Drop a message that brings nothing new. Answering it would make the leader resend the same entries
+        // immediately.
         if (taken == 0 && LogIndex.Min(message.Commit, message.Index) <= raft.Commit) return null;
         return new RaftMessage
         {

@@ -15,8 +15,8 @@ namespace KvStore.Node.Disk;
 internal sealed class WalWriter : NodeWorker
 {
     /// <summary>
-    /// While the disk or the WAL is full, no write reveals that space has become free, so the writer polls at this
-    /// interval. It also limits repeated requests for the same checkpoint.
+    /// How often the writer checks for free space while the disk or the WAL is full. It must poll, because no writes
+    /// happen in that state. This is also the minimum interval between requests for the same checkpoint.
     /// </summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
@@ -38,9 +38,8 @@ internal sealed class WalWriter : NodeWorker
     /// <param name="failure">Receives fatal errors.</param>
     /// <param name="measures">The node's metrics, or null.</param>
     /// <param name="view">Returns the node's replicas.</param>
-    /// <param name="tryCheckpoint">
-    /// Requests a checkpoint of a group that keeps the WAL large. Returns false if its replica has stopped.
-    /// </param>
+    /// <param name="tryCheckpoint">Requests a checkpoint of a group whose old entries prevent the WAL from shrinking.
+    /// Returns false if the group's replica has stopped.</param>
     public WalWriter(Wal wal, ITimeSource time, NodeFailure failure, NodeWorkerMetrics? measures, Func<NodeView> view,
         Func<GroupId, bool> tryCheckpoint)
         : base("wal", failure)
@@ -115,7 +114,7 @@ internal sealed class WalWriter : NodeWorker
     private MonotonicTime? AfterWrite()
     {
         var now = _time.Now;
-        // The WAL also syncs while it is idle, and the next write waits for that.
+        // Also measure the syncs that the WAL performs while it is idle, because they delay the next write.
         _measures?.SlowSyncs.Begin(now);
         var again = _wal.Idle(now);
         _measures?.SlowSyncs.End(_time.Now);

@@ -9,8 +9,9 @@ namespace KvStore.Node.Expiry;
 
 /// <summary>
 /// Makes a group's leader propose the deletion of keys whose TTL has elapsed. Only one bounded batch is in flight at a
-/// time, so other writes wait for one batch at most. Apply decides which keys are due, so a repeated or late proposal
-/// is harmless. Keys with a TTL exist only from cluster version 3 on, and nothing is proposed without them.
+/// time, so other writes wait for one batch at most. The state machine decides which keys have expired when it applies
+/// the command, so a repeated or late proposal is harmless. Nothing is proposed unless there are keys with a TTL, which
+/// require cluster version 3.
 /// </summary>
 internal sealed class ExpiryTasks(GroupReplica replica)
 {
@@ -27,7 +28,8 @@ internal sealed class ExpiryTasks(GroupReplica replica)
     private static readonly TimeSpan ProposalTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How often an idle group with expiring keys logs its time. Time that was not logged is lost when all nodes stop.
+    /// How often an idle group with expiring keys writes its current time to the Raft log. If all nodes stop, the time
+    /// since the last such entry is not counted against the TTLs.
     /// </summary>
     private static readonly TimeSpan TimeLogInterval = TimeSpan.FromSeconds(10);
 

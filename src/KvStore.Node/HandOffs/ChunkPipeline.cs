@@ -9,25 +9,28 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.HandOffs;
 
 /// <summary>
-/// The unanswered chunks of a range copy. Only the <see cref="HandOffWorker"/> uses it.
+/// Tracks the chunks of a range copy that were sent to the target group and are not yet acknowledged. Only the
+/// <see cref="HandOffWorker"/> uses it.
 /// </summary>
 /// <remarks>
 /// A chunk that is sent into an empty pipeline is retried until it is answered. A chunk that follows others is sent
 /// only once, so a stalled target is not flooded with retransmissions. In every release, the target stores a chunk only
-/// at its exact position and always reports its position. A lost, duplicated or reordered chunk therefore only restarts
-/// the pipeline at that position.
+/// if it starts exactly at the target's current position, and always reports that position. A lost, duplicated or
+/// reordered chunk therefore only restarts the pipeline at that position.
 /// </remarks>
 internal sealed class ChunkPipeline(HandOff handOff, HandOffStepSender steps, HandOffWorker worker,
     RoundTrips roundTrips)
 {
-    /// <summary>A chunk travels to the target's leader, and from there to a quorum.</summary>
+    /// <summary>
+    /// A chunk needs one round trip to the target group's leader, and another from that leader to a quorum.
+    /// </summary>
     private const int RoundTripsPerChunk = 2;
 
     private static readonly TimeSpan FollowingChunkTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The time that the target may take to replicate and apply a chunk without counting as slow. The source reads and
-    /// sends further chunks meanwhile, as it does on a long link.
+    /// The time that the target may take to replicate and apply a chunk without counting as slow. The source treats
+    /// this time like network latency, and keeps reading and sending further chunks during it.
     /// </summary>
     private static readonly TimeSpan StoreTime = TimeSpan.FromMilliseconds(10);
 

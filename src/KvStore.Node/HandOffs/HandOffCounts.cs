@@ -16,7 +16,10 @@ internal sealed class HandOffCounts
 
     public long BytesCopied => Interlocked.Read(ref _bytesCopied);
 
-    /// <summary>The time from the proposal of Close until all keys of the range were served again.</summary>
+    /// <summary>
+    /// How long each hand-off paused its range: the time from proposing the Close step until all keys of the range were
+    /// served again.
+    /// </summary>
     public DurationHistogram Pauses { get; } = new();
 
     public void CountEnd(HandOffPhase outcome) =>

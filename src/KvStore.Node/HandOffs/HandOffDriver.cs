@@ -23,7 +23,10 @@ namespace KvStore.Node.HandOffs;
 /// </remarks>
 internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOffServices services)
 {
-    /// <summary>How long a group may be unresponsive while no caller waits, before the hand-off is aborted.</summary>
+    /// <summary>
+    /// How long a group may be unresponsive before the hand-off is aborted. This limit applies while the range still
+    /// serves requests.
+    /// </summary>
     private static readonly TimeSpan CopyTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan PauseTimeoutMin = TimeSpan.FromSeconds(2);
@@ -50,8 +53,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     }
 
     /// <summary>
-    /// How long a group may be unresponsive while callers wait. It allows for an election in the other group, or a slow
-    /// disk.
+    /// How long a group may be unresponsive while the range is closed and its callers are waiting. The time is long
+    /// enough for an election in the other group, or for a slow disk.
     /// </summary>
     private TimeSpan PauseTimeout =>
         services.Options.LeaderTimeout > PauseTimeoutMin ? services.Options.LeaderTimeout : PauseTimeoutMin;
@@ -61,7 +64,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     {
         var decided = begun.Phase == HandOffPhase.Copying ? await DecideAsync() : begun;
         if (decided.Phase == HandOffPhase.Committed) await OpenTargetAsync(decided);
-        // After an abort, the source is finished first, because an unresponsive target may have caused the abort.
+        // After an abort, send the Finish step to the source group first, so that it serves the range again. The target
+        // may be unresponsive, which may be what caused the abort.
         await _steps.RunAsync(decided.SourceGroup, HandOffSteps.Finish(decided), PauseTimeout);
         if (_closedAt is { } closed) services.Counts.Pauses.Add(_worker.Now - closed);
         if (decided is { Phase: HandOffPhase.Aborted, IsMerge: false })
@@ -92,7 +96,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         }
         problem ??= await TryCommitAsync();
         if (problem is null) return begun with { Phase = HandOffPhase.Committed };
-        // This fails if another leader has committed. The next attempt finds that outcome in the map.
+        // The Abort step fails if another leader has already committed the hand-off. The next attempt then finds that
+        // outcome in the cluster map.
         await _steps.RunAsync(GroupId.Meta, HandOffSteps.Abort(begun, problem), PauseTimeout);
         return begun with { Phase = HandOffPhase.Aborted, AbortReason = problem };
     }
@@ -111,7 +116,10 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         }
     }
 
-    /// <summary>Closes the source ranges and, unless they are merged, gives the target everything it needs.</summary>
+    /// <summary>
+    /// Prepares the hand-off for its commit by closing the source ranges. For a split or a move, it also copies all
+    /// their data to the target group.
+    /// </summary>
     private async Task PrepareAsync()
     {
         RequireMetaLeader();
@@ -141,9 +149,9 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     }
 
     /// <summary>
-    /// Closes the source range. After the first Close, the range accepts no new transaction parts, so later
-    /// transactions cannot starve the hand-off. Plain writes continue until the last prepared part is resolved, and the
-    /// copy keeps up with them.
+    /// Closes the source range. After the first Close step, the range prepares no new transactions, so that they cannot
+    /// delay the hand-off indefinitely. Plain writes continue until the last prepared transaction is resolved, and are
+    /// copied to the target in the meantime.
     /// </summary>
     private async Task CloseAsync(RangeCopy? copy)
     {
@@ -196,8 +204,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     }
 
     /// <summary>
-    /// Fails if memory is too low for the merge. A merge loads all its records, which needs twice as much memory on
-    /// each replica as deleting them.
+    /// Fails if memory is too low for the merge. A merge loads all its records, and for that each replica needs twice
+    /// the memory that deleting those records would need.
     /// </summary>
     private void RequireMemoryForMerge()
     {
@@ -219,8 +227,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     }
 
     /// <summary>
-    /// Returns the hand-off from the local replica's state. It may be missing, because another leader may have answered
-    /// the last step.
+    /// Returns the hand-off as recorded in the local replica's applied state. Throws if it is not recorded there, which
+    /// can happen if a different leader has answered the last step.
     /// </summary>
     private OutgoingHandOff AppliedSource() =>
         replica.Machine?.HandOffs.Outgoing is { } source && source.HandOff.Id == Id ? source : throw Outdated();

@@ -60,8 +60,8 @@ public sealed class HandOffOperations
     public CopyProgress? ProgressOf(ulong id) => _leaders.ProgressOf(id);
 
     /// <summary>
-    /// Waits briefly for a newer map after a group has refused one of this map's routes. Returns false if the caller
-    /// should give up instead of planning again.
+    /// Waits briefly for a newer cluster map after a group has rejected a request that was routed with the outdated
+    /// map. Returns false if the caller should give up instead of routing the request again.
     /// </summary>
     internal Task<bool> AwaitNewerMapAsync(ClusterMap outdated, MonotonicTime deadline) =>
         _services.Waits.AwaitNewerMapAsync(() => Map, outdated, deadline);

@@ -33,8 +33,8 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
     /// </summary>
     public static async Task<bool> WasCommittedAsync(HandOff handOff, HandOffStepSender steps, ClusterMap map)
     {
-        // The map proves the commit even if the target has lost its Finish step, in which case no group owns the range
-        // yet.
+        // Check the cluster map first. It proves the commit even if the target has lost its Finish step, in which case
+        // no group would report that it owns the range.
         if (map.Find(handOff.Moved.Id) is { } listed && listed.Epoch == handOff.Moved.Epoch
             && listed.Group == handOff.TargetGroup) return true;
         var hasEnded = false;
@@ -79,7 +79,8 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
 
     public async Task ReplayAsync(HandOff ended)
     {
-        // A new leader may only be behind in applying its log.
+        // Perform a linearizable read first, so that this replica has applied all committed entries. On a new leader,
+        // the outcome may be in the log and merely not applied yet.
         await _steps.ReadOwnedRangesAsync(replica.Group);
         if (replica.Machine is not { } machine || machine.HandOffs.LastEnded >= ended.Id) return;
         await _steps.RunAsync(replica.Group, ForcedFinish(ended), _timeLimit);
@@ -94,7 +95,8 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
     }
 
     /// <summary>
-    /// Adds the ranges whose Commit the meta group has lost to the map. Call it on the meta group's leader.
+    /// Updates the cluster map with the ranges from hand-offs whose Commit step the meta group lost in a recovery. Call
+    /// it on the meta group's leader.
     /// </summary>
     public async Task AdoptRangesAsync(ClusterMap map)
     {

@@ -25,7 +25,8 @@ internal sealed class HandOffScheduler(HandOffServices services, NodeFailure fai
     private readonly ConcurrentDictionary<GroupId, (ulong Id, int Recoveries)> _ended = [];
 
     /// <summary>
-    /// The cluster's number of recoveries when this node last compared the map with the groups' ranges.
+    /// How many recoveries from quorum loss the cluster had gone through when this node last compared the cluster map
+    /// with the ranges that the groups own.
     /// </summary>
     private volatile int _recoveriesChecked;
 

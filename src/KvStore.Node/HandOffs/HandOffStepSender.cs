@@ -9,8 +9,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.HandOffs;
 
 /// <summary>
-/// Sends the steps of hand-offs for as long as a replica leads its group. Only the <see cref="HandOffWorker"/> uses it.
-/// Every method that repeats its step throws <see cref="StepFailedException"/>.
+/// Sends the commands that make up a range split, move or merge, for as long as a replica leads its group. The methods
+/// that retry a command throw <see cref="StepFailedException"/> if it does not succeed. Only the
+/// <see cref="HandOffWorker"/> uses this class.
 /// </summary>
 internal sealed class HandOffStepSender(GroupReplica leader, HandOffWorker worker, GroupCalls calls)
 {
@@ -37,7 +38,10 @@ internal sealed class HandOffStepSender(GroupReplica leader, HandOffWorker worke
         }
     }
 
-    /// <summary>Returns the first result, which is either Ok or a reason to propose the step again later.</summary>
+    /// <summary>
+    /// Sends a step and returns the group's first answer, which is either Ok or a reason to propose the step again
+    /// later.
+    /// </summary>
     public async Task<CommandResult> TryRunAsync(GroupId group, GroupCommand step, MonotonicTime until)
     {
         (var result, LastIndex) = await AskAsync(group, until,

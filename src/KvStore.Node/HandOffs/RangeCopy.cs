@@ -16,8 +16,8 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
     HandOffServices services) : IDisposable
 {
     /// <summary>
-    /// The maximum number of catch-up rounds. A limit is needed because transactions from other groups are not
-    /// throttled.
+    /// The maximum number of catch-up rounds. Without a limit, the copy might never catch up, because writes by
+    /// transactions from other groups are not throttled.
     /// </summary>
     private const int RoundsMax = 16;
 
@@ -47,7 +47,10 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
 
     private ulong SourceTime => replica.GroupTimeAt(_worker.Now);
 
-    /// <summary>Reads the target's position. Fails early if the target could not store enough copies.</summary>
+    /// <summary>
+    /// Asks the target group how much of the range it already has. Fails early if too few of the target's replicas
+    /// could store the data.
+    /// </summary>
     public async Task ReadPositionAsync()
     {
         await SendAsync(HandOffSteps.Stage(HandOff));
@@ -66,9 +69,10 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
             var bytes = await CopyRoundAsync(CopyThrottling.Limited);
             var hadLeases = _target.UnsettledLeases > 0;
             await SettleLeasesAsync();
-            // The target's slowest replica catches up here, so that it does not prolong the write pause.
+            // Wait for the target's slowest replica now, so that waiting for it does not prolong the write pause later.
             await _guard.AwaitCopiesAsync(_targetIndex, TimeLimit);
-            // The first round and the first registration of leases may take a long time, even with little data.
+            // Stop once a round is small. If the first round had leases to register, run another round anyway, because
+            // the registration may have taken a long time even with little data.
             if (bytes <= _chunks.Capacity && (round > 0 || !hadLeases)) return;
             if (bytes > previous / 4 * 3) SlowWriters();
             previous = bytes;
@@ -148,8 +152,8 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
         }
         catch (RecordCorruptException corruption)
         {
-            // The replica now transfers its leadership, and the next leader continues the copy. Only a replica that
-            // still leads after the delay can abort the hand-off.
+            // Reporting the corruption makes the replica transfer its leadership, and the next leader continues the
+            // copy. The hand-off is aborted only if this replica is still the leader after the delay.
             replica.ReportCorruption(corruption);
             await _worker.DelayAsync(services.Options.LeaderTimeout);
             throw new StepFailedException(StepFailure.Refused,
@@ -163,7 +167,9 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
         replica.Throttle ??= new WriteThrottle(HandOff.Source.Id);
     }
 
-    /// <summary>Registers the target with the owners of the leases that the staged keys are attached to.</summary>
+    /// <summary>
+    /// Registers the target group with the groups that own the leases to which the copied keys are attached.
+    /// </summary>
     private async Task SettleLeasesAsync()
     {
         var (asked, ended) = (new List<LeaseTicket>(), new List<ulong>());

@@ -6,8 +6,9 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.HandOffs;
 
 /// <summary>
-/// Keeps a hand-off from leaving data with fewer copies than it had. A quorum of the target is not enough: the source
-/// drops keys that all its replicas may have stored for years, and a recovery may continue with any one replica.
+/// Prevents a range move from leaving the data on fewer replicas than before. Copying to a quorum of the target group
+/// is not enough. The source group deletes keys that all its replicas may have stored for years, and a later recovery
+/// from quorum loss may keep any single replica of the target.
 /// </summary>
 internal sealed class RedundancyGuard(OutgoingHandOff source, HandOffStepSender steps, HandOffServices services)
 {
@@ -20,7 +21,8 @@ internal sealed class RedundancyGuard(OutgoingHandOff source, HandOffStepSender 
         var (target, until) = (source.HandOff.TargetGroup, services.Worker.Now + timeLimit);
         for (var pause = FirstPause; CopiesNeeded() is > 1 and var needed; pause += FirstPause)
         {
-            // A leader of release 0.3.0 cannot count copies, and moves must continue during a rolling upgrade.
+            // Skip the check if the target's leader runs release 0.3.0, which cannot count copies. Moves must continue
+            // during a rolling upgrade.
             if (await steps.CountCopiesAsync(target, index, until) is not { } count || count.Copies >= needed) return;
             if (count.Copies + count.LaggingNodes.Count < needed || services.Worker.Now >= until)
                 throw new StepFailedException(StepFailure.Refused,
@@ -31,8 +33,8 @@ internal sealed class RedundancyGuard(OutgoingHandOff source, HandOffStepSender 
     }
 
     /// <summary>
-    /// The number of voters that must store the copy. It is waived for a committed hand-off, which is copied again only
-    /// after a recovery and must not be blocked.
+    /// Returns the number of the target's voters that must store the copy. The requirement is waived if the hand-off is
+    /// already committed. Its range is then being copied again after a recovery, and that must not be blocked.
     /// </summary>
     private int CopiesNeeded()
     {

@@ -155,8 +155,9 @@ public sealed class KeyspaceOperations
                 .Select(group => CallAsync(group, new GroupCommand { SetKeyspaceQuota = quota }, deadline)));
 
     /// <summary>
-    /// Waits until every node has the map. A client may fetch its map from any node, and fails requests for a keyspace
-    /// that the map does not list. An unresponsive node cannot mislead clients, so its failure is not an error.
+    /// Waits until every node has the map, because a client may fetch its map from any node, and fails requests for a
+    /// keyspace that is missing from it. A node that does not respond is ignored, because it cannot give clients an
+    /// outdated map either.
     /// </summary>
     private Task AnnounceAsync(ClusterMap map) => Task.WhenAll(
         map.Nodes.Where(node => node is { IsExpected: false, IsGivenUp: false }).Select(async node =>

@@ -91,9 +91,9 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
     }
 
     /// <summary>
-    /// Removes leftover keyspace state. A group keeps the quota of a keyspace whose ranges have left it. After a
-    /// recovery from quorum loss, the group may also have ranges whose drop it has lost, or whose creation the meta
-    /// group has lost.
+    /// Removes the state of keyspaces that this group should no longer have. One example is the quota of a keyspace
+    /// whose ranges have all moved away. After a recovery from quorum loss, there may also be leftover ranges, because
+    /// this group lost the entry that dropped them or the meta group lost the entry that created them.
     /// </summary>
     private void RemoveLeftovers(ClusterMap map, GroupStateMachine machine, MonotonicTime now)
     {
@@ -104,8 +104,8 @@ internal sealed class KeyspaceTasks(GroupReplica replica, GroupCalls calls, Func
     }
 
     /// <summary>
-    /// Repeats drops that the meta group has lost in a recovery. A data group drops a keyspace only after the meta
-    /// group has decided to, so its state proves that decision.
+    /// Drops a keyspace again if the meta group lost the drop in a recovery. A data group drops a keyspace only after
+    /// the meta group has decided to, so a drop in the data group's state proves that the decision was made.
     /// </summary>
     private void RepeatLostDrops(ClusterMap map, GroupStateMachine machine, MonotonicTime now)
     {

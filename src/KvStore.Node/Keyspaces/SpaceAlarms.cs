@@ -5,7 +5,9 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Keyspaces;
 
-/// <summary>Reports from this node's replica of a range whether writes are refused for lack of space.</summary>
+/// <summary>
+/// Reports whether a range refuses writes for lack of space, based on this node's replica of the range.
+/// </summary>
 internal sealed class SpaceAlarms(ReplicaRegistry replicas)
 {
     /// <summary>Whether the disk of any voter of the group is nearly full.</summary>
@@ -26,7 +28,8 @@ internal sealed class SpaceAlarms(ReplicaRegistry replicas)
                 && machine.Keyspaces.IsRefusing(range.Keyspace, owned.Store.Bytes)));
 
     /// <summary>
-    /// Clears the record that the quota has refused a write, because that write may be too large ever to fit.
+    /// Clears the alarm that was raised when the quota rejected a write. The alarm might otherwise remain, because that
+    /// write may be too large ever to fit.
     /// </summary>
     public void Disarm(RangeDescriptor range) => Find(range.Group)?.Machine?.Keyspaces.ForgetRefusal(range.Keyspace);
 

@@ -20,8 +20,8 @@ internal sealed class HistoryCompaction(NodeOptions options)
     private const int SamplesMax = 60;
 
     /// <summary>
-    /// A group's minimum budget of revisions, as a multiple of the limit for one range. Splitting a range does not
-    /// increase the budget.
+    /// The minimum number of revisions that all ranges of a group may retain together, as a multiple of the limit for
+    /// one range. Splitting a range does not increase this budget.
     /// </summary>
     private const int RangesBudgeted = 2;
 
@@ -89,8 +89,9 @@ internal sealed class HistoryCompaction(NodeOptions options)
                 RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch, Revision = revision.Value,
             };
         if (FloorOf(owned, groupTime) is not { } floor || revision <= floor) return command;
-        // Compact only far enough to drop the hold of the slowest backup, because others may be within the limit.
-        // History that is compacted but not yet freed would be charged to the backup, so the decision waits for it.
+        // If a backup retains too much history, compact only one revision past the slowest backup's position. That
+        // breaks only its retention hold; other backups may be within the limit. Postpone this decision while compacted
+        // history is still being freed, because those bytes would be counted against the backup.
         command.BeyondHolds = !owned.Store.IsFreeingHistory
             && HoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
         command.Revision = command.BeyondHolds ? floor.Next.Value : floor.Value;

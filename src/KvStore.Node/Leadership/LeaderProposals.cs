@@ -13,8 +13,8 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Node.Leadership;
 
 /// <summary>
-/// Makes a leader's own proposals: the first cluster map in the meta group, the creation of the ranges that the map
-/// assigns to the group, and history compaction. Apply makes each of them idempotent.
+/// Makes the proposals that originate from the leader itself: the first cluster map in the meta group, the creation of
+/// the ranges that the map assigns to the group, and history compaction. Applying any of them twice is harmless.
 /// </summary>
 internal sealed class LeaderProposals(GroupReplica replica, DriverServices services, ClusterVersionGuard versions,
     Func<uint?> foundersVersion)
@@ -25,7 +25,10 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
 
     private readonly HistoryCompaction _history = new(services.Options);
     private readonly SortedDictionary<RangeId, MonotonicTime> _creating = [];
-    /// <summary>The last map and owned ranges for which the group had no range to create.</summary>
+    /// <summary>
+    /// The cluster map and owned ranges at the last check that found no range to create. The check is skipped until
+    /// either changes.
+    /// </summary>
     private (ClusterMap? Map, OwnedRanges? Owned) _complete;
     private MonotonicTime _next;
     private MonotonicTime _mapTimeout;
@@ -51,7 +54,7 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
         }
         var ranges = machine.Owned.All;
         _history.DivideBudget(ranges);
-        // Apply does not compact the source of a hand-off.
+        // Skip ranges that are being split, moved or merged, because the state machine would not compact them.
         var moving = machine.HandOffs.Outgoing?.HandOff.Sources ?? [];
         foreach (var owned in ranges.Where(owned => !IsAmong(moving, owned)))
             if ((_history.Next(owned, now, replica.GroupTimeAt(now), replica.GroupMemoryLevel)
@@ -67,8 +70,8 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
     }
 
     /// <summary>
-    /// After an upgrade, any log entry advances an empty etcd keyspace to revision 1. An idle group has no entries, so
-    /// this method returns a command to propose.
+    /// Returns a command that advances an empty etcd keyspace to revision 1, or null if none is needed. After an
+    /// upgrade, any log entry has that effect, but an idle group would not write one by itself.
     /// </summary>
     private CompactRange? StartEtcd(OwnedRange owned) =>
         owned is { Descriptor.IsEtcd: true, Store.Revision.Value: 0 } && EtcdRevisions.MaySkipRevision(owned.Held)
@@ -82,8 +85,9 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
         ? new CompactRange { RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch } : null;
 
     /// <summary>
-    /// A new cluster starts at the newest version that all initial members support. An unresponsive member has reported
-    /// its version in its greeting. If a restart has lost that report, the member is assumed to run the first release.
+    /// Proposes the first cluster map, with the newest cluster version that all initial members support. If a member is
+    /// unresponsive, the version from its bootstrap handshake is used. If a restart has lost that information, the
+    /// member is assumed to run the first release.
     /// </summary>
     private void ProposeFirstMap(ProposalQueue proposals, MonotonicTime now)
     {
@@ -96,7 +100,8 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
         first.ClusterVersion = version ?? foundersVersion() ?? ClusterVersions.First;
         first.Balancing = services.Options.BalanceNewCluster
             && ClusterFeature.Balancing.IsEnabledAt(first.ClusterVersion);
-        // Earlier releases would store the nodes without their regions. The nodes publish them after the upgrade.
+        // Leave out the regions if the cluster version does not support them, because earlier releases would not store
+        // them. The nodes publish their regions after the upgrade.
         if (!ClusterFeature.Regions.IsEnabledAt(first.ClusterVersion))
             foreach (var node in first.Nodes) node.Region = "";
         Propose(proposals, new GroupCommand { InitializeCluster = first }, now);
@@ -110,7 +115,8 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
         {
             if (range.Group != replica.Group || range.Epoch != FirstEpoch) continue;
             if (replica.Machine?.Keyspaces.Dropped.ContainsKey(range.Keyspace) == true) continue;
-            // A range that has left the group stays in this node's map for a moment.
+            // Do not create a range that exists or has just moved to another group. This node's map may briefly still
+            // assign a moved range to this group.
             if (owned.Find(range.Id) is not null || map.HandOffs.Any(handOff =>
                 handOff.Id <= replica.Machine?.HandOffs.LastEnded && handOff.Source.Id == range.Id))
             {
@@ -125,8 +131,8 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
     }
 
     /// <summary>
-    /// A range is created once, in the group that the first map assigns. Later epochs are reserved for moves and
-    /// splits.
+    /// The epoch of a range that has never been moved or split. Only a range with this epoch is created by a proposal,
+    /// so each range is created once, in the group to which it was first assigned.
     /// </summary>
     private const ulong FirstEpoch = 1;
 

@@ -22,7 +22,8 @@ namespace KvStore.Node.Leadership;
 internal sealed class LeaderTasks : ILeaderTasks
 {
     /// <summary>
-    /// The polling interval for hand-offs. It delays only a new leader, because a new map triggers a check at once.
+    /// How often the leader checks for pending range splits, moves and merges. The interval matters only after a leader
+    /// change, because a new cluster map triggers a check at once.
     /// </summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
 
@@ -64,8 +65,8 @@ internal sealed class LeaderTasks : ILeaderTasks
 
     public void Run(MonotonicTime now)
     {
-        // A follower reaches this point twice per entry. It has work only in the meta group, where it keeps the
-        // balancer's history of hand-offs.
+        // Skip the tasks on a follower, which reaches this point twice per entry. Followers in the meta group are the
+        // exception, because they keep the balancer's history of hand-offs.
         var isLeader = _raft.Role == RaftRole.Leader;
         if (isLeader || _ranAsLeader || _replica.Group == GroupId.Meta) RunDuties(now);
         _ranAsLeader = isLeader;

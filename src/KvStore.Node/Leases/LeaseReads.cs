@@ -18,7 +18,8 @@ internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
     public async Task<LeaseView?> FindAsync(GroupId group, LeaseId id, int keysMax, CancellationToken cancellationToken,
         IReadOnlyList<KeyBounds>? cover = null)
     {
-        // A transaction across groups is acknowledged before its parts have attached and detached their keys.
+        // If the lease's keys are requested, wait for cross-group transactions in progress. Such a transaction is
+        // acknowledged before each group has attached or detached its keys.
         if (keysMax > 0 || cover is not null) await reads.AwaitWritersAsync(group, cancellationToken);
         return await ReadAsync(group, (table, left) => Describe(table, id, keysMax, cover, left), cancellationToken);
     }

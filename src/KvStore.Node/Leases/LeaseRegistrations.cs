@@ -9,10 +9,10 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Leases;
 
 /// <summary>
-/// Prepares a group for attaching keys to leases that other groups own. The lease is announced in the group, the group
-/// is registered with the lease's owner, and the lease is then confirmed in the group. Callers that need the same lease
-/// in the same group share one attempt. A crash in between leaves either an announcement, which expires, or a
-/// registration, which is removed when the lease ends.
+/// Prepares a group for attaching keys to a lease that another group owns. This takes three steps: the lease is
+/// announced in the attaching group, that group is registered with the owning group, and the lease is confirmed in the
+/// attaching group. Callers that need the same lease in the same group share one attempt. A crash between the steps
+/// leaves either an announcement, which expires, or a registration, which is removed when the lease ends.
 /// </summary>
 internal sealed class LeaseRegistrations(GroupCalls calls, Func<ClusterMap?> map, GroupExistenceCheck groups)
 {
@@ -105,7 +105,8 @@ internal sealed class LeaseRegistrations(GroupCalls calls, Func<ClusterMap?> map
             }
             else
             {
-                // An ended lease never returns, so the announcement is removed now instead of being left to expire.
+                // The lease has ended and can never become valid again, so remove its announcement now instead of
+                // waiting for the announcement to expire.
                 Call(group, new GroupCommand { EndLeases = new EndLeases { Leases = { lease.Value } } }, deadline,
                     static (_, _) => { });
                 Finish(group, lease, null);
@@ -119,7 +120,8 @@ internal sealed class LeaseRegistrations(GroupCalls calls, Func<ClusterMap?> map
     private void Finish(GroupId group, LeaseId lease, NodeError? error)
     {
         if (!_waiting.Remove((group, lease), out var waiting)) return;
-        // The write itself was not proposed, regardless of the outcome of the admission steps.
+        // Report any error as a definite failure. Even if the outcome of a registration step is unknown, the write
+        // itself was never proposed.
         var definite = error is null ? null : error with
         {
             OutcomeUnknown = false, LeaderNode = NodeId.None,

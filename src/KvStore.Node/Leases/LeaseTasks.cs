@@ -14,12 +14,12 @@ namespace KvStore.Node.Leases;
 /// </summary>
 internal sealed class LeaseTasks(GroupReplica replica, GroupCalls calls)
 {
-    /// <summary>How long a proposal may remain without effect before it is repeated.</summary>
+    /// <summary>How long to wait for a proposal to take effect before it is repeated.</summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How often an idle group with leases logs its time. If all nodes stop at once, up to this much elapsed time is
-    /// not counted against the leases.
+    /// How often an idle group with leases writes its current time to the Raft log. If all nodes stop at once, up to
+    /// this much elapsed time is not counted against the leases.
     /// </summary>
     private static readonly TimeSpan TimeLoggingInterval = TimeSpan.FromSeconds(10);
 

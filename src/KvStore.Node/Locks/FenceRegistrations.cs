@@ -115,7 +115,8 @@ internal sealed class FenceRegistrations(Func<NodeView> view, GroupCalls calls, 
                 });
                 break;
             case CommandStatus.Fenced:
-                // The token was issued and no longer holds the lock, so it can never become valid again.
+                // The token no longer holds the lock and can never become valid again. Record that in the writing
+                // group, so that the write fails when it is applied.
                 var remove = new GroupCommand
                 {
                     RemoveFence = new RemoveFence { Lock = fence.Lock, Token = fence.Token },

@@ -1,6 +1,8 @@
 namespace KvStore.Node.Locks;
 
-/// <summary>The outcome of a claim. <see cref="Token"/> is set if the claim holds the lock.</summary>
+/// <summary>
+/// The outcome of a claim, which is a request to acquire a lock. <see cref="Token"/> is set if the lock was acquired.
+/// </summary>
 public readonly record struct LockClaimResult(LockOutcome Outcome, ulong Token = 0);
 
 public enum LockOutcome

@@ -17,7 +17,10 @@ namespace KvStore.Node.Locks;
 /// </summary>
 public sealed class LockOperations
 {
-    /// <summary>All locks are in the one range of the system keyspace, so any name finds their group.</summary>
+    /// <summary>
+    /// A placeholder lock name for finding the group that owns the locks. Any name works, because all locks are stored
+    /// in the single range of the system keyspace.
+    /// </summary>
     public const string AnyName = "-";
 
     private readonly ReplicaRegistry _replicas;
@@ -37,9 +40,10 @@ public sealed class LockOperations
     public bool IsHere(string name) => HomeOf(name) is { } home && _replicas.View.Find(home) is { StoppedReason: null };
 
     /// <summary>
-    /// Claims a lock. The callback runs when the claim holds the lock, does not wait for it, or is removed from the
-    /// queue. It receives an error if the claim was not made or its outcome is unknown, and the same claim may then be
-    /// retried. The deadline applies only to making the claim, which then waits for as long as its lease lives.
+    /// Requests a lock by making a claim. The callback runs when the lock is acquired, when the lock is busy and the
+    /// caller chose not to wait, or when the claim is removed from the queue. It receives an error if the claim was not
+    /// made or its outcome is unknown, and the same claim may then be retried. The deadline applies only to making the
+    /// claim, which then waits for as long as its lease lives.
     /// </summary>
     /// <returns>The wait, or null if the callback has already been called with an error.</returns>
     public LockWait? Acquire(LockAcquisition acquisition, MonotonicTime deadline,
@@ -156,7 +160,9 @@ public sealed class LockOperations
         ValidateLocal(name, out var home) is { } error
             ? throw new NodeException(error) : _replicas.View.Find(home)!.View.Leader != NodeId.None;
 
-    /// <summary>Reads the claims of those leases that have any. The read is linearizable.</summary>
+    /// <summary>
+    /// Lists the locks that each lease holds or waits for, and omits leases without any. The read is linearizable.
+    /// </summary>
     /// <exception cref="NodeException">This node has no replica of the group, or the group has no leader.</exception>
     internal ValueTask<List<LeaseClaims>> ClaimsAsync(GroupId home, IReadOnlyList<ulong> leases,
         CancellationToken cancellationToken) =>
