@@ -10,7 +10,7 @@ public interface IKvKeyspaces
     /// <param name="name">
     /// 1 to 63 lowercase ASCII letters, digits, <c>-</c> and <c>_</c>, starting with a letter or a digit.
     /// </param>
-    /// <param name="options">The sharding mode and the quota. By default, the keyspace is sharded anywhere.</param>
+    /// <param name="options">The sharding mode and the quota. By default, the keyspace may be split at any key.</param>
     /// <param name="cancellationToken">Cancels the wait. The keyspace may still be created.</param>
     /// <exception cref="KvInvalidArgumentException">The name is invalid.</exception>
     /// <exception cref="KvPreconditionFailedException">
@@ -30,8 +30,9 @@ public interface IKvKeyspaces
     Task<KvKeyspaceInfo> SetQuotaAsync(string name, long? quotaBytes, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Replaces the placement policy of a keyspace. It requires cluster version 4. Replicas, ranges and leaders follow
-    /// in the background, until <see cref="KvKeyspaceStatus.PlacementViolation"/> is null.
+    /// Replaces the placement policy of a keyspace. It requires cluster version 4. The cluster then moves replicas,
+    /// ranges and leaders in the background. They match the policy once
+    /// <see cref="KvKeyspaceStatus.PlacementViolation"/> is null.
     /// </summary>
     /// <param name="name">Any keyspace. The policy of <c>system</c> applies to locks and elections.</param>
     /// <param name="placement">The new policy, or null to remove the policy.</param>

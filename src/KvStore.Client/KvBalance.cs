@@ -14,7 +14,7 @@ public sealed record KvBalance(KvBalancingMode Mode, KvBalanceState State, strin
     /// <summary>The running splits, moves and merges, including those that an operator has requested.</summary>
     public IReadOnlyList<KvHandOff> HandOffs { get; init; } = [];
 
-    /// <summary>The last ten hand-offs that have ended, oldest first.</summary>
+    /// <summary>The last ten splits, moves and merges that have ended, oldest first.</summary>
     public IReadOnlyList<KvHandOff> Recent { get; init; } = [];
 
     internal static KvBalance From(GetBalanceResponse response) =>

@@ -7,7 +7,10 @@ public enum KvBalanceState
     Unknown,
     /// <summary>No group is too large, too small or too busy.</summary>
     Balanced,
-    /// <summary>Replicas are moving, an imbalance has not lasted long enough, or balancing is not on.</summary>
+    /// <summary>
+    /// Balancing takes no action for now, because replicas are moving, an imbalance has not lasted long enough, or
+    /// balancing is off or paused.
+    /// </summary>
     Waiting,
     /// <summary>Ranges are being split, moved or merged.</summary>
     Working,

@@ -9,6 +9,6 @@ public enum KvBalancingMode
     Off,
     /// <summary>The cluster balances itself.</summary>
     On,
-    /// <summary>An operator has paused balancing. Hand-offs that have begun still finish.</summary>
+    /// <summary>An operator has paused balancing. Splits, moves and merges that have begun still finish.</summary>
     Paused,
 }

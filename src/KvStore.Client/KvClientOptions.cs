@@ -105,9 +105,10 @@ public sealed class KvClientOptions
     public string DefaultKeyspace { get; set; } = "default";
 
     /// <summary>
-    /// Whether keyspaces separate the locks and elections, including those of recipes. The default, null, acts as
-    /// <see cref="KvLockScope.Cluster"/>, and logs one warning if a lock is used outside the keyspace <c>default</c>.
-    /// Clients with different scopes do not exclude each other there, so stop all holders before you change it.
+    /// Whether each keyspace has its own locks and elections, including those of recipes. The default, null, behaves
+    /// like <see cref="KvLockScope.Cluster"/>, but logs one warning if a lock is used outside the keyspace
+    /// <c>default</c>. Outside that keyspace, clients with different scopes use different locks and do not exclude each
+    /// other, so stop all lock holders before you change this setting.
     /// </summary>
     public KvLockScope? LockScope { get; set; }
 

@@ -134,7 +134,10 @@ public sealed class KvCluster : IKvCluster
         }, cancellationToken);
     }
 
-    /// <summary>Lists the ranges with their size, load and running hand-offs, by keyspace and start key.</summary>
+    /// <summary>
+    /// Lists the ranges, ordered by keyspace and start key, with their size, their load and any running split, move or
+    /// merge.
+    /// </summary>
     /// <param name="keyspace">The keyspace to list, or null for all.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvNotFoundException">The keyspace does not exist.</exception>
@@ -142,8 +145,9 @@ public sealed class KvCluster : IKvCluster
         CancellationToken cancellationToken = default) => _ranges.ListAsync(keyspace, cancellationToken);
 
     /// <summary>
-    /// Divides a range at a key, hands one part to another group, and returns both parts when that is complete. If a
-    /// range already starts at the key, nothing changes. The client's timeout applies to each poll, not to the copy.
+    /// Splits a range at a key and moves one of the two resulting ranges to another group. Returns both ranges when the
+    /// split is complete. If a range already starts at the key, nothing changes. The client polls for completion, and
+    /// its timeout applies to each poll, not to the whole split.
     /// </summary>
     /// <param name="key">The first key of the upper part.</param>
     /// <param name="options">The keyspace and the target group.</param>
@@ -155,15 +159,15 @@ public sealed class KvCluster : IKvCluster
         CancellationToken cancellationToken = default) => _ranges.SplitAsync(key, options ?? new(), cancellationToken);
 
     /// <summary>
-    /// Hands a range to another group, and returns when that is complete. If the group already owns the range, nothing
-    /// changes. The client's timeout applies to each poll, not to the copy.
+    /// Moves a range to another group, and returns when the move is complete. If the group already owns the range,
+    /// nothing changes. The client polls for completion, and its timeout applies to each poll, not to the whole move.
     /// </summary>
     /// <param name="range">The range's id, which stays the same.</param>
     /// <param name="group">The id of the target group.</param>
     /// <param name="cancellationToken">Cancels the waiting. The move continues.</param>
     /// <exception cref="KvNotFoundException">The range or the group does not exist.</exception>
-    /// <exception cref="KvPreconditionFailedException">The range never moves, one of the groups is busy with another
-    /// hand-off, or the move was aborted. Nothing was changed.</exception>
+    /// <exception cref="KvPreconditionFailedException">The range cannot be moved, one of the groups is busy with
+    /// another split, move or merge, or the move was aborted. Nothing was changed.</exception>
     public Task<KvRangePlace> MoveRangeAsync(ulong range, ulong group, CancellationToken cancellationToken = default) =>
         _ranges.MoveAsync(range, group, cancellationToken);
 
@@ -181,8 +185,9 @@ public sealed class KvCluster : IKvCluster
         _ranges.MergeAsync(range, other, mode, cancellationToken);
 
     /// <summary>
-    /// Allows splits inside a prefix of a keyspace that is sharded by prefix. Its colocation units become one level
-    /// deeper: <c>user/17/</c> instead of <c>user/</c>. Repeating the call changes nothing, and it cannot be undone.
+    /// Allows the cluster to split ranges inside a prefix, in a keyspace that is sharded by prefix. The sets of keys
+    /// that always stay in one range (colocation units) then become one level deeper: <c>user/17/</c> instead of
+    /// <c>user/</c>. Repeating the call changes nothing. The change cannot be undone.
     /// </summary>
     /// <remarks>
     /// Transactions over the whole prefix remain atomic and need no change. Revisions of different units are no longer
@@ -210,7 +215,9 @@ public sealed class KvCluster : IKvCluster
     public Task EnableBalancingAsync(CancellationToken cancellationToken = default) =>
         _ranges.SetBalancingAsync(BalancingAction.Enable, cancellationToken);
 
-    /// <summary>Pauses automatic balancing. Running hand-offs and repairs continue.</summary>
+    /// <summary>
+    /// Pauses automatic balancing. Splits, moves, merges and repairs that are already running continue.
+    /// </summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     public Task PauseBalancingAsync(CancellationToken cancellationToken = default) =>
         _ranges.SetBalancingAsync(BalancingAction.Pause, cancellationToken);
@@ -348,8 +355,9 @@ public sealed class KvCluster : IKvCluster
         TakeOverAbandoningAsync(endpoint, group, lostNodes, [], cancellationToken);
 
     /// <summary>
-    /// Works like <see cref="TakeOverAsync"/>, but also restarts a group that has lost all its voters if all its
-    /// keyspaces are among <paramref name="keyspaces"/>. The keys of that group are then lost.
+    /// Works like <see cref="TakeOverAsync"/>, but can also restart a group that has lost all its voters. Such a group
+    /// is restarted only if <paramref name="keyspaces"/> lists every keyspace that it stores, because all its keys are
+    /// lost.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task TakeOverAbandoningAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,

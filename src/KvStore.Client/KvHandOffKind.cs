@@ -1,6 +1,6 @@
 namespace KvStore.Client;
 
-/// <summary>What a hand-off does to its range.</summary>
+/// <summary>Whether a <see cref="KvHandOff"/> moves, splits or merges its range.</summary>
 public enum KvHandOffKind
 {
     /// <summary>The node did not report the kind.</summary>

@@ -1,6 +1,6 @@
 namespace KvStore.Client;
 
-/// <summary>The stage of a hand-off.</summary>
+/// <summary>The stage of a split, move or merge of a range.</summary>
 public enum KvHandOffStage
 {
     /// <summary>The node did not report the stage.</summary>

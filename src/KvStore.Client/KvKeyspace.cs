@@ -246,9 +246,10 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// Creates a transaction, which evaluates conditions and atomically runs one of two lists of operations. Its keys
-    /// must be in one colocation unit, unless <see cref="KvTransaction.AcrossRanges"/> is called. A spread prefix
-    /// counts as one unit here, and so does a keyspace that is sharded anywhere.
+    /// Creates a transaction, which evaluates conditions and atomically runs one of two lists of operations. Unless
+    /// <see cref="KvTransaction.AcrossRanges"/> is called, its keys must be in one colocation unit, which means that
+    /// they share the prefix up to the first <c>/</c>. That rule still accepts any keys under one spread prefix, and
+    /// does not restrict a keyspace that may be split at any key.
     /// </summary>
     public KvTransaction Transaction() => new(this);
 
@@ -393,7 +394,8 @@ public sealed class KvKeyspace : IKvKeyspace
             throw new KvInvalidArgumentException($"{nameof(KvWriteOptions.Lease)} can be set only for a put.");
         if (options is { Version: not 0 } && kind != OperationKind.Put)
             throw new KvInvalidArgumentException($"{nameof(KvWriteOptions.Version)} can be set only for a put.");
-        // Checked here because a node refuses the whole batch, including the writes of other callers.
+        // Validate the version in the client, because a node would refuse the whole batch that contains this write,
+        // including the writes of other callers.
         if (options is { Version: > long.MaxValue })
             throw new KvInvalidArgumentException(
                 $"{nameof(KvWriteOptions.Version)} is {options.Version}; the limit is {long.MaxValue}.");

@@ -12,7 +12,8 @@ public sealed record KvPlacement
     public KvSurvivalGoal Survive { get; init; }
 
     /// <summary>
-    /// The number of voters, 1 to 5. Null means the cluster's replication factor, and at least 3 with a survival goal.
+    /// The number of voters, from 1 to 5. Null selects the cluster's replication factor, which is raised to at least 3
+    /// if <see cref="Survive"/> is set.
     /// </summary>
     public int? Replicas { get; init; }
 

@@ -19,7 +19,10 @@ public sealed record KvRangeStatus(KvRangePlace Range, ulong Leader)
     /// <summary>The split, move or merge that the range is part of, or null.</summary>
     public KvHandOff? HandOff { get; init; }
 
-    /// <summary>The prefixes that should be spread, and any reason why a split cannot divide the load.</summary>
+    /// <summary>
+    /// Advice for the operator: the prefixes of this range that should be spread over several ranges, and any reason
+    /// why a split would not divide the range's load.
+    /// </summary>
     public IReadOnlyList<KvRangeAdvice> Advice { get; init; } = [];
 
     internal static KvRangeStatus From(RangeStatus status) => new(KvRangePlace.From(status.Range), status.LeaderNode)

@@ -21,10 +21,11 @@ public sealed class KvDiagnostics
     internal NodeFanOut Nodes { get; }
 
     /// <summary>
-    /// Lists elections, moves, membership changes, repairs and stalls of the whole cluster in one order. Each node
-    /// keeps up to 1,000 events of each kind, also across restarts. A change that several nodes observed is listed
-    /// once. The elections of a group and the changes of the cluster map are always in their true order. Other events
-    /// are ordered by times that are corrected for clock skew, to within about a round trip.
+    /// Lists the elections, moves, membership changes, repairs and stalls of the whole cluster as one timeline. Each
+    /// node keeps up to 1,000 events of each kind, and they survive restarts. A change that several nodes observed is
+    /// listed once. The elections of a group and the changes of the cluster map are always in their true order. Other
+    /// events are ordered by timestamps that are corrected for clock skew, which makes them accurate to about one round
+    /// trip.
     /// </summary>
     /// <param name="filter">The events to list, or null for all.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

@@ -9,10 +9,16 @@ public sealed class KvLockHolder
 
     internal KvLockHolder(ReportedLock held) => _lock = held;
 
-    /// <summary>One of <c>transaction</c>, <c>reservation</c>, <c>snapshot</c> and <c>turn</c>.</summary>
+    /// <summary>
+    /// The kind of holder: <c>transaction</c>, <c>reservation</c>, <c>snapshot</c> or <c>turn</c>. A turn is the
+    /// leader's permission for one transaction to update a contended key next.
+    /// </summary>
     public string Kind => _lock.Kind;
 
-    /// <summary>The id, which is empty for a turn. A transaction's id begins with its coordinating group.</summary>
+    /// <summary>
+    /// The holder's id. It is empty if <see cref="Kind"/> is <c>turn</c>. A transaction's id begins with the group that
+    /// coordinates the transaction.
+    /// </summary>
     public string Id => _lock.Id;
 
     /// <summary>The key that a call waited for, or the first key of a lock that is still held.</summary>

@@ -17,7 +17,8 @@ public sealed record KvNodeInspection(KvNodeStatus Status)
     public IReadOnlyDictionary<string, string>? Settings { get; init; }
 
     /// <summary>
-    /// The metrics in the text format of Prometheus. If the settings are null, the text has only the gauges.
+    /// The node's metrics in the Prometheus text format. If the node did not return its <see cref="Settings"/>, the
+    /// text contains only the gauges.
     /// </summary>
     public string? Metrics { get; init; }
 

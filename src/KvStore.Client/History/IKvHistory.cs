@@ -44,7 +44,8 @@ public interface IKvHistory
     Task<bool> ReleaseAsync(string name, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Releases the retention holds of a backup of some keyspaces. The groups of other keyspaces may be unavailable.
+    /// Releases the retention holds of a backup that covers only the given keyspaces. The call succeeds even if the
+    /// groups of other keyspaces are unavailable.
     /// </summary>
     /// <returns>False if no hold had that name.</returns>
     Task<bool> ReleaseInKeyspacesAsync(string name, IEnumerable<string> keyspaces,

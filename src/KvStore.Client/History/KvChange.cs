@@ -16,8 +16,9 @@ public readonly record struct KvChange(KvEntry Entry, long Second)
     public TimeSpan Overdue { get; init; }
 
     /// <summary>
-    /// The lowest <see cref="Second"/> among this write and all later writes of the same read. It is 0 if the node's
-    /// release predates transactions across ranges, in which case no later write has an earlier time than this write.
+    /// The lowest <see cref="Second"/> among this write and all later writes that the same read call returns. The value
+    /// is 0 if the node runs a release without transactions across ranges. On such a node, no later write has an
+    /// earlier time than this write.
     /// </summary>
     public long EarliestSecond { get; init; }
 

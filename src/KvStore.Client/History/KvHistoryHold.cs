@@ -4,7 +4,7 @@ namespace KvStore.Client.History;
 
 /// <summary>Identifies a retention hold and its owner.</summary>
 /// <param name="Name">The backup's name: 1 to 64 letters, digits, <c>-</c> and <c>_</c>.</param>
-/// <param name="Log">The id of one unbroken chain of saved writes.</param>
+/// <param name="Log">The id of the backup's change log, which is one sequence of saved writes without gaps.</param>
 /// <param name="Run">The sequence number of the backup process. Once a process with a greater number has used the hold,
 /// calls with smaller numbers are rejected.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -17,8 +17,9 @@ public sealed record KvHistoryHold(string Name, ulong Log, ulong Run)
     public bool FollowsMoves { get; init; }
 
     /// <summary>
-    /// Whether the owner saves all keyspaces. If the keyspace <c>system</c> has such a hold, each new keyspace inherits
-    /// it, so that its history is retained from its first write.
+    /// Whether the backup that owns this retention hold saves all keyspaces, including future ones. If the keyspace
+    /// <c>system</c> has such a hold, each new keyspace inherits the hold, so that its history is retained from its
+    /// first write.
     /// </summary>
     public bool FollowsKeyspaces { get; init; }
 }

@@ -17,7 +17,8 @@ public readonly record struct KvHistoryMark(ulong Revision, long Second)
     public long LatestSecond { get; init; }
 
     /// <summary>
-    /// Whether splits and merges may have left revisions without a write. If false, every revision has a write.
+    /// Whether the range's history may contain revisions that have no write, because a split or a merge skipped them.
+    /// If false, every revision has a write.
     /// </summary>
     public bool MaySkipRevisions { get; init; }
 }

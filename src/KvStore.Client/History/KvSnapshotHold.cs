@@ -3,8 +3,9 @@ using System.ComponentModel;
 namespace KvStore.Client.History;
 
 /// <summary>
-/// Keeps the history of a snapshot readable by renewing its hold in the background. Disposing it stops the renewals,
-/// and the hold then expires. <see cref="ReleaseAsync"/> removes the hold at once.
+/// Keeps a snapshot readable by renewing its retention hold in the background. The hold prevents the compaction of the
+/// snapshot's history. Disposing this object stops the renewals, and the hold then expires. <see cref="ReleaseAsync"/>
+/// removes the hold at once.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KvSnapshotHold : IAsyncDisposable
@@ -27,7 +28,10 @@ public sealed class KvSnapshotHold : IAsyncDisposable
         _renewals = hold is null ? Task.CompletedTask : RenewAsync(hold, timeToLive, time);
     }
 
-    /// <summary>Places a hold, or takes over the hold with this id. Take the snapshot afterwards.</summary>
+    /// <summary>
+    /// Creates a retention hold, or takes over the existing hold with this id. Take the snapshot after this call, so
+    /// that the hold protects it from compaction.
+    /// </summary>
     /// <remarks>
     /// If a disk is nearly full or a range has too many holds, the result retains nothing. The snapshot is then
     /// readable only until it is compacted.
@@ -59,7 +63,10 @@ public sealed class KvSnapshotHold : IAsyncDisposable
             timeToLive, time, warn);
     }
 
-    /// <summary>Removes the hold. A failure is only a warning, because the hold also expires.</summary>
+    /// <summary>
+    /// Removes the retention hold. A failure is reported as a warning instead of an exception, because the hold expires
+    /// anyway.
+    /// </summary>
     public async Task ReleaseAsync()
     {
         await DisposeAsync().ConfigureAwait(false);

@@ -7,8 +7,8 @@ using KvStore.Shared.Versions;
 namespace KvStore.Client.History;
 
 /// <summary>
-/// The cluster version according to all nodes. The map of a single node may lag behind an upgrade while other nodes
-/// already commit transactions across ranges.
+/// The result of asking every node for the cluster version. One node's answer is not enough: that node may not have
+/// seen an upgrade yet, while other nodes already commit transactions across ranges.
 /// </summary>
 /// <param name="Version">The highest version that a node has reported.</param>
 /// <param name="IsComplete">Whether every node has answered, which rules out that a node knows a higher

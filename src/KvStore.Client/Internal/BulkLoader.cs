@@ -5,7 +5,10 @@ using KvStore.Shared.Writes;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Cuts sorted entries into load commands of one range each, and sends several of them at a time.</summary>
+/// <summary>
+/// Splits sorted entries into load commands, each of which writes to a single range, and sends several commands
+/// concurrently.
+/// </summary>
 internal static class BulkLoader
 {
     /// <summary>

@@ -28,7 +28,8 @@ internal sealed class DeadlineTimer : IDisposable
     }
 
     /// <summary>
-    /// Starts the timer if it is stopped. Call it after the new work has become visible to the sweep.
+    /// Starts the timer if it is stopped. Call this method only after the new work has been stored where the timer's
+    /// callback can find it.
     /// </summary>
     public void Beat()
     {
@@ -53,8 +54,9 @@ internal sealed class DeadlineTimer : IDisposable
         if (_sweep()) _idle = 0;
         else if (++_idle >= IdleBeatsMax)
         {
-            // Work that was added after the sweep saw the flag still set and did not start the timer. A second sweep
-            // after clearing the flag finds that work.
+            // Work may have been added after the callback ran but before the running flag is cleared. The thread that
+            // added it saw the flag set and did not start the timer. The callback therefore runs once more after the
+            // flag is cleared.
             _idle = 0;
             Interlocked.Exchange(ref _beating, 0);
             if (!_sweep() || Interlocked.Exchange(ref _beating, 1) != 0) return;

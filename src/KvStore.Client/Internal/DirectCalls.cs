@@ -60,8 +60,8 @@ internal sealed class DirectCalls(Dispatcher dispatcher, KvClient client)
         if (map.Nodes.All(n => n.Id != targetNode))
             throw new KvNotFoundException($"transfer: there is no node {targetNode}.");
         var leaderId = known.Leader;
-        // A node without a replica of the group does not know the group's leader, but the target node of the transfer
-        // does.
+        // If the map names no leader, ask the target node of the transfer, which has a replica of the group. The map
+        // may have come from a node that has no replica and therefore does not know the leader.
         if (leaderId == 0)
             leaderId = (await StatusAsync(map.Nodes.First(n => n.Id == targetNode).ClientAddress, cancellationToken)
                 .ConfigureAwait(false)).Replicas.FirstOrDefault(replica => replica.Group == group)?.Leader ?? 0;

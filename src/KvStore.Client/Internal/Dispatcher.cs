@@ -172,8 +172,9 @@ internal sealed class Dispatcher
     /// <summary> Retries or fails an operation after a failed attempt. Takes ownership of the operation. </summary>
     public void OnFailure(Operation operation, Failure failure)
     {
-        // An attempt that fails because its session has expired is never applied. The node still reports an unknown
-        // outcome, because it cannot know about earlier attempts, but MayBeApplied already records those.
+        // Ignore the unknown outcome of an attempt whose session had expired, because such an attempt is never applied.
+        // The node reports an unknown outcome only because it cannot know about earlier attempts, and MayBeApplied
+        // already records those.
         operation.MayBeApplied |=
             failure.OutcomeUnknown && operation.IsWrite && failure.Code != ErrorCode.SessionExpired;
         operation.LastFailure = failure.After(operation.LastFailure);
@@ -316,7 +317,8 @@ internal sealed class Dispatcher
     private OperationTarget? Locate(Operation operation, RangeRoute? route, int attempt)
     {
         if (route is null) return null;
-        // Waiting for a map counts as an attempt, but must not cause the nearest replica to be skipped.
+        // Each wait for a cluster map counts as an attempt, and each further attempt selects the next replica. Subtract
+        // those waits, so that the nearest replica is not skipped.
         var node = operation.FromAnyReplica
             ? Nearest.NodeFor(route.Group, Math.Max(0, attempt - operation.MapsAwaited)) : route.Group.Leader;
         if (Paths.To(route.Group, node, attempt) is not { } path) return null;

@@ -36,8 +36,9 @@ internal sealed record Failure(ErrorCode Code, string Message)
         or ErrorCode.EpochNotMatch or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
 
     /// <summary>
-    /// Whether a deletion needs more memory than the node has free, and must be split. It is the only refusal for lack
-    /// of memory that has no retry delay.
+    /// Whether a deletion needs more memory than the node has free, so that the caller must split it into smaller
+    /// deletions. This case is recognized as an out-of-memory refusal without a retry delay, because all other such
+    /// refusals include one.
     /// </summary>
     private bool ExceedsFreeMemory =>
         Code == ErrorCode.ResourceExhausted && Reason == KvErrorReason.MemoryFull && RetryAfter == TimeSpan.Zero;

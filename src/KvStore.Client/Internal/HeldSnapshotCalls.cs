@@ -6,12 +6,15 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Takes, holds and reads the snapshots of exports and full backups.</summary>
+/// <summary>
+/// Takes and reads the snapshots of exports and full backups, and places the retention holds that protect them from
+/// compaction.
+/// </summary>
 internal sealed class HeldSnapshotCalls(KvClient client)
 {
     /// <summary>
-    /// The number of refusals after which a hold fails. One retry is enough for a rate limit, whereas a node with a
-    /// full disk would keep refusing until the call times out.
+    /// The number of refusals after which a request for a retention hold fails. One retry is enough to get past a rate
+    /// limit. More retries would not help, because a node with a full disk keeps refusing until the call times out.
     /// </summary>
     private const int HoldRefusalsMax = 2;
 
@@ -48,7 +51,7 @@ internal sealed class HeldSnapshotCalls(KvClient client)
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.ResourceExhausted && ++refusals >= HoldRefusalsMax)
             {
-                // Other ranges may have accepted the hold.
+                // Report an unknown outcome, because other ranges may have accepted the retention hold.
                 throw new KvResourceExhaustedException($"hold snapshot: {e.Status.Detail}", KvOutcome.Unknown, e);
             }
         }

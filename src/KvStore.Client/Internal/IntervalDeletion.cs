@@ -3,15 +3,20 @@ using KvStore.Client.Transactions;
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// Deletes an interval of keys. Each non-empty colocation unit is deleted with one transaction, and keys without a '/'
-/// are deleted individually and concurrently. A prefix that is spread, or sharded at any key, can be too large for one
-/// transaction, and is then deleted in pieces. So is any unit that a node has too little memory to delete at once.
+/// Deletes an interval of keys. Each non-empty colocation unit (the keys that share the prefix up to the first '/') is
+/// deleted with one transaction. Keys without a '/' are deleted individually and concurrently. A unit is deleted in
+/// several smaller transactions, called pieces, in two cases: if it is too large for one transaction, which can happen
+/// if its prefix is spread or its keyspace may be split at any key, or if a node has too little memory to delete it at
+/// once.
 /// </summary>
 internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? options)
 {
     private static readonly KvScanOptions NextKeys = new() { Content = KvScanContent.KeysOnly, Limit = 256 };
 
-    /// <summary>The number of keys per piece. The nodes allow a transaction to examine twenty times as many.</summary>
+    /// <summary>
+    /// The number of keys that one transaction deletes when an interval is deleted in pieces. It is a twentieth of the
+    /// number of keys that the nodes allow a transaction to examine.
+    /// </summary>
     public int PieceKeys { get; init; } = 50_000;
 
     /// <returns>The number of deleted keys.</returns>

@@ -53,8 +53,8 @@ internal static class KeyIntervals
     public static KvRange Copy(KvRange interval) => new(interval.Start.ToArray(), interval.End.ToArray());
 
     /// <summary>
-    /// Returns the same keys with a start that is no longer than a key, as transactions require. The successor of a key
-    /// of the maximum length is one byte too long.
+    /// Returns an interval that contains the same keys, but whose start does not exceed the maximum key length, as
+    /// transactions require. The start can be one byte too long if it is the successor of a key of the maximum length.
     /// </summary>
     /// <returns>The interval, or null if it can contain no key.</returns>
     public static KvRange? WithValidStart(KvRange interval, SizeLimits limits)

@@ -19,7 +19,7 @@ internal static class MultiKeyReader
             }
             catch (Exception e)
             {
-                // Every read must be awaited before the first error is rethrown.
+                // Keep the first error and continue, so that every read has been awaited before the error is rethrown.
                 first ??= ExceptionDispatchInfo.Capture(e);
             }
         }

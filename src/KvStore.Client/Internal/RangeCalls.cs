@@ -71,7 +71,7 @@ internal sealed class RangeCalls(KvClient client)
 
     private static ulong NewRequestId() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
 
-    /// <summary>Repeats the request until the hand-off is complete. Each call is a long poll.</summary>
+    /// <summary>Repeats the request until the split, move or merge is complete. Each call is a long poll.</summary>
     private async Task<IReadOnlyList<KvRangePlace>> HandOffAsync(string operation,
         Func<Ranges.RangesClient, CallOptions, AsyncUnaryCall<HandOffResponse>> send,
         CancellationToken cancellationToken)

@@ -8,8 +8,8 @@ namespace KvStore.Client.Internal;
 internal readonly record struct ScanPage(ScanResponse Response, KvRange Covered)
 {
     /// <summary>
-    /// Whether the scan's first range covered only a part of the scanned interval. The value is the same on all pages
-    /// of a scan.
+    /// Whether the scanned interval extends beyond the first range that was read, so that its pages come from several
+    /// snapshots. The value is the same on all pages of a scan.
     /// </summary>
     public bool HasSeveralSnapshots { get; init; }
 }

@@ -112,8 +112,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     var page =
                         await connection.Kv.ScanAsync(Request(cursor, limit, countOnly), call).ConfigureAwait(false);
                     cursor.PageSize.Received(dispatcher.Elapsed(sentAt));
-                    // A request with a resume token carries no route, so the response may come from a range that this
-                    // client does not know yet.
+                    // Accept the page only if it came from the expected range. A request with a resume token carries no
+                    // route, so a range that has replaced the expected one may have answered it.
                     if (cursor.Resume.IsEmpty || page.Header is not { RangeId: > 0 } header
                         || header.RangeId == cursor.Route!.RangeId)
                         return page;
@@ -220,7 +220,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         for (var i = ranges.Length - 1; i >= 0; i--)
         {
             if (!KeyIntervals.IsBefore(ranges[i].Start.Span, left.End.Memory.Span)) continue;
-            // The map has a gap while only one part of a split is known. The keys in the gap must not be skipped.
+            // Return null if the range ends before the remaining interval does. The cached map has such a gap while the
+            // client knows only one half of a split, and the keys in the gap must not be skipped.
             return KeyIntervals.Earlier(left.End, ranges[i].End) == left.End ? ranges[i] : null;
         }
         return null;

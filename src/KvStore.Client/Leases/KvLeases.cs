@@ -108,7 +108,9 @@ public sealed class KvLeases : IKvLeases
     public IAsyncEnumerable<KvLeaseId> ListAsync(CancellationToken cancellationToken = default) =>
         ListInGroupAsync(0, cancellationToken);
 
-    /// <summary>Lists the live leases that one Raft group owns. Other groups may be unavailable.</summary>
+    /// <summary>
+    /// Lists the live leases that one Raft group owns. The call succeeds even if other groups are unavailable.
+    /// </summary>
     /// <param name="group">The id of a data group, or 0 for all groups.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <exception cref="KvUnavailableException">The group did not respond before the timeout.</exception>

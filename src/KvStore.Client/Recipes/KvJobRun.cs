@@ -50,8 +50,8 @@ public sealed class KvJobRun : IAsyncDisposable
     public async Task CompleteAsync(CancellationToken cancellationToken = default)
     {
         _held.ThrowIfReleased();
-        // The stored job contains this attempt's token. Unless the job was redefined, its value is known, so a
-        // comparison replaces the read.
+        // Try to complete the job without reading it first. Unless the job was redefined, its stored value is the one
+        // that this attempt wrote, including the attempt's token, so the transaction can compare against that value.
         var next = _claimed.Finish();
         var result = await _client.Transaction().AcrossRanges()
             .When(KvCompare.Value(_table.KeyOf(Job)).EqualTo(JobTable.ValueOf(_claimed)))

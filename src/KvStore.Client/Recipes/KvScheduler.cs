@@ -115,7 +115,7 @@ public sealed class KvScheduler
     /// <summary>Waits until an occurrence is due, and claims it.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the wait. An occurrence that is being claimed at that moment is first
-    /// put back, and keeps its attempt.</param>
+    /// returned to the scheduler, and the claim does not count as an attempt.</param>
     /// <exception cref="KvTimeoutException">Nothing became due within <see cref="KvLockOptions.Wait"/>.</exception>
     public async Task<KvJobRun> TakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>

@@ -136,9 +136,9 @@ public sealed class KvSemaphore
         (await _client.Locks.DescribeAsync(SlotName(slot), 1, cancellationToken).ConfigureAwait(false)).Holder is null;
 
     /// <summary>
-    /// Whether there are more free permits than waiters, so that a caller can bypass the gate lock without taking a
-    /// waiter's permit. The gate admits one caller at a time. If a bypass required an empty queue at the gate, that
-    /// queue would never drain under load.
+    /// Whether there are more free permits than waiters. A new caller can then take a permit without depriving a
+    /// waiter, so it skips the gate lock on which the waiters queue. Skipping must be allowed even while callers are
+    /// queued: the gate lock admits only one caller at a time, so under load its queue would otherwise never drain.
     /// </summary>
     private async Task<bool> HasSparePermitAsync(CancellationToken cancellationToken)
     {

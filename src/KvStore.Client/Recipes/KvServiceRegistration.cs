@@ -79,7 +79,8 @@ public sealed class KvServiceRegistration : IAsyncDisposable
         var failures = 0;
         while (!_stop.IsCancellationRequested && !_environment.IsClosed)
         {
-            // After a failure the new lease may be alive while the key is still missing.
+            // Wait for the loss of the lease only if the last registration succeeded. After a failure, the new lease
+            // may be alive while the key is still missing, so the registration must be repeated regardless.
             if (failures == 0)
             {
                 using var either =

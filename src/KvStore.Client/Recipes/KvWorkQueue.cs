@@ -136,8 +136,8 @@ public sealed class KvWorkQueue
 
     /// <summary>Waits for a job that no worker holds, and takes it.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
-    /// <param name="cancellationToken">Cancels the wait. A job that is being taken at that moment is first put back,
-    /// and keeps its attempt.</param>
+    /// <param name="cancellationToken">Cancels the wait. A job that is being taken at that moment is first returned to
+    /// the queue, and its attempt count does not increase.</param>
     /// <exception cref="KvTimeoutException">No job became available within
     /// <see cref="KvLockOptions.Wait"/>.</exception>
     /// <exception cref="KvUnavailableException">No node responded within

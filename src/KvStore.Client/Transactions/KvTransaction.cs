@@ -110,8 +110,9 @@ public sealed class KvTransaction
     }
 
     /// <summary>
-    /// Sets the turn that the transaction holds on the key of its first condition. The commit ends the turn, so that
-    /// the leader can grant the next turn. 0 means no turn.
+    /// Attaches the leader's permission to update a contended key next (a turn). The key must be that of the
+    /// transaction's first condition. The commit ends the turn, so that the leader can grant one to the next client. 0
+    /// means that the transaction has no turn.
     /// </summary>
     internal KvTransaction InTurn(ulong turn)
     {

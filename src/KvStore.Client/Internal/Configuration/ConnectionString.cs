@@ -9,7 +9,9 @@ namespace KvStore.Client.Internal.Configuration;
 /// </summary>
 internal static class ConnectionString
 {
-    /// <summary>The name under <c>ConnectionStrings</c> for the client that has no name.</summary>
+    /// <summary>
+    /// The entry under <c>ConnectionStrings</c> that configures the client that is registered without a name.
+    /// </summary>
     public const string DefaultName = "KvStore";
 
     private const string Endpoints = nameof(KvClientOptions.Endpoints);

@@ -44,7 +44,10 @@ internal sealed class QueueWorkerService<THandler>(string name, KvQueueWorkerOpt
         }
     }
 
-    /// <summary>A handler's result is recorded even while the host stops, so that its work is not repeated.</summary>
+    /// <summary>
+    /// Runs the handler for one job and records its result. The result is recorded even while the host is stopping, so
+    /// that finished work is not repeated.
+    /// </summary>
     private async Task AttemptAsync(KvWorkItem job, CancellationToken stoppingToken)
     {
         using var attempt = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, job.Lost);

@@ -56,7 +56,8 @@ internal sealed class SingletonService<TWorker>(string name, KvSingletonOptions 
             await using (scope.ConfigureAwait(false))
                 await scope.ServiceProvider.GetRequiredService<TWorker>().RunAsync(leadership.Fence, term.Token)
                     .ConfigureAwait(false);
-            // Resigning now would only make another instance repeat the finished work.
+            // The worker has finished, but this instance keeps the leadership. If it resigned, another instance would
+            // be elected and would repeat the finished work.
             await Task.Delay(Timeout.InfiniteTimeSpan, term.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (term.IsCancellationRequested)

@@ -12,8 +12,8 @@ namespace KvStore.Client.Internal.Operations;
 internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
 {
     /// <summary>
-    /// The number of continuations after which their new operations are sent, so that a long queue does not leave the
-    /// nodes idle.
+    /// The number of continuations that run before the operations that they have started are sent. Without this limit,
+    /// the nodes would be idle until a long queue has been processed.
     /// </summary>
     private const int FlushEvery = 256;
 
@@ -26,8 +26,8 @@ internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
     private long _drainedAtLastPulse;
 
     /// <summary>
-    /// Returns true if this thread is running continuations. In that case, <see cref="Drain"/> flushes the sender
-    /// afterwards.
+    /// Returns true if this thread is running continuations. The caller then does not need to flush the sender, because
+    /// <see cref="Drain"/> flushes it after the continuations.
     /// </summary>
     public static bool FlushesLater(IOperationSender sender)
     {

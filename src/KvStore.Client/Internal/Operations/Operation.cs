@@ -156,8 +156,9 @@ internal sealed class Operation
     }
 
     /// <summary>
-    /// Releases the write id, so that a retry gets a new id. A retry is allowed only if no earlier attempt can have
-    /// been applied.
+    /// Releases the write's session and sequence number (its write id), so that the next attempt gets a new id. The
+    /// nodes cannot deduplicate attempts with different ids, so the write may then be retried only if no earlier
+    /// attempt can have been applied.
     /// </summary>
     public void DropSession()
     {

@@ -4,7 +4,8 @@ namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>
 /// Runs the calls of one recipe object one at a time. When a call fails with a transient error, the calls that were
-/// waiting for it fail with the same error. Otherwise each would add its own timeout to the wait of all later ones.
+/// waiting for it fail with the same error. If they ran instead, each would wait for its own timeout and delay all
+/// calls behind it.
 /// </summary>
 internal sealed class CallGate
 {

@@ -29,7 +29,9 @@ internal sealed record JobSchedule(DateTimeOffset? Once = null, string? Cron = n
         ? Once > time ? Once : null
         : Parse(Cron).GetNextOccurrence(time, Zone())?.ToUniversalTime();
 
-    /// <summary>The last of the occurrences from <paramref name="first"/> through <paramref name="end"/>.</summary>
+    /// <summary>
+    /// Returns the latest occurrence between <paramref name="first"/> and <paramref name="end"/>, both inclusive.
+    /// </summary>
     /// <remarks>
     /// This is a binary search with <see cref="After"/>. Cronos can also search backwards, but for an occurrence in the
     /// hour that daylight saving time skips, the two directions return different times, so the job would run twice.

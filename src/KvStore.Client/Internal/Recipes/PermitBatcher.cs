@@ -47,7 +47,7 @@ internal sealed class PermitBatcher(Func<List<PermitRequest>, Task> serve)
                 }
                 foreach (var request in batch) request.Fail(e);
             }
-            // The later batches do not belong to the trace of the caller that started this loop.
+            // Clear the trace context, because later batches do not belong to the caller that started this loop.
             Activity.Current = null;
         }
     }

@@ -21,7 +21,8 @@ internal static class RecipeTransaction
     {
         ArgumentNullException.ThrowIfNull(transaction);
         var stored = transaction is PrefixedTransactionContext prefixed ? prefixed.Stored : transaction;
-        // A new transaction also reveals the keyspace of a client that the application has wrapped.
+        // Find the client's keyspace by creating a transaction, which also works if the application has wrapped the
+        // client in its own implementation.
         if (stored is not ClientTransactionAttempt { Keyspace: var given }
             || client.Transaction().Keyspace is not { } own)
             return transaction;

@@ -20,7 +20,10 @@ internal sealed record ScheduledJob(JobSchedule Times, byte[] Payload, KvMissedR
     /// <summary>The fencing token of the attempt that may complete the occurrence, or 0 if there is none.</summary>
     public ulong Token { get; init; }
 
-    /// <summary>The last finished occurrence. A client with a slow clock must not schedule it again.</summary>
+    /// <summary>
+    /// The time of the last finished occurrence. It is stored so that a client with a slow clock does not schedule that
+    /// occurrence again.
+    /// </summary>
     public DateTimeOffset Finished { get; init; }
 
     /// <summary>Applies a definition. If the times are unchanged, the current occurrence is kept.</summary>

@@ -3,8 +3,8 @@ using KvStore.Client.Locks;
 namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>
-/// Counts the waiters at a semaphore's gate, which is the lock that they queue for. Concurrent callers share one call.
-/// Thread-safe.
+/// Counts the callers that are waiting for a semaphore. They queue on one lock, called the gate, so the count is read
+/// from that lock. Concurrent callers of this class share one request to the cluster. Thread-safe.
 /// </summary>
 internal sealed class WaiterCount(IKvClient client, string gateName, TimeProvider time)
 {
@@ -18,7 +18,9 @@ internal sealed class WaiterCount(IKvClient client, string gateName, TimeProvide
     private Task<KvLockDescription>? _call;
     private long _calledAt;
 
-    /// <summary>Returns the number of claims on the gate, including its holder's.</summary>
+    /// <summary>
+    /// Returns the number of callers that hold or wait for the gate lock, on which the semaphore's waiters queue.
+    /// </summary>
     public async Task<long> ReadAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();

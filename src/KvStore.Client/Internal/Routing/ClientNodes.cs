@@ -73,7 +73,8 @@ internal sealed class ClientNodes(ConnectionTable connections, TopologySource to
         }
         catch (RpcException)
         {
-            // The next call to the endpoint reports why it fails.
+            // List the endpoint with an unknown node id. The error is ignored here, because the next call to the
+            // endpoint reports it.
             return (0, address);
         }
     }

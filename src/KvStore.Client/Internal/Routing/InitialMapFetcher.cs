@@ -34,9 +34,9 @@ internal sealed class InitialMapFetcher(TimeSpan timeout, DialLimiter turns)
     }
 
     /// <summary>
-    /// Releases the dial slot when any request completes. If the slot were released as soon as the client dials its
-    /// other endpoints, a busy process would accumulate handshakes, which would make later clients dial all endpoints
-    /// too.
+    /// Releases this client's slot in the <see cref="DialLimiter"/> when any request completes. Releasing it earlier,
+    /// when the client starts to dial its other endpoints, would let TLS handshakes pile up in a busy process. The
+    /// first endpoint would then seem slow to later clients, and they would dial all endpoints too.
     /// </summary>
     private async Task ReleaseTurnAfterAnyAsync(Task<Failure?>[] requests)
     {

@@ -39,7 +39,8 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
             // Nodes of earlier releases do not report their replicas. Their voters are assumed to be up to date, and
             // their learners are always still catching up.
             { Answer.NodeId: 0 } report when kind == KvReplicaKind.Voter => (ReplicaHealth.Current, report.RoundTrip),
-            // The address of a load balancer may lead to another node.
+            // Use the answer only if it came from the expected node, because the address may be a load balancer that
+            // leads to another node.
             { Answer: { } answer } report when answer.NodeId == node =>
                 (answer.CurrentGroups.Contains(group) ? ReplicaHealth.Current : ReplicaHealth.Lagging,
                     report.RoundTrip),
@@ -64,8 +65,8 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
 
     private async Task RunAsync()
     {
-        // Connecting to this address here would delay other calls, whose own connection attempts have a shorter
-        // timeout.
+        // Do not probe an address that is known to be unreachable. The probe's connection attempt would delay other
+        // calls, whose own connection attempts have a shorter timeout.
         if (connection.Reachability.IsUnreachable)
         {
             dispatcher.Topology.Probe(connection);
@@ -77,7 +78,8 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
             var answer = await SampleAsync().ConfigureAwait(false);
             while (_samples.Count < SamplesMin) answer = await SampleAsync().ConfigureAwait(false);
             Publish(new Report(answer, _samples.Min()));
-            // No call fails when a group gains a replica, so nothing else would make this client fetch the map.
+            // Refresh the cluster map if the node has a newer one. The client otherwise refreshes only after a failed
+            // call, so it would not notice that a group has gained a replica.
             if (answer.MapRevision > dispatcher.Topology.Current.Revision) _ = dispatcher.Topology.RefreshAsync();
         }
         catch (Exception e) when (e is RpcException or ObjectDisposedException or InvalidOperationException

@@ -14,7 +14,8 @@ internal sealed class NodeRouteSelector(ConnectionTable connections, TopologySou
     /// <returns>Null if a newer cluster map is needed first.</returns>
     public NodeRoute? To(GroupRoute group, ulong node, int attempt)
     {
-        // A node without a replica does not know the group's leader, but it can forward to the replicas.
+        // The leader is unknown. If a replica is directly reachable, wait for a map that names the leader. Otherwise go
+        // through an endpoint, whose node may not know the leader either but can forward to the replicas.
         if (node == 0) return HasReachableReplica(group) ? null : ThroughEndpoint(attempt, direct: null);
         var direct = Direct(node);
         if (direct is { Reachability.IsUnreachable: false }) return new NodeRoute(direct, IsForwarded: false);
@@ -39,7 +40,8 @@ internal sealed class NodeRouteSelector(ConnectionTable connections, TopologySou
             .Where(endpoint => endpoint != direct
                 && endpoint.Reachability is { HasAnswered: true, IsOtherCluster: false }).ToList();
         var usable = answered.FindAll(endpoint => !endpoint.Reachability.IsFailing);
-        // An endpoint that has worked before is a better choice than an address that never has.
+        // If all endpoints are failing and the node's own address has never answered, use the endpoints anyway, because
+        // they have at least worked before.
         if (usable.Count == 0 && direct is not { Reachability.HasAnswered: true }) usable = answered;
         return usable.Count == 0 ? null : new NodeRoute(usable[attempt % usable.Count], IsForwarded: true);
     }

@@ -3,12 +3,15 @@ namespace KvStore.Client.Internal.Routing;
 /// <summary>Routes the calls that are addressed to a range id instead of a key.</summary>
 internal static class RangeIdRouting
 {
-    /// <summary>Returns the range with the newest epoch and group that are known.</summary>
+    /// <summary>
+    /// Returns the given range, updated with the newest epoch and owning group that the client knows.
+    /// </summary>
     /// <exception cref="KvUnavailableException">The range has been split or merged.</exception>
     public static KvRangePlace Follow(this Topology topology, KvRangePlace range)
     {
         var known = topology.Find(range.Keyspace, range.Keys.Start.Span);
-        // A keyspace that has replaced a dropped one starts again at the first epoch, but with a greater range id.
+        // Detect that the keyspace was dropped and created again: the new keyspace's range has a greater id, but its
+        // epoch starts again from the beginning.
         if (known?.RangeId > range.Id && known.Epoch <= range.Epoch)
             throw Dropped(range);
         if (known is null || known.Epoch <= range.Epoch) return range;

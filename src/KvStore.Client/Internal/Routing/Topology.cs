@@ -61,8 +61,8 @@ internal sealed class Topology
     /// </summary>
     public Topology With(RangeRoute range)
     {
-        // The epochs of two keyspaces with the same name are not comparable, so only a full cluster map can replace a
-        // keyspace.
+        // Ignore the range if it belongs to another keyspace with the same name, because one of the two was dropped and
+        // their epochs are not comparable. Only a full cluster map can replace a keyspace.
         if (RangesOf(range.Keyspace) is [var first, ..] && first.KeyspaceId != range.KeyspaceId) return this;
         var others = new List<RangeRoute>();
         foreach (var known in Ranges)

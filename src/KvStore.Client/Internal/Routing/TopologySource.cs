@@ -55,16 +55,17 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     public bool Supports(ClusterFeature feature) => feature.IsEnabledAt(ClusterVersion);
 
     /// <summary>
-    /// Whether a node refused a request only because it has not yet seen an upgrade that another node has reported. A
-    /// node sends a retry delay with this refusal only for features that the client checks before it uses them. Key
-    /// TTLs are the oldest such feature, so the method tests for them.
+    /// Whether a node refused a request only because it has not yet seen a cluster upgrade that another node has
+    /// already reported. Such a refusal carries a retry delay. Nodes add that delay only for features that the client
+    /// checks before it uses them. The failure does not name the feature, so the method checks for key TTLs, which are
+    /// the oldest of these features.
     /// </summary>
     public bool IsFromOutdatedMap(Failure failure) =>
         failure.IsVersionRefusal && failure.RetryAfter > TimeSpan.Zero && Supports(ClusterFeature.KeyTtl);
 
     /// <summary>
-    /// Whether more nodes than the first have been asked for the map. Until then, all maps may have come from one node,
-    /// which may lag behind the others.
+    /// Whether the client has finished requesting the map from other nodes besides its first endpoint. Until then, all
+    /// maps may have come from one node, which may lag behind the others.
     /// </summary>
     public bool HasAskedOthers => _firstFullRound is { IsCompleted: true };
 
@@ -110,7 +111,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             reachability.MarkOwnCluster();
             return null;
         }
-        // A node of an earlier release does not check the cluster id of requests.
+        // The map belongs to another cluster. The client must detect this itself, because a node of an earlier release
+        // does not check the cluster id of requests.
         reachability.MarkOtherCluster();
         return new Failure(ErrorCode.Unavailable, $"{address}: this node belongs to another cluster, {map.ClusterId}")
         {
@@ -126,7 +128,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     public void Learn(RangeDescriptor range)
     {
-        // Earlier releases omit the keyspace's name from errors. The next map supplies the range instead.
+        // Ignore a range without a keyspace name, which earlier releases omit from their errors. The next cluster map
+        // supplies the range instead.
         if (range.Keyspace.Length == 0) return;
         lock (_gate) Volatile.Write(ref _current, _current.With(RouteOf(range)));
     }

@@ -5,7 +5,10 @@ using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Snapshots;
 
-/// <summary>Reads each part of some intervals at the revision that the Snapshot call returned for its range.</summary>
+/// <summary>
+/// A consistent view of some key intervals. Each key is read at the revision that the Snapshot call returned for the
+/// key's range.
+/// </summary>
 internal sealed class KeyspaceSnapshot : IKvSnapshot
 {
     private readonly KvKeyspace _keyspace;
@@ -53,7 +56,8 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
     {
         _keyspace.CheckKey(key);
         var revision = RevisionOf(key);
-        // The range had never been written, and a read at revision 0 would return the newest state.
+        // Revision 0 means that the range had never been written when the snapshot was taken, so the key did not exist.
+        // Do not send the read, because a read at revision 0 would return the newest state.
         if (revision == 0) return null;
         try
         {
@@ -124,7 +128,10 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
         }
     }
 
-    /// <summary>Returns the parts of an interval, except for those whose range had never been written.</summary>
+    /// <summary>
+    /// Splits an interval at the snapshot's range boundaries. Ranges that had never been written are omitted, because
+    /// they are empty.
+    /// </summary>
     private List<WatchPosition> WrittenPartsOf(KvRange range)
     {
         if (KeyIntervals.IsEmpty(range)) return [];

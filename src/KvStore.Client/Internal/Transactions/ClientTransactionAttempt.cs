@@ -5,11 +5,16 @@ using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Transactions;
 
-/// <summary>One run of a transaction's body, which records its reads and buffers its writes.</summary>
-/// <param name="run">The call that the attempt belongs to.</param>
+/// <summary>
+/// One execution of the function that the application passed to <c>RunAsync</c> (the transaction's body). The attempt
+/// records what the function reads, and buffers its writes until the commit.
+/// </summary>
+/// <param name="run">The settings of the <c>RunAsync</c> call that makes this attempt.</param>
 /// <param name="number">The attempt's number, from 1.</param>
-/// <param name="hotKeys">The client's hot keys, or null if the attempt must not queue for any.</param>
-/// <param name="turn">A turn that has already started, if there is one.</param>
+/// <param name="hotKeys">The client's table of contended keys, or null if the attempt must not queue for such
+/// keys.</param>
+/// <param name="turn">The attempt's place in the queue of a contended key if it has already reached the front, or
+/// null.</param>
 /// <param name="updated">The result of <see cref="FindUpdatedKeys"/> for the attempt that conflicted last.</param>
 internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotKeys? hotKeys, Turn? turn,
     Dictionary<KvBytes, ulong>? updated) : IKvTransactionContext, IValueReader
@@ -18,7 +23,8 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     private readonly KvKeyspace _keyspace = run.Keyspace;
 
     /// <summary>
-    /// The uncommitted values that the attempt has read from earlier transactions in its shared commit.
+    /// The values that this attempt has read from other transactions that precede it in the same batched commit
+    /// (<see cref="SharedCommit"/>). These values are not stored in the cluster yet.
     /// </summary>
     private Dictionary<KvBytes, KvEntry?>? _uncommitted;
     private bool _isClosed;
@@ -30,7 +36,8 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     public IKvSerializer Serializer => _keyspace.Serializer;
 
     /// <summary>
-    /// The attempt's turn on a hot key, or null. An attempt takes at most one turn, so that queues cannot deadlock.
+    /// The attempt's place in the queue of a contended key, or null if it has not queued. An attempt joins at most one
+    /// queue, so that queues cannot deadlock.
     /// </summary>
     public Turn? Turn { get; private set; } = turn;
 
@@ -41,15 +48,18 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     /// </summary>
     public bool HasReadMetadata { get; private set; }
 
-    /// <summary>All keys and intervals that the closed attempt has used.</summary>
+    /// <summary>All keys and intervals that the attempt has used. Read it only after <see cref="Close"/>.</summary>
     public IEnumerable<KvRange> Footprint => Reads.Footprint.Concat(Writes.Footprint)
         .Concat(_uncommitted?.Keys.Select(KvRange.Single) ?? []);
 
-    /// <summary>The single keys that the closed attempt has read.</summary>
+    /// <summary>
+    /// The individual keys that the attempt has read, excluding scans. Read it only after <see cref="Close"/>.
+    /// </summary>
     public IEnumerable<KvBytes> ReadKeys => Reads.Keys.Concat(_uncommitted?.Keys ?? Enumerable.Empty<KvBytes>());
 
     /// <summary>
-    /// The keys and intervals that the attempt reads or increments. Other clients may have reserved them.
+    /// The keys and intervals that the attempt reads or increments, for which it may compete with other clients that
+    /// have reserved them.
     /// </summary>
     public IEnumerable<KvRange> ContestableKeys => Reads.Footprint.Concat(Writes.AddedKeys.Select(KvRange.Single));
 
@@ -65,11 +75,17 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         lock (_gate) _isClosed = true;
     }
 
-    /// <summary>Returns the keys that the closed attempt has read and written, with the revisions it read.</summary>
+    /// <summary>
+    /// Returns the keys that the attempt has both read and written, each with the revision that it read. Call it only
+    /// after <see cref="Close"/>.
+    /// </summary>
     public Dictionary<KvBytes, ulong> FindUpdatedKeys() => Reads.Revisions
         .Where(read => Writes.TryFind(read.Key, out _)).ToDictionary(read => read.Key, read => read.Revision);
 
-    /// <summary>Queues a closed attempt that has blind increments, so that it can share a commit with others.</summary>
+    /// <summary>
+    /// If the finished attempt increments keys without reading them, queues it so that it can be committed in one batch
+    /// with other transactions. Returns null if the attempt was not queued.
+    /// </summary>
     public Turn? TryQueueAdditions()
     {
         if (!run.Options.ShareCommit || hotKeys is null || Writes.AddedKeys.ToList() is not { Count: > 0 } keys)
@@ -240,7 +256,8 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     }
 
     /// <summary>
-    /// Reads a key, so that <see cref="Find"/> can return it. If the key is hot, the attempt first waits for a turn.
+    /// Reads a key, so that <see cref="Find"/> can return it. If the key is contended, the attempt first waits in that
+    /// key's queue.
     /// </summary>
     private async ValueTask FetchAsync(KvBytes key, ReadScope scope, CancellationToken cancellationToken)
     {
@@ -267,7 +284,8 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         lock (_gate)
         {
             ThrowIfClosed();
-            // A key that this transaction updates is also contended if another writer has changed it.
+            // Also treat the key as contended if the previous attempt tried to update it and another writer has changed
+            // it since that attempt read it.
             isContended |= updated is not null && updated.TryGetValue(copy, out var revision)
                 && revision != (entry?.ModRevision ?? 0);
             if (Turn is not null || hotKeys is null || !isContended)

@@ -7,7 +7,10 @@ namespace KvStore.Client.Internal.Transactions;
 /// <summary>The calls that commit buffered writes and reserve keys.</summary>
 internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, CancellationToken cancellationToken)
 {
-    /// <summary>The number of conflicts after which every attempt of a transaction runs under a reservation.</summary>
+    /// <summary>
+    /// The number of conflicts after which a transaction reserves its keys before each further attempt, which blocks
+    /// other writers of those keys.
+    /// </summary>
     public const int ConflictsBeforeReservation = 3;
 
     /// <summary>Applies the writes if the reads are still valid. Without writes, it only validates.</summary>
@@ -16,7 +19,8 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
         LeaderTurn? turn = null)
     {
         var conditions = reads.ToConditions();
-        // The first key routes the commit, which must reach the node that has granted the turn.
+        // The commit is routed by its first key. Put the contended key first, so that the commit reaches the leader
+        // that has granted this client the turn to update that key.
         if (turn is not null)
             conditions = conditions.OrderBy(each => !each.Message.Key.Span.SequenceEqual(turn.Key.Span));
         var transaction = keyspace.Transaction().AcrossRanges().When(conditions)
@@ -47,7 +51,8 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
         }
         catch (KvException e)
         {
-            // Isolation does not depend on the reservation. If the cause persists, the next read or commit reports it.
+            // Log the failure and continue without a reservation, which isolation does not depend on. If the cause
+            // persists, the next read or commit reports it.
             Log.NotReserved(client.Dispatcher.Log, conflicts, e.Message);
             await Task.Delay(client.Dispatcher.Pause(Math.Max(0, conflicts - ConflictsBeforeReservation)),
                 client.Options.TimeProvider, cancellationToken).ConfigureAwait(false);

@@ -4,7 +4,8 @@ namespace KvStore.Client.Internal.Transactions;
 internal enum ReadScope
 {
     /// <summary>
-    /// The body sees only the value, which may therefore come from an earlier transaction in the same shared commit.
+    /// The body sees only the value. It needs no revision, so the value may be an uncommitted write of an earlier
+    /// transaction that is committed in the same batch.
     /// </summary>
     Value,
 

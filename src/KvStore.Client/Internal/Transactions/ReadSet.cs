@@ -55,7 +55,10 @@ internal sealed class ReadSet
         return added;
     }
 
-    /// <summary>Adds the reads of a closed attempt, which must not contradict these.</summary>
+    /// <summary>
+    /// Merges the reads of another finished attempt into this set. The two sets must not have read different states of
+    /// any key.
+    /// </summary>
     /// <returns>The number of key bytes that were added.</returns>
     public long Add(ReadSet other)
     {

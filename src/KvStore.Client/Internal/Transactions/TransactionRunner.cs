@@ -19,7 +19,9 @@ internal sealed class TransactionRunner(RunSettings run)
     private readonly CommitCalls _calls = new(run.Keyspace, run.Timeout, run.Cancellation);
     private ByteString _reservation = ByteString.Empty;
 
-    /// <summary>The turn that a queue has given to the next attempt.</summary>
+    /// <summary>
+    /// The place in a contended key's queue that was assigned to the next attempt after a conflict, or null.
+    /// </summary>
     private Turn? _nextTurn;
 
     public async Task<T> RunAsync<T>(Func<IKvTransactionContext, Task<T>> body)
@@ -44,7 +46,8 @@ internal sealed class TransactionRunner(RunSettings run)
                     + $"was applied. Shorten its body, read fewer keys, or raise {nameof(KvRunOptions.MaxAttempts)}.");
             if (_nextTurn is not null) continue;
             updated = attempt.FindUpdatedKeys();
-            // The next attempt probably uses the same keys.
+            // After repeated conflicts, reserve the keys that this attempt used, because the next attempt probably uses
+            // the same keys.
             if (number >= CommitCalls.ConflictsBeforeReservation
                 && KeyIntervals.Union(attempt.Footprint) is { Count: > 0 } intervals)
                 _reservation = await _calls.ReserveAsync(intervals, number).ConfigureAwait(false);
@@ -107,8 +110,9 @@ internal sealed class TransactionRunner(RunSettings run)
     }
 
     /// <summary>
-    /// Whether stale reads may have produced the refused writes. A node returns these errors before it evaluates the
-    /// conditions, so the reads must be validated separately.
+    /// Whether the node may have refused the writes only because the body computed them from stale reads. A node
+    /// returns these errors before it evaluates the commit's conditions, so the caller must validate the reads
+    /// separately.
     /// </summary>
     private static bool MayResultFromStaleReads(KvException refusal) => !refusal.OutcomeUnknown
         && refusal is KvInvalidArgumentException or KvPermissionDeniedException or KvLeaseNotFoundException;

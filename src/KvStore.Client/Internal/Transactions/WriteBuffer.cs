@@ -20,7 +20,7 @@ internal sealed class WriteBuffer
     /// <summary>All keys and intervals that the attempt writes.</summary>
     public IEnumerable<KvRange> Footprint => _keys.Keys.Select(KvRange.Single).Concat(_deleted);
 
-    /// <summary>The keys that get a blind increment.</summary>
+    /// <summary>The keys that the attempt increments without reading them.</summary>
     public IEnumerable<KvBytes> AddedKeys =>
         _keys.Where(write => write.Value is { IsAddition: true }).Select(write => write.Key);
 

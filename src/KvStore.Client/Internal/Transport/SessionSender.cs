@@ -19,8 +19,8 @@ internal sealed class SessionSender : IOperationSender
     private const int BulkRequestBytesMax = 64 << 10;
 
     /// <summary>
-    /// The limits up to which writes wait for the previous batch. A larger batch or value would gain nothing by
-    /// waiting.
+    /// The limits for delaying writes until the previous batch has been answered: the number of queued writes, and the
+    /// size of a value. Above either limit, the writes are sent at once, because further batching would gain nothing.
     /// </summary>
     private const int HeldWritesMax = 256, HeldValueBytesMax = 4 << 10;
 

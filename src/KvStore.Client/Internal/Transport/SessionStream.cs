@@ -15,8 +15,9 @@ namespace KvStore.Client.Internal.Transport;
 internal sealed class SessionStream
 {
     /// <summary>
-    /// The number of unanswered writes from which new writes wait for their results. A lightly loaded client stays
-    /// below it, and so never waits.
+    /// The minimum size of a batch that delays later writes. While at least this many writes are unanswered, new writes
+    /// wait for their results and are then sent together. A lightly loaded client stays below this number, so its
+    /// writes never wait.
     /// </summary>
     private const int BatchWritesMin = 4;
 
@@ -69,7 +70,8 @@ internal sealed class SessionStream
     /// </summary>
     public void Start()
     {
-        // The caller is the sender's pump, which a blocking continuation would stop.
+        // Do not run callers' continuations on this thread. It belongs to the sender's send loop, which a blocking
+        // continuation would stall.
         using var deferred = CompletionQueue.Defer();
         _next = _call.ResponseStream.MoveNext(CancellationToken.None);
         Read();

@@ -8,8 +8,8 @@ namespace KvStore.Client.Internal.Watching;
 /// One registration of a watch at one node. It forwards the node's updates to its <see cref="WatchPart"/>, and
 /// completes with the reason why the registration ended.
 /// </summary>
-/// <param name="predecessor">The attempt that serves the part until this attempt is established. At most one of the two
-/// accesses the part at a time.</param>
+/// <param name="predecessor">The earlier attempt, which keeps delivering events until this attempt is established. At
+/// most one of the two accesses the <see cref="WatchPart"/> at a time.</param>
 internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchRoute place,
     WatchAttempt? predecessor = null) : IWatchListener
 {
@@ -49,7 +49,8 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchR
         }
         try
         {
-            // The first update may hand the attempt to another thread, which closes it.
+            // Store the registration under the lock. The first update may arrive immediately and cause another thread
+            // to close this attempt, which needs the registration.
             lock (_gate) _registration = place.Connection.Watches.Add(request, this, place.RelayedGroup);
         }
         catch (Exception e) when (e is RpcException or ObjectDisposedException or InvalidOperationException)
@@ -67,9 +68,10 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchR
     }
 
     /// <summary>
-    /// Returns the request with which another replica can take over, or null if the attempt has ended. An attempt that
-    /// has no position yet has nothing to preserve, so this method ends it. Any other attempt continues even if it is
-    /// not established, because its node may already have pinned history that is compacted everywhere else.
+    /// Prepares to move the watch to another replica. Returns the request to send to that replica, or null if this
+    /// attempt has ended. If the watch has not reached any revision yet, there is nothing to preserve, so this method
+    /// ends the attempt. Otherwise the attempt keeps running, even if it is not established yet, because its node may
+    /// already be retaining history that all other replicas have compacted.
     /// </summary>
     public WatchCreate? PrepareMove()
     {

@@ -1,8 +1,9 @@
 namespace KvStore.Client.Internal.Watching;
 
 /// <summary>
-/// The queue between the parts of a watch and its single consumer. Adding never blocks. The size is bounded because a
-/// part stops receiving events when the buffer reports that it is full.
+/// The queue between the single consumer of a watch and its producers, one <see cref="WatchPart"/> per range. Adding
+/// never blocks. The size is still bounded, because a producer stops receiving events when the buffer reports that it
+/// is full.
 /// </summary>
 internal sealed class WatchBuffer(int bytesMax)
 {

@@ -173,8 +173,8 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
 
     private async Task<WatchOutcome> AwaitOutcomeAsync(WatchAttempt attempt, CancellationToken cancellationToken)
     {
-        // After a failure, the first move is delayed, because the preferred replica may be the replica that has just
-        // failed.
+        // After a failure, wait before the first move to a better replica, because the preferred replica may be the one
+        // that has just failed.
         for (var mayMove = !_followsFailure; ; mayMove = true)
         {
             if (mayMove && !attempt.Outcome.IsCompleted) _ = MoveToBetterReplicaAsync(attempt);

@@ -54,7 +54,10 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
         }
     }
 
-    /// <summary>Starts another part after the given revision, or at the current revision if it is null.</summary>
+    /// <summary>
+    /// Starts watching a further interval. Its events begin after the given revision, or at the current revision if
+    /// that is null.
+    /// </summary>
     /// <exception cref="KvInvalidArgumentException">The caller specified a start revision, but the interval spans
     /// several ranges.</exception>
     public void Begin(KvRange interval, ulong? revision)
@@ -83,7 +86,7 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
                 + "snapshot.");
     }
 
-    /// <summary>Records that a part has been established for the first time.</summary>
+    /// <summary>Records that a node has accepted the watch of one range for the first time.</summary>
     public void Established(WatchPosition start)
     {
         lock (_gate)
@@ -125,7 +128,7 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
         }
     }
 
-    /// <summary>Starts a part. The caller must hold the lock.</summary>
+    /// <summary>Starts the <see cref="WatchPart"/> that watches an interval. The caller must hold the lock.</summary>
     private void Run(KvRange interval, ulong? revision)
     {
         if (!_isEstablished) _unestablished++;

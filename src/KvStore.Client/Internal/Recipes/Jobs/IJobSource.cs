@@ -6,14 +6,17 @@ internal interface IJobSource<TJob> where TJob : class
     IKvClient Client { get; }
 
     /// <summary>
-    /// A key that is equal for two sources of one client if they start the same jobs in the same way.
+    /// A value that identifies this source within its client. Two sources have equal values if they start the same jobs
+    /// in the same way.
     /// </summary>
     object Identity { get; }
 
     /// <summary>The clock that decides whether a job is due.</summary>
     TimeProvider Clock { get; }
 
-    /// <summary>The prefixes that list the jobs. Within each prefix, the keys sort by due time.</summary>
+    /// <summary>
+    /// The key prefixes under which the jobs are listed. Within each prefix, the keys sort by due time.
+    /// </summary>
     IReadOnlyList<string> Lists { get; }
 
     /// <summary>An interval that covers all <see cref="Lists"/>.</summary>
@@ -25,7 +28,10 @@ internal interface IJobSource<TJob> where TJob : class
     /// <summary>Whether a new job can have the lock name of a completed job.</summary>
     bool ReusesLockNames { get; }
 
-    /// <summary>Returns the job that a key of <see cref="Interval"/> lists, or null for any other key.</summary>
+    /// <summary>
+    /// Converts an entry of <see cref="Interval"/> to the job that it represents. Returns null if the entry does not
+    /// represent a job.
+    /// </summary>
     JobCandidate? Parse(KvEntry entry);
 
     /// <summary>

@@ -1,8 +1,12 @@
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
-/// <summary>A job as a scan or a watch has shown it. Another worker may have taken it since.</summary>
+/// <summary>
+/// A job that a scan or a watch has found and that a worker may try to start. Another worker may have taken the job in
+/// the meantime.
+/// </summary>
 /// <param name="Entry">The key that lists the job.</param>
-/// <param name="LockName">The lock that a worker of any release holds while it runs the job.</param>
+/// <param name="LockName">The name of the lock that a worker holds while it runs the job. All SDK releases use the same
+/// name.</param>
 /// <param name="Due">The earliest time at which the job may start.</param>
 /// <param name="IsStarted">Whether an attempt has started. Only the lock shows whether it is still running.</param>
 internal sealed record JobCandidate(KvEntry Entry, string LockName, DateTimeOffset Due, bool IsStarted)
@@ -10,6 +14,9 @@ internal sealed record JobCandidate(KvEntry Entry, string LockName, DateTimeOffs
     /// <summary>Whether <see cref="IJobSource{TJob}.LoadAsync"/> has prepared the candidate.</summary>
     public bool IsLoaded { get; init; }
 
-    /// <summary>The job's own key, if <see cref="Entry"/> belongs to an index.</summary>
+    /// <summary>
+    /// The entry that stores the job itself. It is set only if <see cref="Entry"/> is an index entry that refers to the
+    /// job.
+    /// </summary>
     public KvEntry? Record { get; init; }
 }

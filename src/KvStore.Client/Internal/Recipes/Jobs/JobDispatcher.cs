@@ -105,8 +105,9 @@ internal sealed class JobDispatcher<TJob> where TJob : class
             _search.Sweep();
             Wake();
         }
-        // Keeping the lock of a deleted job would delay a new job with the same name. That is acceptable only while
-        // there is a backlog.
+        // Return whether the lock of a deleted job may stay held, which saves a release call. A held lock would delay a
+        // new job with the same lock name, so this is allowed only if names are never reused or other jobs are waiting
+        // anyway.
         return !_source.ReusesLockNames || _search.HasBacklog;
     }
 
@@ -138,13 +139,13 @@ internal sealed class JobDispatcher<TJob> where TJob : class
             }
             catch (Exception e)
             {
-                // All waiting callers fail together, because those that arrived later would otherwise each wait for
-                // their own timeout.
+                // Fail all waiting callers with this error. Otherwise the callers that arrived later would each wait
+                // for their own timeout.
                 StopWatching();
                 _search.Discard();
                 foreach (var request in Waiting()) request.TrySetException(e);
             }
-            // The later passes do not belong to the trace of the caller that started this loop.
+            // Clear the trace context, because the loop's later iterations do not belong to the caller that started it.
             Activity.Current = null;
         }
     }
@@ -210,7 +211,8 @@ internal sealed class JobDispatcher<TJob> where TJob : class
         catch (KvException e) when (claims.Count > 1 && e is KvInvalidArgumentException or KvResourceExhaustedException
             && e is { OutcomeUnknown: false, Reason: not KvErrorReason.DiskFull })
         {
-            // Large payloads can exceed the size limit of one transaction.
+            // The transaction may have been refused because large payloads exceeded its size limit, so start each half
+            // of the jobs separately.
             foreach (var half in claims.Chunk((claims.Count + 1) / 2))
                 await StartAsync([.. half], unused).ConfigureAwait(false);
             return;
@@ -228,16 +230,19 @@ internal sealed class JobDispatcher<TJob> where TJob : class
             while (!isDelivered && waiting.TryDequeue(out var request)) isDelivered = request.TrySetResult(job);
             if (isDelivered) unused.Remove(held);
             else undelivered.Add(job);
-            // The job was abandoned, and its worker may have crashed while holding further jobs, so look for those too.
+            // This job had been started before, so its worker abandoned it. That worker may have crashed while holding
+            // other jobs too, so make the next listing include started jobs.
             if (candidate.IsStarted) _search.Sweep();
-            // A job whose start could not be recorded stays at the head of the list even if it fails, so the search
-            // must continue at another position.
+            // If the job's start could not be recorded, its key is unchanged, so the job stays at the head of the list
+            // even if it fails. Continue the search at another position, as after a lost race.
             if (held.IsUncounted) _search.LostRace();
         }
         await Task.WhenAll(undelivered.Select(_source.PutBackAsync)).ConfigureAwait(false);
     }
 
-    /// <summary>Waits until a listing may find a job, a caller's time is up, or no caller is left.</summary>
+    /// <summary>
+    /// Waits until a job may have become available, a caller's wait has timed out, or no caller is waiting any more.
+    /// </summary>
     private async Task IdleAsync()
     {
         if (!Waiting().Exists(request => request.TimeLeft > TimeSpan.Zero)) return;

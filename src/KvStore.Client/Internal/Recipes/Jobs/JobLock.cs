@@ -6,9 +6,10 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// <summary>The lock that a worker holds during one attempt at a job. Thread-safe.</summary>
 /// <remarks>
 /// A fenced write costs four additional log entries if the lock belongs to another group. The transaction that finishes
-/// an attempt therefore checks instead that the job's key is unchanged. Every later attempt modifies that key before
-/// its worker runs. The exception is an uncounted attempt, whose start the cluster had no space to record. Such an
-/// attempt is therefore made only on a key that no attempt has modified.
+/// an attempt therefore normally has no fence, and checks instead that the job's key is unchanged. That check detects a
+/// later attempt, because every attempt modifies the key before its worker runs. The exception is an "uncounted"
+/// attempt, which runs without modifying the key because the cluster has no space for the write. An earlier worker
+/// could not detect such an attempt, so it is allowed only for a job that has never been started.
 /// </remarks>
 internal sealed class JobLock
 {
@@ -36,15 +37,16 @@ internal sealed class JobLock
     public bool IsReleased => Volatile.Read(ref _isReleased) != 0;
 
     /// <summary>
-    /// The fence for the transaction that finishes the attempt, or null if none is needed. A fence is used if the lease
-    /// may have expired, because only the cluster can then decide whether the lock is held. It is also used if the
-    /// application has obtained it, because it is then probably already registered with the group and costs little.
+    /// The fence for the transaction that finishes the attempt, or null if none is needed. The fence is used in two
+    /// cases. If the lease may have expired, only the cluster can decide whether the lock is still held. If the
+    /// application has obtained the fence for its own writes, the group probably knows the fencing token already, so
+    /// checking it costs little.
     /// </summary>
     public KvFence? CommitFence => _isFenceShared || SafeFor == TimeSpan.Zero ? _fence : null;
 
     /// <summary>
-    /// Returns the fence for the application's own writes. After this call, the lock is always released immediately,
-    /// even if the job is deleted.
+    /// Returns the fence for the application's own writes. After this call, finishing the attempt always releases the
+    /// lock immediately. Otherwise the lock of a deleted job may stay held until its lease is revoked.
     /// </summary>
     public KvFence ShareFence()
     {

@@ -5,14 +5,15 @@ using KvStore.Client.Locks;
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
 /// <summary>
-/// Acquires the locks of jobs under shared leases, so that a lock costs one call instead of three. A lease accepts new
-/// locks until the next <see cref="Rotate"/>, and is revoked when its last job has finished. The lock of a deleted job
-/// may linger, that is, stay held until the lease is revoked or at most until the following rotation. Only one
-/// acquisition may run at a time.
+/// Acquires the locks of many jobs under one shared lease, so that each lock costs one call instead of three. A lease
+/// accepts new locks until the next call of <see cref="Rotate"/>, and is revoked when its last job has finished. The
+/// lock of a deleted job does not have to be released at once. It may "linger", which means that it stays held until
+/// its lease is revoked, but no longer than the following rotation. Only one acquisition may run at a time.
 /// </summary>
 /// <param name="client">The client. If it is not a <see cref="KvClient"/>, each lock gets its own lease.</param>
 /// <param name="options">The options of all locks.</param>
-/// <param name="released">Is called for each release, and returns whether the lock may linger.</param>
+/// <param name="released">Is called each time a worker releases a lock. It returns whether the lock may stay held in
+/// the cluster for now.</param>
 internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<JobReleaseReason, bool> released)
 {
     private const int LocksPerLeaseMax = 1024;
@@ -84,8 +85,8 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
     }
 
     /// <summary>
-    /// Stops adding locks to the open lease, revokes the unused leases, and releases the lingering locks of older
-    /// leases.
+    /// Retires the current lease, so that later locks are acquired under a new one. Also revokes the leases that no job
+    /// uses, and releases the locks of deleted jobs that older leases still hold.
     /// </summary>
     public void Rotate()
     {

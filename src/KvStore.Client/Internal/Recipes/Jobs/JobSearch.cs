@@ -4,16 +4,13 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// Chooses the jobs whose locks a dispatcher tries next. Not thread-safe, except for <see cref="Sweep"/>.
 /// </summary>
 /// <remarks>
-/// <para>
-/// One listing supplies many candidates, which are tried in order. If a candidate's lock is taken, another client is
-/// working on the same part of the list. The search then continues at a random position among the oldest jobs, so that
-/// each client processes its own run of consecutive jobs and loses only one race per run.
-/// </para>
-/// <para>
-/// A started job is usually still running, so started jobs are tried only in a special listing, called a sweep. A sweep
-/// runs once per TTL, once per second while the dispatcher is idle, and before a caller is told that no job is
-/// available.
-/// </para>
+/// <para>One scan of the job keys, called a listing, supplies many candidates, which are tried in order. If a
+/// candidate's lock is taken, another client is working on the same part of the list. The search then continues at a
+/// random position among the oldest jobs. Each client thus processes its own sequence of consecutive jobs, and loses
+/// only one race per sequence.</para>
+/// <para>A started job is usually still running, so started jobs are tried only in a special listing, called a sweep. A
+/// sweep runs once per TTL, once per second while the dispatcher is idle, and before a caller is told that no job is
+/// available.</para>
 /// </remarks>
 internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, TimeSpan timeToLive, TimeProvider time)
     where TJob : class
@@ -21,8 +18,8 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     private const int Window = 256, ContendedWindow = 1024, LoadSize = 32;
 
     /// <summary>
-    /// One in this many runs of consecutive jobs starts at the oldest job. Random starting positions alone would reach
-    /// that job too rarely.
+    /// How often the search restarts at the oldest job instead of at a random position: once in this many restarts.
+    /// Random positions alone would reach the oldest job too rarely.
     /// </summary>
     private const int RunsPerOldest = 8;
 
@@ -44,8 +41,8 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     public DateTimeOffset NextDue { get; private set; }
 
     /// <summary>
-    /// How long an idle dispatcher may wait before the next sweep. Polling is needed, because a watch does not report
-    /// released locks.
+    /// How long an idle dispatcher may wait before it checks the started jobs again for abandoned ones. It has to poll,
+    /// because a watch does not report released locks.
     /// </summary>
     public TimeSpan NextSweepIn => _isSweepDue || _sweptAt is not { } swept ? TimeSpan.Zero
         : (_pass.HasSkipped || timeToLive < IdleSweepInterval ? IdleSweepInterval : timeToLive)
@@ -73,7 +70,9 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
             {
                 listing();
                 await ListAsync().ConfigureAwait(false);
-                // A job that this dispatcher seems to hold is available if an operator has revoked its lease.
+                // Before giving up, check whether an operator has revoked one of this dispatcher's leases. The listing
+                // skipped the jobs that this dispatcher believes it holds, and those are available again if their lease
+                // is gone.
                 if (_candidates.Count == 0 && _pass.IsExhaustive && _hasSeenOwnJob
                     && await locks.FindRevokedAsync().ConfigureAwait(false))
                 {
@@ -125,12 +124,14 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
         if (isSweepDue) _isSweepDue = false;
         (NextDue, _hasSeenOwnJob) = (DateTimeOffset.MaxValue, false);
         foreach (var prefix in _lists) await ScanAsync(prefix, fresh, started).ConfigureAwait(false);
-        // A slow worker takes only the first job of each listing, so a fixed order could starve the later lists.
+        // Rotate the order of the lists. A slow worker takes only the first job of each listing, so a fixed order could
+        // starve the later lists.
         _lists.Enqueue(_lists.Dequeue());
         _listedAt = time.GetTimestamp();
         if (_sweptAt is null && fresh.Count > 0)
         {
-            // A client that takes only a few jobs must still find an abandoned one, which is usually the oldest.
+            // Include the oldest started job in the first listing. An abandoned job is usually the oldest, and a client
+            // that takes only a few jobs might otherwise never find it.
             _candidates.AddRange(started.Take(1));
             _sweptAt = _listedAt;
         }

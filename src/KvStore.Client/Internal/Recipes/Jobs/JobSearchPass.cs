@@ -12,6 +12,9 @@ internal sealed class JobSearchPass(bool isExhaustive)
     /// <summary>Whether a listing has included the started jobs.</summary>
     public bool HasSwept { get; set; }
 
-    /// <summary>Whether the pass has left out a job that may become available without a change to its key.</summary>
+    /// <summary>
+    /// Whether the pass has skipped a job that may become available without a change to its key, so that no watch event
+    /// would announce it.
+    /// </summary>
     public bool HasSkipped { get; set; }
 }

@@ -2,7 +2,10 @@ using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
-/// <summary>The writes that change a scheduled job, for either kind of transaction. A key's last write wins.</summary>
+/// <summary>
+/// Collects the writes that change a scheduled job, for use in either a conditional transaction or an interactive one.
+/// If a key is written twice, the last write wins.
+/// </summary>
 internal sealed class JobWrites
 {
     private readonly Dictionary<string, byte[]?> _values = [];

@@ -38,7 +38,10 @@ internal sealed class NewJobWatcher<TJob> : IDisposable where TJob : class
         }
     }
 
-    /// <summary>Forgets all arrivals, because a listing is about to start.</summary>
+    /// <summary>
+    /// Forgets the new jobs that the watch has reported. Call it before listing the jobs, because the listing finds
+    /// them anyway.
+    /// </summary>
     public void Clear()
     {
         lock (_gate)

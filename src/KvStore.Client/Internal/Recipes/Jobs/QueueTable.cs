@@ -114,12 +114,15 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     public Task PutBackAsync(KvWorkItem job) => job.PutBackAsync();
 
-    /// <summary>Commits across ranges if the cluster supports that, and otherwise within one colocation unit.</summary>
+    /// <summary>
+    /// Commits a transaction. Its keys may span ranges if the cluster version supports that. Otherwise they must share
+    /// the prefix up to the first '/' (one colocation unit).
+    /// </summary>
     public async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvWriteOptions? write,
         CancellationToken cancellationToken)
     {
-        // Other implementations of the client do not expose the cluster version, so they try the cross-range commit
-        // first.
+        // Only a KvClient exposes the cluster version. If support for cross-range transactions is not known, try an
+        // ordinary commit first, and commit across ranges only if its keys are not colocated.
         var own = client as KvClient;
         if (own is null || !own.Dispatcher.Topology.Supports(ClusterFeature.CrossRange))
         {
@@ -129,7 +132,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
             }
             catch (KvNotColocatedException)
             {
-                // The cluster may have been upgraded since the client last fetched the map.
+                // Refresh the cluster map before giving up, because the cluster may have been upgraded since the client
+                // last fetched it.
                 if (own is not null && !await own
                     .SupportsAsync(ClusterFeature.CrossRange, own.Options.Timeout, cancellationToken)
                     .ConfigureAwait(false))
@@ -150,8 +154,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     private async Task<KvWorkItem?> DeliverUncountedAsync(KvEntry seen, JobLock held)
     {
-        // Skip a job that has been started before. Its earlier worker can still finish it without a fence, because this
-        // attempt would not change the key.
+        // Skip a job that has been started before. This attempt cannot change the job's key, so the earlier worker
+        // would not detect it and could still finish the job without a fence.
         if (seen.Version > 1) return null;
         if (await client.GetAsync(seen.Key).ConfigureAwait(false) is not { } job || job.ModRevision != seen.ModRevision)
             return null;

@@ -47,7 +47,10 @@ internal sealed class SchedulerSource(IKvClient client, JobTable table, TimeProv
 
     public Task PutBackAsync(KvJobRun job) => job.PutBackAsync();
 
-    /// <summary>Returns the conditional change of a due job, and the run if that change starts an attempt.</summary>
+    /// <summary>
+    /// Returns the conditional write that updates a due job. If that write starts an attempt, also returns the
+    /// <see cref="KvJobRun"/> for the worker.
+    /// </summary>
     private (KvOperation? Change, KvJobRun? Run) Plan(JobCandidate candidate, JobLock held)
     {
         if (candidate.Record is not { } record) return default;

@@ -1,20 +1,29 @@
 namespace KvStore.Client.Internal.Transactions.Turns;
 
-/// <summary>An attempt's requirement for the shared commit that it joins.</summary>
+/// <summary>
+/// The condition under which a transaction attempt can be committed in one batch with other attempts (a
+/// <see cref="SharedCommit"/>).
+/// </summary>
 internal enum CommitRequirement
 {
     /// <summary>The attempt only increments the key without reading it, so it can join any commit.</summary>
     Nothing,
 
-    /// <summary>The attempt reads the key's value, so the commit must not hold a blind increment of the key.</summary>
+    /// <summary>
+    /// The attempt reads the key's value. No earlier attempt in the batch may have incremented the key without reading
+    /// it, because the resulting value is unknown until the commit.
+    /// </summary>
     Value,
 
-    /// <summary>The attempt reads the key's revisions, so the commit must not have written the key.</summary>
+    /// <summary>
+    /// The attempt reads the key's revisions. No earlier attempt in the batch may have written the key, because that
+    /// write has no revision until the commit.
+    /// </summary>
     Entry,
 
-    /// <summary>The attempt must be the commit's first member.</summary>
+    /// <summary>The attempt must be the first one in its batch.</summary>
     FirstPlace,
 
-    /// <summary>The attempt must be the commit's only member.</summary>
+    /// <summary>The attempt must be committed alone.</summary>
     OwnCommit,
 }

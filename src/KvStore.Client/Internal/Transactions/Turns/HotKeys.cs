@@ -1,11 +1,14 @@
 namespace KvStore.Client.Internal.Transactions.Turns;
 
-/// <summary>The keys for which the transactions of one client take turns, with their queues. Thread-safe.</summary>
+/// <summary>
+/// The contended ("hot") keys of one client. Each has a queue in which the client's transactions wait to use the key
+/// one at a time. Thread-safe.
+/// </summary>
 internal sealed class HotKeys(TimeProvider time)
 {
     /// <summary>
-    /// The maximum number of keys that map to one queue. An attempt registers its incremented keys, so that other
-    /// attempts can find the queue.
+    /// The maximum number of keys that map to one queue. When an attempt creates a queue, the other keys that it
+    /// increments are mapped to that queue too, so that attempts on those keys join it.
     /// </summary>
     private const int KeysPerQueueMax = 8;
 
@@ -17,7 +20,10 @@ internal sealed class HotKeys(TimeProvider time)
     /// <summary>Guards this table and the waiting turns of all queues.</summary>
     public Lock Gate { get; } = new();
 
-    /// <summary>Whether transactions that read the key must take turns. The answer may be outdated at once.</summary>
+    /// <summary>
+    /// Whether the key is contended, so that transactions must queue before they read it. The answer may become
+    /// outdated immediately.
+    /// </summary>
     public bool IsHot(string keyspace, KvBytes key)
     {
         if (!_hasQueues) return false;
@@ -30,12 +36,15 @@ internal sealed class HotKeys(TimeProvider time)
         lock (Gate) return keys[Math.Max(0, keys.FindIndex(key => _queues.ContainsKey((keyspace, key))))];
     }
 
-    /// <summary>Adds a turn to the queue of its key, which is created if necessary.</summary>
-    /// <param name="turn">The turn.</param>
+    /// <summary>Adds a waiting attempt to the queue of its key, and creates the queue if necessary.</summary>
+    /// <param name="turn">The attempt's queue entry.</param>
     /// <param name="related">Additional keys to map to the queue if it is newly created.</param>
     public void Enqueue(Turn turn, IEnumerable<KvBytes> related) => Enqueue(turn, related, heats: false);
 
-    /// <summary>Adds the turn of an attempt that has found the key contended, and makes the key hot.</summary>
+    /// <summary>
+    /// Queues an attempt that has found its key contended, and marks the key as contended, so that later transactions
+    /// queue for it too.
+    /// </summary>
     public void EnqueueContended(Turn turn) => Enqueue(turn, [], heats: true);
 
     /// <summary>Removes the keys of a closed queue. The caller must hold <see cref="Gate"/>.</summary>

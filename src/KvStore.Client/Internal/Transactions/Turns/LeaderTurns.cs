@@ -6,18 +6,21 @@ using KvStore.Shared.Versions;
 namespace KvStore.Client.Internal.Transactions.Turns;
 
 /// <summary>
-/// Takes turns at a key's leader for the commits of one <see cref="TurnQueue"/>. A turn costs a round trip, so the
-/// queue takes turns only while other clients use the key. Not thread-safe.
+/// Asks a contended key's leader for permission to update the key next (a turn), before each commit of one
+/// <see cref="TurnQueue"/>. Each request costs a round trip, so the queue asks only while other clients use the key
+/// too. Not thread-safe.
 /// </summary>
 internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
 {
     /// <summary>
-    /// The maximum number of keys for which a request may ask for pending values. The nodes enforce this limit.
+    /// The maximum number of keys for which one request may ask for pending values, which are the values that other
+    /// clients' unfinished commits will store. The nodes enforce this limit.
     /// </summary>
     private const int PendingKeysMax = 16;
 
     /// <summary>
-    /// The number of consecutive uncontended turns after which the queue commits without taking turns.
+    /// The queue stops asking the leader for permission to commit after this many consecutive requests have found no
+    /// contention.
     /// </summary>
     private const int UncontendedTurnsMax = 8;
 
@@ -32,17 +35,22 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
     private List<KvBytes> _usualKeys = [];
 
     /// <summary>
-    /// Remembers the keys that a closed attempt has read, to request their pending values. No keys are remembered if it
-    /// read revisions or scanned, because pending values cannot answer such reads.
+    /// Remembers the keys that a finished attempt has read. The next request to the leader asks for the values that
+    /// unfinished commits will store in these keys. No keys are remembered if the attempt read revisions or scanned,
+    /// because uncommitted values cannot answer such reads.
     /// </summary>
     public void Observe(ClientTransactionAttempt attempt) =>
         _usualKeys = attempt.HasReadMetadata ? [] : [.. attempt.ReadKeys.Take(PendingKeysMax)];
 
     public void Conflicted() => _turnsLeft = UncontendedTurnsMax;
 
-    /// <summary>Waits for a turn. A failure is not retried, because the commit is safe without a turn.</summary>
-    /// <param name="first">The first turn of the commit.</param>
-    /// <param name="source">Whether the bodies may read pending values.</param>
+    /// <summary>
+    /// Waits for the leader's permission to update the key next. A failure is not retried, because the permission only
+    /// reduces conflicts and the commit is correct without it.
+    /// </summary>
+    /// <param name="first">The queue entry of the first attempt in the commit.</param>
+    /// <param name="source">Whether the transactions may read values that other clients have not finished
+    /// committing.</param>
     /// <returns>The turn, or null if the commit must run without one.</returns>
     public async Task<LeaderTurn?> TakeAsync(Turn first, ValueSource source)
     {
@@ -66,7 +74,8 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
         catch (Exception e) when (e is RpcException or InvalidOperationException or IOException
             or OperationCanceledException)
         {
-            // If the cause persists, the next read or commit reports it.
+            // Ignore the error and commit without the leader's permission. If the cause persists, the next read or
+            // commit reports it.
             call?.Dispose();
             Log.NoTurn(client.Dispatcher.Log, e.Message);
             _turnsLeft = 0;

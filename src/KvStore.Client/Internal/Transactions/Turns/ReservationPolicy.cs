@@ -7,8 +7,8 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 internal sealed class ReservationPolicy
 {
     /// <summary>
-    /// The number of consecutive conflicts after which the queue reserves its keys. It is one less than for a single
-    /// transaction, because one conflict precedes the creation of a queue.
+    /// The number of consecutive conflicts after which the queue reserves its keys. It is one less than the limit for a
+    /// transaction outside a queue, because a conflict has already occurred by the time a queue is created.
     /// </summary>
     private const int ConflictsMax = CommitCalls.ConflictsBeforeReservation - 1;
 

@@ -9,9 +9,10 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// the writes of its predecessors, as if the members had run in order at the moment of the commit. That moment lies
 /// within the call of each member, because no call returns before the commit.
 /// </remarks>
-/// <param name="first">The first turn, whose fence and timeout apply to the commit.</param>
+/// <param name="first">The queue entry of the first attempt, whose fence and timeout apply to the whole commit.</param>
 /// <param name="reserved">The reserved intervals, or null without a reservation.</param>
-/// <param name="leaderTurn">The commit's turn among other clients, or null without one.</param>
+/// <param name="leaderTurn">The leader's permission for this commit to update the contended key next, or null if there
+/// is none.</param>
 internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTurn? leaderTurn)
 {
     public const int MembersMax = 256;
@@ -20,8 +21,8 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
     private const int BytesEnough = 256 << 10;
 
     /// <summary>
-    /// Guards the reads and writes, because a body that has lost its turn may still read while the queue adds the next
-    /// member.
+    /// Guards the reads and writes. A transaction that the queue has stopped waiting for may still be reading them
+    /// while the queue adds the next member.
     /// </summary>
     private readonly Lock _gate = new();
     private readonly List<FinishedAttempt> _members = [];
@@ -49,8 +50,9 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
     {
         if (turn.Run.Options.Fence != first.Run.Options.Fence || turn.Run.Timeout != first.Run.Timeout) return false;
         if (!Covers(turn.Footprint)) return false;
-        // After this many conflicts, the commit admits only attempts that have not read anything yet. Reads from before
-        // the reservation may be stale, and could starve the first member.
+        // Once the first attempt has conflicted often enough to reserve its keys, admit only retries, which have not
+        // read anything yet. Other attempts may have read stale values before the reservation, and could make the first
+        // attempt conflict again and again.
         if (first.Conflicts >= CommitCalls.ConflictsBeforeReservation && !turn.IsRetry) return false;
         if (!turn.ReadsOnlyValue && leaderTurn?.FindPending(turn.Key) is not null) return false;
         if (_members.Count == 0) return true;
@@ -67,8 +69,9 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
     }
 
     /// <summary>
-    /// Whether the commit's reservation, if any, includes the keys. Two commits that each hold a reservation and wait
-    /// for the other's keys would block until the reservations expire.
+    /// Returns true if the commit has no reservation, or if its reservation includes all the given keys. A commit must
+    /// stay within its reservation, because two commits that each need keys reserved by the other would block until the
+    /// reservations expire.
     /// </summary>
     public bool Covers(IEnumerable<KvRange> keys) =>
         reserved is null || keys.All(each => reserved.Exists(held => KeyIntervals.Overlap(held, each) == each));

@@ -3,9 +3,10 @@ using System.Diagnostics;
 namespace KvStore.Client.Internal.Transactions.Turns;
 
 /// <summary>
-/// The entry of one attempt in a <see cref="TurnQueue"/>, through which the queue and the attempt signal each other.
+/// One transaction attempt's place in the <see cref="TurnQueue"/> of a contended key. The queue uses it to tell the
+/// attempt when to run, and the attempt uses it to hand over its reads and writes for the commit.
 /// </summary>
-/// <param name="run">The call that the attempt belongs to.</param>
+/// <param name="run">The settings of the <c>RunAsync</c> call that makes the attempt.</param>
 /// <param name="attempt">The attempt's number.</param>
 /// <param name="key">The key for which the attempt queues.</param>
 /// <param name="need">The attempt's requirement for the commit that it joins.</param>
@@ -13,7 +14,8 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequirement need,
     IEnumerable<KvRange> footprint)
 {
-    // The application's code must never run on the queue's stack, because it may block.
+    // Continuations run asynchronously, because the application's code may block and must never run on the queue's
+    // stack.
     private readonly TaskCompletionSource<SharedCommit?> _started =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<(TurnOutcome, Turn?)> _decided =
@@ -34,7 +36,10 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequ
     /// </summary>
     public CommitRequirement Need => run.Options.ShareCommit && !IsLastAttempt ? need : CommitRequirement.OwnCommit;
 
-    /// <summary>Whether the attempt can work with a value of the key that has no revision yet.</summary>
+    /// <summary>
+    /// Whether the attempt needs at most the key's value and not its revisions, so that it can use an uncommitted
+    /// value.
+    /// </summary>
     public bool ReadsOnlyValue => need is CommitRequirement.Nothing or CommitRequirement.Value;
 
     public IEnumerable<KvRange> Footprint => footprint.Append(KvRange.Single(key));
@@ -50,14 +55,18 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequ
     public Task<FinishedAttempt> Finished => _finished.Task;
 
     /// <summary>
-    /// Completes with the outcome. After a conflict, the result usually also contains the turn for the next attempt.
+    /// Completes with the outcome of the attempt. After a conflict, the result usually also contains the queue entry
+    /// for the next attempt.
     /// </summary>
     public Task<(TurnOutcome Outcome, Turn? Next)> Decided => _decided.Task;
 
-    /// <summary>Waits for the turn. After a timeout or a cancellation, the attempt has left the queue.</summary>
+    /// <summary>
+    /// Waits until the queue lets the attempt run. If the wait times out or is cancelled, the attempt leaves the queue.
+    /// </summary>
     /// <param name="time">The queue's clock.</param>
     /// <param name="cancellationToken">Cancels the wait, as the token of the whole call does.</param>
-    /// <returns>The commit that the attempt may read from, or null if it was dismissed before its turn.</returns>
+    /// <returns>The batched commit whose writes the attempt may read, or null if the queue removed the attempt before
+    /// it could run.</returns>
     /// <exception cref="KvTimeoutException">The turn has not come within the call's timeout.</exception>
     public async ValueTask<SharedCommit?> WaitAsync(TimeProvider time, CancellationToken cancellationToken = default)
     {

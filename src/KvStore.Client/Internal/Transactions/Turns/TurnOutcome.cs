@@ -1,6 +1,6 @@
 namespace KvStore.Client.Internal.Transactions.Turns;
 
-/// <summary>The outcome of an attempt that had a turn.</summary>
+/// <summary>The outcome of a transaction attempt that waited in the queue of a contended key.</summary>
 internal enum TurnOutcome
 {
     /// <summary>The attempt's reads were valid, and its writes have been applied.</summary>

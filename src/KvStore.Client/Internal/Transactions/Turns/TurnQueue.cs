@@ -12,14 +12,18 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes> keys, TimeProvider time)
 {
     /// <summary>
-    /// The number of intervals at which a reservation stops adding the keys of further waiting turns.
+    /// The size limit of a reservation, in intervals. Once it is reached, the keys of further waiting attempts are not
+    /// added to the reservation.
     /// </summary>
     private const int ReservedIntervalsEnough = 1000;
 
-    /// <summary>How long a key stays hot after the last sign of contention.</summary>
+    /// <summary>How long a key is still treated as contended after the last sign of contention.</summary>
     private static readonly TimeSpan CoolingTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a commit admits members, which limits the delay that slow bodies cause.</summary>
+    /// <summary>
+    /// How long a batched commit accepts further attempts. This limits how long slow transactions can delay the
+    /// attempts that have already finished.
+    /// </summary>
     private static readonly TimeSpan AdmissionTime = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
@@ -32,7 +36,9 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     private readonly ReservationPolicy _policy = new();
     private readonly LeaderTurns _leaderTurns = new(keyspace, time);
 
-    /// <summary>The keys of the last member, which the next bodies probably use too.</summary>
+    /// <summary>
+    /// The keys of the attempt that last joined a commit. The next attempts probably use the same keys.
+    /// </summary>
     private IEnumerable<KvRange> _usualFootprint = [];
 
     // The table's lock guards the following fields.
@@ -56,7 +62,10 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         _arrival?.TrySetResult();
     }
 
-    /// <summary>Serves the turns until the queue is closed. It reports failures to the turns.</summary>
+    /// <summary>
+    /// Runs and commits the waiting attempts until the queue is closed. Errors are reported to the affected attempts
+    /// instead of being thrown.
+    /// </summary>
     public async Task ServeAsync()
     {
         while (await TakeFirstAsync().ConfigureAwait(false) is { } first)
@@ -87,10 +96,12 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     {
         lock (table.Gate)
         {
-            // A queue that was never hot has only blind increments, which cannot conflict.
+            // If the key was never contended, do not ask the leader for a turn. The queue then holds only increments
+            // that do not read the key, and those cannot conflict.
             if (_heatedAt is null) return null;
         }
-        // A retry reads only stored values, because pending values may have caused its conflict.
+        // A retry reads only committed values, because its conflict may have been caused by reading a value from
+        // another client's unfinished commit.
         var source = first is { ReadsOnlyValue: true, Conflicts: 0 } && !_policy.Reserves(first) && !first.IsLastAttempt
             ? ValueSource.StoredOrPending : ValueSource.Stored;
         return await _leaderTurns.TakeAsync(first, source).ConfigureAwait(false);
@@ -141,8 +152,8 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     {
         var (turn, attempt, _) = finished;
         _leaderTurns.Observe(attempt);
-        // An attempt that used keys outside the reservation runs again. A retry is exempt, because a body may use
-        // different keys each time.
+        // If the attempt used keys outside the commit's reservation, run it again. An attempt that is already a retry
+        // is not repeated for this reason, because a body that uses different keys each time would never finish.
         if (!turn.IsRetry && !turn.IsLastAttempt && !commit.Covers(attempt.ContestableKeys))
         {
             _policy.Suspend();
@@ -224,8 +235,9 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
             lock (table.Gate)
             {
                 left = TimeUntilCool;
-                // Once the key is no longer hot, its readers can run without a queue. A queue of blind increments,
-                // which was never hot, stays open until it is empty.
+                // Close the queue once the key is no longer contended, because its readers can then run without
+                // queuing. If the key was never contended, the queue only batches increments, and stays open until it
+                // is empty.
                 if (left <= TimeSpan.Zero && (_heatedAt is not null || _waiting.Count == 0)) Close();
                 if (_isClosed) return null;
                 if (TakeAdmitted(null) is { } turn) return turn;
@@ -236,7 +248,10 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         }
     }
 
-    /// <summary>Takes the oldest turn, unless it must wait for the next commit.</summary>
+    /// <summary>
+    /// Removes and returns the oldest waiting attempt. Returns null if there is none, or if that attempt cannot join
+    /// the given commit.
+    /// </summary>
     private Turn? TakeAdmitted(SharedCommit? commit)
     {
         lock (table.Gate)
@@ -247,7 +262,10 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         }
     }
 
-    /// <summary>Dismisses the waiting turns. Later transactions no longer find this queue.</summary>
+    /// <summary>
+    /// Closes the queue. The waiting attempts then run and commit on their own, and later transactions no longer find
+    /// this queue.
+    /// </summary>
     private void Close()
     {
         lock (table.Gate)

@@ -1,11 +1,20 @@
 namespace KvStore.Client.Internal.Transactions.Turns;
 
-/// <summary>The values that the bodies of a commit may read when its <see cref="LeaderTurn"/> starts.</summary>
+/// <summary>
+/// Specifies whether transactions that wait for a <see cref="LeaderTurn"/> may read values from other clients'
+/// unfinished commits.
+/// </summary>
 internal enum ValueSource
 {
-    /// <summary>The turn starts when the commits of all earlier turns have been decided.</summary>
+    /// <summary>
+    /// Only committed values are read. The leader lets this client proceed once the commits of all earlier clients have
+    /// succeeded or failed.
+    /// </summary>
     Stored,
 
-    /// <summary>The turn may start earlier, with the values that those commits will store if they succeed.</summary>
+    /// <summary>
+    /// The leader may let this client proceed while the commits of earlier clients are still in progress. It then
+    /// supplies the values that those commits will store if they succeed.
+    /// </summary>
     StoredOrPending,
 }
