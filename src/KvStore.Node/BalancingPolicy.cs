@@ -28,8 +28,9 @@ internal sealed record BalancingPolicy
     public long ClusterBytesMin { get; init; } = 4L << 20;
 
     /// <summary>
-    /// The preferred maximum size of a move. While every node has a replica of every group, moves do not change the
-    /// bytes per node, so only a size difference of at least this much justifies a move.
+    /// The preferred maximum number of bytes in one range move. If every node has a replica of every group, a move does
+    /// not change how much each node stores. In that case, a move is planned only for a size difference of at least
+    /// this many bytes.
     /// </summary>
     public long MoveBytes { get; init; } = 256L << 20;
 
@@ -53,10 +54,14 @@ internal sealed record BalancingPolicy
     /// </summary>
     public TimeSpan PlacementDelay { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Keys do not return to a group that they have left within this time.</summary>
+    /// <summary>
+    /// The minimum time after keys have left a group before balancing may move them back to that group.
+    /// </summary>
     public TimeSpan ReturnDelay { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The backoff after an aborted hand-off. It doubles with each further abort.</summary>
+    /// <summary>
+    /// The backoff after an aborted hand-off (a range split, move or merge). It doubles with each further abort.
+    /// </summary>
     public TimeSpan Backoff { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>The groups among which ranges are balanced.</summary>

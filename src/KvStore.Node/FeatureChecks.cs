@@ -7,9 +7,9 @@ namespace KvStore.Node;
 internal static class FeatureChecks
 {
     /// <summary>
-    /// The retry delay of a refusal that the SDK should retry. The SDK has already checked the cluster version, so the
-    /// cause may be that this node's map lags behind an upgrade. SDKs up to release 0.4.0 recognize such a refusal only
-    /// by this delay.
+    /// The retry delay for a "cluster version too low" error that the SDK should retry. The SDK checks the cluster
+    /// version before it sends a request, so the error may only mean that this node's cluster map does not show the
+    /// upgrade yet. SDKs up to release 0.4.0 recognize the error as retryable only by this delay.
     /// </summary>
     public static readonly TimeSpan OutdatedMapDelay = TimeSpan.FromMilliseconds(100);
 

@@ -155,9 +155,9 @@ public sealed class KvNode : IDisposable
     public ClusterMap? Map => _replicas.View.Map;
 
     /// <summary>
-    /// Returns a node of the map with its current addresses. This node's own addresses come from its configuration, and
-    /// other nodes publish theirs in the map. At cluster versions where the map cannot change, this node's
-    /// configuration supplies the addresses of all initial members, because it may be newer than the map.
+    /// Returns a node of the cluster map with its current addresses. This node's own addresses come from its
+    /// configuration, and those of other nodes come from the map. At old cluster versions, the map cannot be updated
+    /// and may be outdated, so the addresses of all initial members come from this node's configuration instead.
     /// </summary>
     public NodeDescriptor WithAddresses(NodeDescriptor node)
     {
@@ -214,7 +214,9 @@ public sealed class KvNode : IDisposable
     /// <summary>The operations on locks and elections.</summary>
     public LockOperations Locks { get; }
 
-    /// <summary>Reservations of keys, and the locks of snapshots.</summary>
+    /// <summary>
+    /// The operations that lock keys outside a transaction, for key reservations and for consistent snapshots.
+    /// </summary>
     public KeyLockOperations KeyLocks => _runtime.Transactions.KeyLocks;
 
     /// <summary>Splits, moves and merges of ranges.</summary>
@@ -326,7 +328,8 @@ public sealed class KvNode : IDisposable
     /// </summary>
     /// <param name="group">The group.</param>
     /// <param name="recovery">The lost nodes and the time.</param>
-    /// <param name="abandoned">The keyspaces whose ranges may start again empty if the group has no voter left.</param>
+    /// <param name="abandoned">The keyspaces whose data may be given up. If the group has no voter left, their ranges
+    /// are recreated empty.</param>
     public Task<string?> TakeOverAsync(GroupId group, QuorumRecovery recovery,
         params IReadOnlyCollection<string> abandoned) =>
         new ForcedReconfigurationPath(Id, _replicas, Reads, Writes)

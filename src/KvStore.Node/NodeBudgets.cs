@@ -10,12 +10,16 @@ namespace KvStore.Node;
 /// </summary>
 internal sealed class NodeBudgets(NodeOptions options)
 {
-    /// <summary>No limit of a group is reduced below this, so that the largest request still fits.</summary>
+    /// <summary>
+    /// The lower bound for a group's limits after they are divided, so that the largest request still fits.
+    /// </summary>
     private const long GroupBytesMin = 8L << 20;
 
     private volatile BudgetAllocation _division = new(options.DataGroups, new Dictionary<GroupId, int>());
 
-    /// <summary>This node's result of <see cref="SharesOf"/>.</summary>
+    /// <summary>
+    /// The number of equal parts into which this node's record memory and log are divided (see <see cref="SharesOf"/>).
+    /// </summary>
     public int Shares => _division.Shares;
 
     /// <summary>
@@ -26,30 +30,34 @@ internal sealed class NodeBudgets(NodeOptions options)
         Math.Min(options.CheckpointLogBytes, options.WalTargetBytes / (4L * _division.Shares));
 
     /// <summary>
-    /// Returns the number of equal parts into which a node's record memory and log are divided. A node with few
-    /// replicas reserves parts for the usual number, because a node that has just joined receives its replicas one by
-    /// one.
+    /// Returns the number of equal parts, one per replica, into which a node's record memory and log are divided. The
+    /// result is never below the usual number of replicas per node, because a node that has just joined receives its
+    /// replicas one by one and must keep room for the later ones.
     /// </summary>
     public static int SharesOf(NodeId node, ClusterMap map) => Math.Max(
         map.Groups.Count(group => group.Id != GroupId.Meta && NodesOf(group).Contains(node)),
         Math.Clamp(map.Groups.Count - 1, 1, NewGroupPlanner.ReplicasPerNode));
 
     /// <summary>
-    /// Reduces a per-group limit so that no node of the group needs more than
-    /// <see cref="NewGroupPlanner.ReplicasPerNode"/> times the limit for all its replicas. The node with the most
-    /// replicas determines the result, because every replica stores the same sessions and leases.
+    /// Returns a per-group limit, scaled down if a node of the group has unusually many replicas. The limits of all
+    /// replicas on a node then add up to at most <see cref="NewGroupPlanner.ReplicasPerNode"/> times the configured
+    /// value. The group's node with the most replicas determines the result, because every replica of the group stores
+    /// the same sessions and leases.
     /// </summary>
     public long LimitOf(GroupId group, long configured) =>
         _division.Crowded.TryGetValue(group, out var replicas)
             ? Math.Max(Math.Min(configured, GroupBytesMin), configured * NewGroupPlanner.ReplicasPerNode / replicas)
             : configured;
 
-    /// <summary>Call it for each new map, before the replicas that the map adds are created.</summary>
+    /// <summary>
+    /// Recomputes the budgets. Call it for each new cluster map, before the replicas that the map adds are created.
+    /// </summary>
     public void Divide(ClusterMap map, IRecordStoreFactory stores)
     {
         var shares = SharesOf(options.Id, map);
         stores.ShareAmong(shares);
-        // An upgraded cluster keeps its per-group limits until the operator enables balancing.
+        // Do not reduce the per-group limits while balancing is off, so that an upgraded cluster keeps its limits until
+        // the operator enables balancing.
         _division = new BudgetAllocation(shares, map.Balancing == BalancingMode.Off ? [] : FindCrowded(map));
     }
 

@@ -18,7 +18,10 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     public bool OutcomeUnknown { get; init; }
     public TimeSpan RetryAfter { get; init; }
     public StateMachine.Placement.RangeDescriptor? Range { get; init; }
-    /// <summary>The name of the keyspace of <see cref="Range"/>, under which clients store their routes.</summary>
+    /// <summary>
+    /// The name of the keyspace that <see cref="Range"/> belongs to. Clients need it because they cache routes by
+    /// keyspace name.
+    /// </summary>
     public string? Keyspace { get; init; }
     /// <summary>
     /// For a watch that fails with <see cref="NodeErrorCode.Compacted"/>, the last compacted revision. A new watch may

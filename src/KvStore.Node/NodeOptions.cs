@@ -22,9 +22,14 @@ public sealed record NodeOptions
     public required string Token { get; init; }
     /// <inheritdoc cref="NodeDescriptor.EtcdPorts"/>
     public string EtcdPorts { get; init; } = "";
-    /// <summary>The id of the cluster from which this copied directory is to be separated, or empty.</summary>
+    /// <summary>
+    /// If the data directory was copied to start a separate cluster, the id of the original cluster. Otherwise empty.
+    /// </summary>
     public string SeparateFromCluster { get; init; } = "";
-    /// <summary>In a separated copy, the addresses that replace those of the original cluster.</summary>
+    /// <summary>
+    /// If this cluster was started from a copy of another cluster's data, the addresses that replace those of the
+    /// original nodes.
+    /// </summary>
     internal IReadOnlyList<Relocation> Relocations { get; init; } = [];
     public int DataGroups { get; init; } = 4;
     public int ReplicasPerGroup { get; init; } = 3;
@@ -78,14 +83,15 @@ public sealed record NodeOptions
     /// <summary>A group's log is checkpointed after this many bytes.</summary>
     public long CheckpointLogBytes { get; init; } = 64L << 20;
     /// <summary>
-    /// Whether each new cluster map triggers a checkpoint. A node that starts without a quorum learns of no commits, so
-    /// a recovery on that node knows only the map in its checkpoint. Simulations also run with this option off, so that
-    /// nodes start with old maps, as they would after a crash before the checkpoint.
+    /// Whether each new cluster map triggers a checkpoint. A node that starts without a quorum cannot learn which log
+    /// entries are committed, so a quorum-loss recovery on that node can use only the checkpointed map. Some
+    /// simulations turn this option off, so that nodes start with old maps, as they would after a crash before the
+    /// checkpoint.
     /// </summary>
     internal bool CheckpointsEachMap { get; init; } = true;
     /// <summary>
-    /// How often each replica confirms with a quorum that it is up to date, which bounds the loss in a recovery. If
-    /// null, it does so only once after its start.
+    /// How often each replica confirms with a quorum that it is up to date. The time of the last confirmation tells
+    /// operators how much data a quorum-loss recovery may lose. If null, a replica confirms only once after its start.
     /// </summary>
     internal TimeSpan? RecoveryPointInterval { get; init; } = TimeSpan.FromSeconds(2);
     public long FollowerLagBytesMax { get; init; } = 256L << 20;

@@ -56,7 +56,9 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>The ranges that the replica has applied; null while it has no state.</summary>
     internal OwnedRanges? Owned { get; init; }
 
-    /// <summary>The status of each continuous backup in each range.</summary>
+    /// <summary>
+    /// The status of each continuous backup's retention hold, which keeps history from being compacted, in each range.
+    /// </summary>
     internal IEnumerable<HoldStatus> Holds { get; init; } = [];
 
     /// <summary>The transactions, reservations and snapshots that hold key locks in the group.</summary>
@@ -80,8 +82,8 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
         var parts = machine?.Parts.Open?.All ?? [];
         var (view, statistics) = (replica.View, replica.Statistics);
         var keys = replica.Machine?.Owned.All.Sum(range => range.Store.Keys) ?? 0;
-        // Use the index from the statistics, because the replica's applied index runs ahead of the hash during an
-        // iteration.
+        // Use the applied index that was published together with the state hash. While the apply worker is running, the
+        // replica's own applied index can be ahead of that hash.
         return new ReplicaStatus(replica.Group, replica.Id, view.Role, view.Term, view.Leader, replica.Commit,
             statistics.Applied, replica.Last, replica.First, keys, statistics.StateHash, statistics.Sessions,
             replica.StoppedReason)

@@ -2,12 +2,15 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node;
 
-/// <summary>A node of a separated copy, with its addresses in the original cluster and in the copy.</summary>
+/// <summary>
+/// A node's addresses in the original cluster, and in a separate cluster that was started from a copy of its data.
+/// </summary>
 internal sealed record Relocation(InitialNode Original, InitialNode Copy)
 {
     /// <summary>
-    /// Replaces the addresses of the original cluster, which the copied map holds until the node updates them, so that
-    /// neither nodes nor clients of the copy ever dial the original.
+    /// Replaces a node's addresses in the original cluster with its addresses in the copy. The copied cluster map keeps
+    /// the original addresses until the node updates them, and neither the nodes nor the clients of the copy may ever
+    /// connect to the original cluster.
     /// </summary>
     public static NodeDescriptor Apply(IReadOnlyList<Relocation> relocations, NodeDescriptor node)
     {

@@ -24,7 +24,10 @@ public abstract class WriteBatch
     /// <summary>The time spent in each stage. The values are final when the outcome is reported.</summary>
     internal CallStages Stages;
 
-    /// <summary>Set when the batch first waits for a hand-off, so that repeated waits share one limit.</summary>
+    /// <summary>
+    /// The time until which the batch may wait for range splits, moves or merges. It is set at the first wait, so that
+    /// repeated waits share one limit.
+    /// </summary>
     internal MonotonicTime? WaitsForHandOffUntil { get; set; }
 
     /// <summary>

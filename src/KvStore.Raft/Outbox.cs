@@ -22,8 +22,8 @@ internal sealed class Outbox
     public void SendAfterSync(RaftMessage message) => _messagesAfterSync.Add(message);
 
     /// <summary>
-    /// Queues an acknowledgement like <see cref="SendAfterSync"/>. It replaces the last queued message if that message
-    /// acknowledges the same or a lower index to the same leader in the same term.
+    /// Queues an acknowledgement like <see cref="SendAfterSync"/>. If the last queued message acknowledges the same or
+    /// a lower index to the same leader in the same term, the new message replaces it.
     /// </summary>
     public void AcknowledgeAfterSync(RaftMessage message)
     {

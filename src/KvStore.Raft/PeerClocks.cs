@@ -19,9 +19,8 @@ internal sealed class PeerClocks(RaftOptions options)
     {
         var reading = new Reading(microseconds, since);
         if (!_samples.TryGetValue(replica, out var samples)) _samples[replica] = new Samples(reading, reading);
-        // Keep one sample that is younger than the lease duration and one that is older. The newer sample exposes a
-        // short pause, and the older sample exposes a wrong clock rate. If the peer's clock has restarted, discard both
-        // samples.
+        // Keep two samples: one that is younger than the lease duration, to detect a short pause, and an older one, to
+        // detect a wrong clock rate. If the peer's clock has restarted, discard both samples.
         else if (since >= samples.Newer.Since + options.ElectionTimeoutMin || microseconds < samples.Newer.Microseconds)
             _samples[replica] =
                 new Samples(microseconds < samples.Newer.Microseconds ? reading : samples.Newer, reading);

@@ -145,7 +145,7 @@ internal sealed class RaftLog
     /// log.</param>
     public void AcknowledgeApply(LogIndex index, LogIndex everywhere)
     {
-        // The host may report entries as applied after it has installed a newer snapshot.
+        // Ignore an older index. The host may report entries as applied after it has installed a newer snapshot.
         if (index <= Applied) return;
         Invariant.That(index <= Commit, "only what is committed is applied");
         // The index exceeds Applying if the host has installed a Raft snapshot that covers entries which are also in

@@ -53,8 +53,9 @@ public sealed class RaftNode
     /// </summary>
     public LogIndex ConfigurationIndexAt(LogIndex applied) => _replica.Configurations.IndexAt(applied);
     /// <summary>
-    /// Reports that the committed configuration at an index excludes this replica, which the host has learned outside
-    /// Raft. This sets <see cref="IsRemoved"/> if only older configurations contain the replica.
+    /// Reports that the committed configuration at an index excludes this replica. The host calls it when it has
+    /// learned this from a source other than Raft messages. This sets <see cref="IsRemoved"/>, unless the replica is in
+    /// a configuration at that index or later, or has never been in any.
     /// </summary>
     public void LearnRemoval(LogIndex committed) => _replica.LearnRemoval(committed);
     /// <summary>Whether any configuration in the log or snapshot contains this replica.</summary>
@@ -267,9 +268,9 @@ public sealed class RaftNode
 
     private void StepOlderTerm(RaftMessage message)
     {
-        // The host has already installed the snapshot, whatever this replica's role is now, and will not accept another
-        // snapshot with the same index. Become a follower to accept it. Otherwise the log would lag behind the snapshot
-        // and could not be repaired until more entries are committed.
+        // Become a follower to accept the snapshot, whatever the current role is. The host has already installed it and
+        // will not accept another snapshot with the same index. If Raft ignored it, the log would lag behind the
+        // installed state and could not be repaired until more entries are committed.
         if (message.Kind == MessageKind.InstallSnapshot && _replica.Role is not Follower && message.Index > Commit)
             _replica.BecomeFollower(_replica.Term, ReplicaId.None);
         switch (message.Kind)
@@ -278,7 +279,8 @@ public sealed class RaftNode
                 follower.OnSnapshotOfOlderTerm(message);
                 break;
             case MessageKind.AppendEntries or MessageKind.Heartbeat or MessageKind.InstallSnapshot:
-                // A stale leader must learn our term, or neither replica would ever make progress (etcd #8501).
+                // Reply with the current term, so that the stale leader steps down. Otherwise neither replica would
+                // ever make progress (etcd #8501).
                 _replica.Outbox.Send(
                     new RaftMessage
                     {

@@ -113,9 +113,10 @@ internal sealed class Replica
     public void CampaignNotBefore(MonotonicTime time) => ElectionDue = time;
 
     /// <summary>
-    /// Whether this replica may start an election. A voter may do so even if an uncommitted change removes it, because
-    /// it may be the only replica with a complete log (Raft dissertation §4.2.2). After a restart, the known commit
-    /// index may lag behind the real one, so every configuration from the known commit index onwards counts.
+    /// Whether this replica may start an election: it must be a voter in the configuration at its commit index or in a
+    /// later one. A voter thus qualifies even if an uncommitted change removes it, because it may be the only replica
+    /// with a complete log (Raft dissertation §4.2.2). All these configurations count because, after a restart, the
+    /// known commit index may lag behind the real one.
     /// </summary>
     public bool MayCampaign => !IsRemoved && Configurations.HasVoter(Self, Log.Commit);
 
@@ -184,7 +185,8 @@ internal sealed class Replica
     /// <summary>See <see cref="RaftNode.TakeOver"/>.</summary>
     public bool TakeOver(Configuration survivors, IEnumerable<byte[]> first)
     {
-        // A learner never starts an election, so it still remembers its last leader after the election timeout.
+        // A learner never starts an election, so it remembers its last leader indefinitely. It counts as in contact
+        // with that leader only until the election timeout has passed.
         var hearsLeader = Leader != ReplicaId.None && (MayCampaign || Now < Voter.NotBefore);
         // A replica that has never seen itself in a configuration can take over only as the sole member.
         var areMembers = survivors.Voters.All(Configuration.Contains)

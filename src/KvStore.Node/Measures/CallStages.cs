@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Measures;
 
 /// <summary>
-/// The time that a call has spent in each stage, over all its log entries. Only the thread that currently works on the
-/// call may change it.
+/// The time that a call has spent in each stage, summed over all log entries that the call wrote. Only the thread that
+/// currently works on the call may change it.
 /// </summary>
 internal struct CallStages
 {
@@ -18,7 +18,9 @@ internal struct CallStages
 
     public readonly TimeSpan Measured => LockWait + Sync + Replication + Apply;
 
-    /// <summary>Adds a log entry, which may have failed before it reached all stages.</summary>
+    /// <summary>
+    /// Adds the stage durations of one log entry. The entry may have failed before it reached all stages.
+    /// </summary>
     public void Add(in WriteTimes times)
     {
         if (times.Appended == default) return;
@@ -34,7 +36,7 @@ internal struct CallStages
         _last = (CallStage.Other, times.Applied);
     }
 
-    /// <summary>Adds a later step of the same call.</summary>
+    /// <summary>Adds the stage durations that were measured for a later step of the same call.</summary>
     public void Add(in CallStages later)
     {
         LockWait += later.LockWait;
@@ -45,7 +47,9 @@ internal struct CallStages
         _last = later._last;
     }
 
-    /// <summary>Divides the whole duration of the call. The result is indexed by <see cref="CallStage"/>.</summary>
+    /// <summary>
+    /// Divides the call's total duration among the stages. The result is indexed by <see cref="CallStage"/>.
+    /// </summary>
     /// <param name="rest">The stage to which unmeasured time is attributed.</param>
     public readonly void Divide(MonotonicTime begin, MonotonicTime end, CallStage rest, Span<TimeSpan> stages)
     {

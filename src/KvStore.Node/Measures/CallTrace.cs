@@ -1,8 +1,8 @@
 namespace KvStore.Node.Measures;
 
 /// <summary>
-/// Collects the waits of a read or a reservation. The node does not use it after the call has returned or thrown, so
-/// the caller can reuse it.
+/// Records how long a read or a key reservation has waited. The node does not use this object after the call has
+/// returned or thrown, so the caller can reuse it.
 /// </summary>
 internal class CallTrace
 {

@@ -6,21 +6,26 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Measures;
 
 /// <summary>A key that a call had to wait for, and the holder of its lock.</summary>
-/// <param name="Kind">The kind of the transaction part that holds the lock, or null if the call waited for a turn on a
-/// hot key.</param>
+/// <param name="Kind">The kind of the lock's holder (a transaction, reservation or snapshot). Null if the call instead
+/// waited for a turn, which is the leader's permission to update a contended key next.</param>
 internal sealed record LockConflict(KeyspaceId Keyspace, ReadOnlyMemory<byte> Key, PartKind? Kind, AttemptId Holder)
 {
     /// <summary>
-    /// The caller that has the turn on the hot key. For the callers of transaction parts, see <see cref="LockOwners"/>.
+    /// If the call waited for a contended key, the caller that had the leader's permission to update the key next. To
+    /// find the caller that holds a key lock, use <see cref="LockOwners"/> instead.
     /// </summary>
     public CallOrigin? Owner { get; init; }
 
-    /// <summary>Returns the conflict for the lowest key on which the part's locks block the wanted locks.</summary>
+    /// <summary>
+    /// Returns the conflict for the lowest key on which a prepared transaction's locks block the wanted locks.
+    /// </summary>
     public static LockConflict Of(PreparedPart part, KeyLocks wanted) => Of(part,
         FirstCommon(wanted.Exclusive.Intervals, part.Locks.All.Intervals)
         ?? FirstCommon(wanted.All.Intervals, part.Locks.Exclusive.Intervals) ?? part.Locks.FirstKey);
 
-    /// <summary>Returns the conflict for the lowest key in the interval that the part has locked for writing.</summary>
+    /// <summary>
+    /// Returns the conflict for the lowest key in the interval that a prepared transaction has locked for writing.
+    /// </summary>
     public static LockConflict Of(PreparedPart part, KeyBounds read) =>
         Of(part, FirstCommon([read], part.Locks.Exclusive.Intervals) ?? part.Locks.FirstKey);
 

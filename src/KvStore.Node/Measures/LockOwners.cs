@@ -4,15 +4,16 @@ using KvStore.StateMachine.CrossRange;
 namespace KvStore.Node.Measures;
 
 /// <summary>
-/// Remembers the callers of the transactions and reservations that this node has started. A lock does not name its
-/// caller, so a report looks the lock's id up on all nodes. Thread-safe.
+/// Remembers the callers of the transactions and reservations that this node has started. A lock stores only the id of
+/// its transaction or reservation, so a report finds the caller by looking that id up on all nodes. Thread-safe.
 /// </summary>
 internal sealed class LockOwners
 {
     private const int Capacity = 256;
 
     /// <summary>
-    /// Transactions that take this long are stored separately, so that quick transactions do not evict them.
+    /// The callers of transactions that took at least this long are kept in a separate history, so that the many quick
+    /// transactions do not evict them.
     /// </summary>
     private static readonly TimeSpan Long = TimeSpan.FromMilliseconds(50);
 

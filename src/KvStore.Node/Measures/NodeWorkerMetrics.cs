@@ -16,7 +16,7 @@ internal sealed class NodeWorkerMetrics
     /// <summary>How often the WAL has become full, so that writes had to wait for a checkpoint.</summary>
     public long CheckpointWaits => Volatile.Read(ref _checkpointWaits);
 
-    /// <summary>The number of completed log sweeps.</summary>
+    /// <summary>The number of completed compactions of record logs, which reclaim disk space.</summary>
     public long Reclamations => Volatile.Read(ref _reclamations);
 
     public void CountCheckpointWait() => Interlocked.Increment(ref _checkpointWaits);

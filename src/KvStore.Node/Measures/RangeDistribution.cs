@@ -2,8 +2,8 @@ namespace KvStore.Node.Measures;
 
 /// <summary>How a range's bytes and load are distributed over its keys, as its leader has sampled them.</summary>
 /// <param name="Cuts">The permitted split points, in key order.</param>
-/// <param name="LargePrefixes">The largest colocation units that could be spread, each with its fraction of the
-/// bytes.</param>
+/// <param name="LargePrefixes">The largest colocation units (prefixes whose keys must stay in one range) that could be
+/// configured to spread over several ranges, each with its fraction of the range's bytes.</param>
 internal sealed record RangeDistribution(IReadOnlyList<SplitPoint> Cuts,
     IReadOnlyList<(ReadOnlyMemory<byte> Prefix, double Fraction)> LargePrefixes)
 {

@@ -89,7 +89,8 @@ internal static class RangeDistributionEstimator
 
     private static RangeAdvice? Diagnose(ShardingRule rule, byte[][] all, byte[][] earlier, byte[][] later)
     {
-        // If one key or colocation unit receives most of the requests, it contains the median.
+        // Test only the median for a hot spot. In sorted order, a key or a colocated prefix that receives more than
+        // half of the requests always includes the median.
         var median = all[all.Length / 2];
         if (all.Count(key => key.AsSpan().SequenceEqual(median)) > all.Length / 2)
             return new RangeAdvice(RangeAdviceKind.HotKey);

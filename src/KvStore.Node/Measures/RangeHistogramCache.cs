@@ -11,7 +11,10 @@ namespace KvStore.Node.Measures;
 /// </summary>
 internal sealed class RangeHistogramCache
 {
-    /// <summary>Limits the work for one report to a few milliseconds. Later reports sample the other ranges.</summary>
+    /// <summary>
+    /// The maximum number of keys that one report reads, which limits its work to a few milliseconds. The remaining
+    /// ranges are sampled by later reports.
+    /// </summary>
     private const int KeysPerReportMax = 4 * KeyHistogram.KeysReadMax;
 
     /// <summary>A histogram is outdated once the size has changed by this fraction.</summary>
@@ -75,7 +78,8 @@ internal sealed class RangeHistogramCache
     private Sample? SampleOf(OwnedRange range) => _samples.GetValueOrDefault(range.Descriptor.Id);
 
     /// <summary>
-    /// Returns null if the range has been split or moved, or has a corrupt page, which is left to the scrubber.
+    /// Reads the range's size histogram. Returns null if the range has been split or moved, or if it has a corrupt
+    /// page. Handling the corruption is left to the scrubber.
     /// </summary>
     private static List<KeyBucket>? TryRead(RangeReader store)
     {

@@ -16,8 +16,8 @@ namespace KvStore.Node.Measures;
 internal sealed class RangeLoadTracker
 {
     /// <summary>
-    /// The load, in operations per second, from which keys are sampled. It is also the approximate number of samples
-    /// per second.
+    /// Request keys are sampled only while a range has at least this many operations per second. About this many keys
+    /// are then sampled per second.
     /// </summary>
     public const double SampledRateMin = 64;
 
@@ -57,7 +57,8 @@ internal sealed class RangeLoadTracker
         if (end <= next || load.Requests is not { } requests) return default;
         var step = (int)Math.Max(1, Volatile.Read(ref load.PerSecond) / SampledRateMin);
         var first = (int)Math.Max(0, next - (end - operations));
-        // The sampling distance varies, so that it does not synchronize with a client that cycles through its keys.
+        // Vary the distance between samples. A fixed distance could always hit the same key of a client that cycles
+        // through its keys.
         var distance = 1 + (long)(StableHash.Compute((ulong)end, 0) % (ulong)(2 * step - 1));
         var last = end - 1 - (operations - 1 - first) % step;
         Volatile.Write(ref load.NextSampled, Math.Max(end, last + distance));
@@ -92,7 +93,7 @@ internal sealed class RangeLoadTracker
     public List<byte[]>? RequestsOf(RangeDescriptor range)
     {
         if (!_ranges.TryGetValue(range.Id, out var load) || load.Requests?.ToArray() is not { } all) return null;
-        // A scan can start before the range.
+        // Ignore sampled keys outside the range. They occur because a scan's start key can lie before the range.
         var keys = all.Where(key => key.Length > 0 && range.Contains(key)).ToList();
         return keys.Count >= all.Length / 2 ? keys : null;
     }

@@ -11,7 +11,7 @@ internal sealed class RequestSamples
 
     public void Add(ReadOnlySpan<byte> key)
     {
-        // Longer keys occur only in ranges that are never split.
+        // Truncate the key. This loses no split point, because longer keys occur only in ranges that are never split.
         var copy = key[..Math.Min(key.Length, CommandLimits.KeyBytesMax)].ToArray();
         lock (_keys)
         {

@@ -4,6 +4,7 @@ namespace KvStore.Node.Measures;
 /// <param name="Key">The first key of the upper part.</param>
 /// <param name="BytesBelow">The lower part's fraction of the range's bytes.</param>
 /// <param name="LoadBelow">The lower part's fraction of the range's load.</param>
-/// <param name="IsLoadSteady">Whether earlier and later requests were divided in the same way.</param>
+/// <param name="IsLoadSteady">Whether this key divides the older and the newer sampled requests in about the same
+/// proportion.</param>
 internal readonly record struct SplitPoint(ReadOnlyMemory<byte> Key, double BytesBelow, double LoadBelow,
     bool IsLoadSteady);

@@ -19,7 +19,10 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
 
     private int _isTelling;
 
-    /// <summary>Called on any thread for the first map and for each change.</summary>
+    /// <summary>
+    /// Compares the map with this node's configuration, and requests an update if they differ. Called on any thread for
+    /// the first map and for each change.
+    /// </summary>
     public void Compare(ClusterMap map)
     {
         if (options.Own is not { } own || !map.Supports(ClusterFeature.ChangingMap)
@@ -64,7 +67,7 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
         Volatile.Write(ref _isTelling, 0);
         if (error is null && result.Status != CommandStatus.Ok)
             NodeLogMessages.AddressRefused(logger, result.DescribeRefusal());
-        // A map that arrived during the call was not compared.
+        // Compare again, because a map that arrived while the call was in flight has not been compared yet.
         else if (newest() is { } map
             && (error is null ? map.Revision != compared.Revision : error.Code != NodeErrorCode.Internal))
             Compare(map);

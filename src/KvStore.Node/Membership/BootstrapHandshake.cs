@@ -8,11 +8,14 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Before an initial member with an empty directory may vote, it greets every other initial member until each has
-/// answered. A member that has met another incarnation of this node does not answer: this node has then run before and
-/// lost its votes, so it must not vote under its old replica ids. If the node has been admitted as a replacement, the
-/// answer says so.
+/// Prevents an initial member that has lost its data from voting again. A member with an empty data directory sends a
+/// greeting to every other initial member, and may vote only after all have answered.
 /// </summary>
+/// <remarks>
+/// A member does not answer if it has seen this node with a different data directory (incarnation). In that case this
+/// node has run before and has lost its votes, so it must not vote under its old replica ids. If the cluster has
+/// admitted the node as a replacement, the answer says so.
+/// </remarks>
 internal sealed class BootstrapHandshake
 {
     /// <summary>The values of a frame's greeting field.</summary>

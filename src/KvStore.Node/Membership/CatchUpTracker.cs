@@ -19,7 +19,8 @@ internal sealed class CatchUpTracker(TimeSpan behindMax)
         (_before, _newest) = (_newest, (last, now));
     }
 
-    /// <param name="least">An index that the follower must have, however recent it is.</param>
+    /// <param name="least">The minimum index that the follower must have, even if that entry was appended only just
+    /// now.</param>
     public bool IsCloseBehind(LogIndex held, LogIndex least, MonotonicTime now) =>
         held >= least && _before is { } before && now < before.At + behindMax * 3 && held >= before.Last;
 }

@@ -39,7 +39,8 @@ internal sealed class CorruptReplicaReplacer(
             if (group.Id == GroupId.Meta) continue;
             if (held is { StoppedReason: not null } && !directory.Removed.Has(held.Id))
                 Repair(held, group, map.LastReplica, now);
-            // This node deleted the replica as unwanted, but a leader with an older map had made it a voter.
+            // Request a replacement for a voter or read replica that this node has already deleted. This happens if the
+            // node deleted the replica as unwanted, but a leader with an older map had promoted it.
             foreach (var kept in group.Wanted.Count > 0 ? group.Wanted : group.Replicas)
                 if ((kept.Kind == ReplicaKind.Voter || kept.IsReadReplica) && directory.Removed.Has(kept.Id))
                     Ask(group.Id, kept.Id, NodeId.None, now);
@@ -48,9 +49,10 @@ internal sealed class CorruptReplicaReplacer(
     }
 
     /// <summary>
-    /// Handles a message from the meta group's leader on a node without a working replica of that group. Such a node
-    /// receives no map updates, so it relies on the replica id that the leader addresses. The leader addresses the
-    /// corrupt replica at first, and its replacement only after the corrupt replica has left the group.
+    /// Handles a message from the meta group's leader when this node's replica of that group does not work. The node
+    /// then receives no map updates, so it decides by the replica id that the message is addressed to. If that is the
+    /// corrupt replica, it requests a replacement. A higher id means that the corrupt replica has left the group, so
+    /// the node deletes it.
     /// </summary>
     public void MetaLeaderCalls(GroupReplica held, ReplicaId called, NodeId leader, MonotonicTime now)
     {

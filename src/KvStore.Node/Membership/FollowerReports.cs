@@ -23,7 +23,7 @@ internal sealed class FollowerReports(GroupReplica replica, DriverServices servi
         if (raft.Term != _term)
         {
             replica.TimesLed++;
-            // A new leader has not heard from any follower yet.
+            // Clear the reported followers, because a new leader has not heard from any of them yet.
             (_term, _next, replica.Followers) = (raft.Term, now + Interval, []);
         }
         if (now < _next) return;

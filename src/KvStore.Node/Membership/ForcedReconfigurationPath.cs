@@ -12,7 +12,10 @@ internal sealed class ForcedReconfigurationPath(NodeId self, ReplicaRegistry rep
 {
     private static readonly TimeSpan MapChangeTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Asks this node's replica to take its group over. Returns why nothing has changed, or null.</summary>
+    /// <summary>
+    /// Asks this node's replica to take over a group that has lost its quorum. Returns the reason for a refusal, or
+    /// null on success.
+    /// </summary>
     /// <exception cref="NodeException">The current map or a new replica is not available yet.</exception>
     public async Task<string?> RequestAsync(GroupId group, QuorumRecovery recovery,
         IReadOnlyCollection<string> abandoned, MonotonicTime now)
@@ -32,9 +35,9 @@ internal sealed class ForcedReconfigurationPath(NodeId self, ReplicaRegistry rep
     }
 
     /// <summary>
-    /// Reads the current map, because a surviving node that was behind may have an old cluster version and old members.
-    /// Returns null if the meta group has no known leader, because an operator must be able to recover a group in that
-    /// case too.
+    /// Reads the current cluster map, because the local map of a lagging node may have an old cluster version and old
+    /// members. If the meta group has no known leader, returns null instead of failing, so that an operator can still
+    /// recover a group.
     /// </summary>
     private async Task<ClusterMap?> ReadCurrentMapAsync(QuorumRecovery recovery)
     {
@@ -46,7 +49,8 @@ internal sealed class ForcedReconfigurationPath(NodeId self, ReplicaRegistry rep
         }
         catch (NodeException e)
         {
-            // A learner has no election timeout, so it can still name a leader that is lost.
+            // Ignore a known leader that is one of the lost nodes. A learner has no election timeout, so it can still
+            // name such a leader.
             var leader = replicas.View.Find(GroupId.Meta)?.View.Leader ?? NodeId.None;
             if (leader == NodeId.None || recovery.LostNodes.Contains(leader)) return null;
             throw new NodeException(new NodeError(NodeErrorCode.Unavailable,

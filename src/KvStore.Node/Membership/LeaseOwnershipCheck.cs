@@ -7,8 +7,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Asks groups whether they own leases that the keys of other groups may use, before the meta group's leader gives them
-/// a weaker placement policy. A group that does not answer counts as an owner. Only the leader's loop calls it.
+/// Asks a group whether it owns leases that keys in other groups may be attached to. The meta group's leader checks
+/// this before it gives the group a weaker placement policy. A group that does not answer is assumed to own such
+/// leases. Only the leader's loop calls this class.
 /// </summary>
 internal sealed class LeaseOwnershipCheck(GroupCalls calls)
 {

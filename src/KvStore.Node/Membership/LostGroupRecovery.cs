@@ -10,14 +10,18 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Membership;
 
-/// <summary>
-/// Creates a replica that can take over a group that has lost all its voters. The group must exist again, because lease
-/// ids, commit records and hand-offs refer to it, and the other groups wait for it when they reconcile. While a node is
-/// lost, only commands of cluster version 3 are used, because such a cluster cannot be upgraded.
-/// </summary>
+/// <summary>Creates a replica that can take over a group that has lost all its voters.</summary>
+/// <remarks>
+/// The group must exist again, because lease ids, commit records and range moves refer to it, and because the other
+/// groups wait for it when they reconcile after a recovery. This class uses only commands of cluster version 3, because
+/// a cluster cannot be upgraded while one of its nodes is lost.
+/// </remarks>
 internal static class LostGroupRecovery
 {
-    /// <summary>Whether the group has no voter left, and only keyspaces that are abandoned or being dropped.</summary>
+    /// <summary>
+    /// Whether the group may be recreated empty: it has no voter left, and each of its keyspaces was either given up by
+    /// the operator or is being dropped.
+    /// </summary>
     public static bool CanRestart(ClusterMap map, GroupId id, QuorumRecovery recovery,
         IReadOnlyCollection<string> abandoned) =>
         map.Supports(ClusterFeature.Reconciling) && id != GroupId.Meta && map.Find(id) is { } group
@@ -32,7 +36,8 @@ internal static class LostGroupRecovery
         QuorumRecovery recovery, MonotonicTime deadline)
     {
         var group = map.Find(id)!;
-        // Only the newest replica may take over. Otherwise two commands could start two groups under one id.
+        // Only the replica with the highest id may take over. Otherwise two recovery commands could start two
+        // independent groups with the same group id.
         var newest = group.Replicas.Concat(group.Wanted).Where(replica => !IsLost(replica, map, recovery))
             .MaxBy(replica => replica.Id);
         if (newest is not null && newest.Node != self)
@@ -42,14 +47,15 @@ internal static class LostGroupRecovery
         var wasReplaced = group.Voters.Any(voter => !recovery.LostNodes.Contains(voter.Node));
         var mark = wasReplaced ? recovery with { LostVoter = group.Voters.Max(voter => voter.Id) } : recovery;
         await ChangeMapAsync(ForcedReconfiguration.MarkOf(mark).ChangeClusterMap);
-        // The new replica cannot continue a copy that the lost replicas have begun.
+        // Abort a range move that is still copying, because the new replica cannot continue the copy that the lost
+        // replicas began.
         if (map.HandOffOf(id) is { Phase: HandOffPhase.Copying } handOff)
             await ChangeMapAsync(HandOffSteps.Abort(handOff, $"group {id} was lost").ChangeClusterMap);
         var own = newest?.Id ?? new ReplicaId(
             await ChangeMapAsync(new() { MoveReplica = new() { GroupId = id.Value, ToNode = self.Value } }));
         if (group.Replicas.Any(replica => replica.Id == own)) return own;
-        // The new log has lower indexes than the lost one. The map accepts a report from it only if it lists the
-        // replica as a survivor (ReplicaChanges.IsRecovered).
+        // Record the new replica as a survivor. Its log has lower indexes than the lost log, so the map would otherwise
+        // reject its membership reports (see ReplicaChanges.IsRecovered).
         var members = new CopyReplicas
         {
             GroupId = id.Value, ConfigurationIndex = group.ConfigurationIndex + 1, Learners = { own.Value },

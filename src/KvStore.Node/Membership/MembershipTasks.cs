@@ -49,8 +49,9 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
         if (!ReferenceEquals(committed, raft.Configuration) || committed.IsJoint) return;
         if (index > group.ConfigurationIndex || ReplicaChanges.IsRecovered(map, group, committed.Members()))
             Report(committed, index, now);
-        // A member id above the map's greatest may come from a newer map, and the map may know a later committed
-        // configuration than this leader does. In both cases the leader must wait.
+        // Change the membership only if this leader and its map are both up to date. The leader is behind if the map
+        // knows a later committed configuration. The map may be behind if a member has a higher id than any replica in
+        // the map.
         if (raft.Commit.Value >= group.ConfigurationIndex
             && committed.Members().All(member => member <= map.LastReplica))
             Advance(raft, committed, group, now);
@@ -97,13 +98,14 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
     {
         if (current.Members().FirstOrDefault(member => NodeOf(member) == NodeId.None.Value) is { Value: > 0 } stray)
         {
-            // This member's move was cancelled before the map recorded the member, and the map rejects any report that
-            // includes it.
+            // Remove a member whose node is unknown, once it is unresponsive. Its move was cancelled before the map
+            // recorded it, and the map rejects every membership report that includes it.
             if (!MayLive(stray, now)) Propose(raft, [(StepKind.Remove, stray)], now);
         }
         else if (group.Wanted.Count > 0)
         {
-            // A removed replica never returns. The pending report will cancel a move that still wants it.
+            // Wait if the move wants a replica that has already been removed, because a removed replica must never be
+            // added again. The pending membership report will cancel that move.
             if (group.Wanted.All(wanted => current.Contains(wanted.Id)
                 || group.Replicas.All(known => known.Id != wanted.Id)))
                 Advance(raft, current, group.Wanted, now);
@@ -121,13 +123,14 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
             _preference.Run(raft, group, _marks, now);
         }
 
-        // A learner that is not a read replica belongs to a cancelled move.
+        // No move is pending here, so a learner that is not a read replica is left over from a cancelled move.
         bool IsLeftOver(ReplicaId learner) => !group.Replicas.Any(known => known.Id == learner && known.IsReadReplica);
     }
 
     /// <summary>
-    /// Returns a successor if this node is not active. A draining node must not lead any group, even while its replicas
-    /// wait to be moved. This includes the meta group, whose replica stays.
+    /// If this node is not active, returns a replica on an active node that should take over the leadership. A draining
+    /// node must not lead any group, even while its replicas wait to be moved. This also applies to the meta group,
+    /// although the node keeps its replica of that group.
     /// </summary>
     private ReplicaId? SuccessorOnActiveNode(Configuration current, GroupDescriptor group, MonotonicTime now)
     {
@@ -179,7 +182,8 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
             leaving.Clear();
         }
         var silent = voters.Count(id => !IsLive(id, now));
-        // The old configuration has a live quorum, or this replica would not lead. The new one needs one too.
+        // Wait unless a quorum of the new voters is responsive. The old configuration needs no such check, because this
+        // replica could not be the leader without a responsive quorum.
         if (silent > (voters.Count - 1) / 2) return;
         // Keep live replicas while one of the remaining voters is unresponsive. Otherwise a group that has lost one
         // copy would lose another.
@@ -192,7 +196,8 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
     }
 
     /// <summary>
-    /// Whether the member's node must host a newer replica of the group. A node has one replica per group.
+    /// Whether the member must be removed because its node is to host a newer replica of the same group. A node can
+    /// host only one replica per group.
     /// </summary>
     private bool IsInTheWay(ReplicaId member, IReadOnlyList<ReplicaDescriptor> wanted) =>
         wanted.All(each => each.Id != member)
@@ -215,7 +220,8 @@ internal sealed class MembershipTasks(GroupReplica replica, DriverServices servi
         id == replica.Id || followers.HasRespondedWithin(id, now, services.Options.ElectionTimeoutMax);
 
     /// <summary>
-    /// Unlike <see cref="IsLive"/>, does not count a replica as dead merely because this leader is new.
+    /// Whether the replica may be alive. Unlike <see cref="IsLive"/>, it is also true for a replica that has not
+    /// responded yet because this leader was elected only recently.
     /// </summary>
     private bool MayLive(ReplicaId id, MonotonicTime now) =>
         id == replica.Id || followers.SilenceOf(id, now) < services.Options.ElectionTimeoutMax;

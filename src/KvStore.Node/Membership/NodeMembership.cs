@@ -51,8 +51,9 @@ public sealed class NodeMembership
         : MembershipState.Joining;
 
     /// <summary>
-    /// Whether the node has no replicas and must not vote yet. The host asks the cluster to admit such a node, because
-    /// an initial member that has lost its disk looks like one that is bootstrapping.
+    /// Whether the node has no replicas and must not vote yet. The host then asks the cluster to admit the node. It
+    /// does so even while the node is bootstrapping, because the node may really be an initial member that has lost its
+    /// disk.
     /// </summary>
     public bool AwaitsAdmission => State is MembershipState.Bootstrapping or MembershipState.AwaitingReplacement;
 
@@ -133,8 +134,8 @@ public sealed class NodeMembership
     internal void MetaReplicaStarted() => _rebuildsMetaReplica = false;
 
     /// <summary>
-    /// Makes the node accept a new replica of the meta group, because its last applied map may predate the assignment
-    /// of that replica.
+    /// Called after the local replica of the meta group was removed. The node then accepts a new replica from that
+    /// group's leader, because its last applied map may be too old to list the new replica.
     /// </summary>
     internal void MetaReplicaRemoved() => _acceptsMetaReplica = true;
 
@@ -161,7 +162,8 @@ public sealed class NodeMembership
         var others = _options.Founders.Where(founder => founder.Id != _options.Id).ToList();
         _transport.SetPeers(
             others.ToDictionary(founder => founder.Id, IReadOnlyList<string> (founder) => [founder.PeerAddress]));
-        // A node that has voted before needs no greeting. It finds the map in its log.
+        // A node that has, or has had, a replica of the meta group skips the bootstrap handshake. It recovers the map
+        // from its log.
         if (_registry.View.Find(GroupId.Meta) is not null || _directory.Removed.HasAny(GroupId.Meta)) return;
         _background.Post(() => _greetings.Begin([.. others.Select(founder => founder.Id)], () => _createMeta(meta)));
     }

@@ -10,15 +10,18 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Proposes the placement changes that <see cref="MapChangePlanner"/> selects, on the leader of the meta group. The
-/// leader of each affected group carries them out (<see cref="MembershipTasks"/>). The placement of ranges runs
-/// alongside (<see cref="BalancingTasks"/>).
+/// Runs on the leader of the meta group, and proposes the replica placement changes that <see cref="MapChangePlanner"/>
+/// selects. The leader of each affected group carries them out (<see cref="MembershipTasks"/>). The placement of ranges
+/// in groups is handled separately (<see cref="BalancingTasks"/>).
 /// </summary>
 internal sealed class PlacementTasks(GroupReplica replica, DriverServices services, FollowerProgress followers,
     Balancer balancer, GroupCalls calls)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
-    /// <summary>The deadline of a proposal. A failed proposal is repeated, and apply makes that safe.</summary>
+    /// <summary>
+    /// The timeout of a proposal. A failed proposal is repeated, which is safe because changes are validated when they
+    /// are applied.
+    /// </summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
 
     private readonly BalancingTasks _balancing = new(replica, services, followers, balancer);
@@ -33,7 +36,8 @@ internal sealed class PlacementTasks(GroupReplica replica, DriverServices servic
         _next = now + Interval;
         if (replica.Machine?.Map is not { } map || !map.Supports(ClusterFeature.ChangingMap)
             || map.Revision == _proposedAt
-            // During the first election timeout of a new leader, every node appears to be alive.
+            // Wait for one election timeout after becoming the leader, because until then every node appears to be
+            // alive.
             || followers.LeadsFor(now) < services.Options.ElectionTimeoutMax)
             return;
         if (Next(map, now) is not { } change) return;
@@ -60,7 +64,8 @@ internal sealed class PlacementTasks(GroupReplica replica, DriverServices servic
             isAwaitingAnswer |= owns is null;
             return owns ?? true;
         });
-        // Groups are never removed, so none is added while an empty one may turn out to be reusable.
+        // Do not add a group while it is still unknown whether an existing empty group can be reused, because a group
+        // can never be removed.
         return isAwaitingAnswer && change?.AddGroup is not null ? null : change;
     }
 

@@ -16,7 +16,8 @@ internal sealed class EarlyCompaction
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan KeptWhenTight = TimeSpan.FromSeconds(30), KeptWhenFull = TimeSpan.FromSeconds(3);
     /// <summary>
-    /// The delay before compacting at the Tight level. A shortage caused by slow watchers ends within this time.
+    /// How long the memory level must have been Tight before history is compacted early. A shortage that slow watchers
+    /// have caused ends within this time, so it triggers no compaction.
     /// </summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(5);
 
@@ -36,7 +37,8 @@ internal sealed class EarlyCompaction
         var old = NewestBefore(now, level == MemoryLevel.Tight ? KeptWhenTight : KeptWhenFull);
         var compacted = store.CompactRevision;
         if (old <= compacted) return null;
-        // While no writes are refused yet, each step compacts only half of the old history, which may be enough.
+        // At the Tight level, the node still accepts writes, so compact only half of the old history per step. That may
+        // already free enough memory.
         return level == MemoryLevel.Tight ? new Revision(old.Value - (old.Value - compacted.Value) / 2) : old;
     }
 

@@ -7,7 +7,10 @@ internal interface IMemoryGauge
 
     long ResidentBytes { get; }
 
-    /// <summary>The used fraction of the limit, including garbage. The process is killed at 1.</summary>
+    /// <summary>
+    /// The fraction of the memory limit that is in use, including uncollected garbage. The process is killed when the
+    /// value reaches 1.
+    /// </summary>
     double Fill { get; }
 
     /// <summary>Collects all garbage and returns its memory to the operating system. It pauses the process.</summary>

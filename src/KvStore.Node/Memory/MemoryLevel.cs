@@ -1,8 +1,8 @@
 namespace KvStore.Node.Memory;
 
 /// <summary>
-/// How short a node is of memory. Each level includes the measures of the lower ones. The numbers are part of the peer
-/// protocol, the status and the metrics.
+/// The severity of a node's memory shortage. At each level, the restrictions of the lower levels also apply. The
+/// numeric values are part of the peer protocol, the status and the metrics.
 /// </summary>
 internal enum MemoryLevel
 {

@@ -22,7 +22,8 @@ public sealed class PinnedHistory : IDisposable
         var keyspace = owned.Descriptor.Keyspace;
         Leases =
         [
-            // The native API can attach the keyspace's keys to ordinary leases.
+            // Include the keyspace's own leases, and any other lease that one of its keys is attached to. The native
+            // API can attach these keys to leases that do not belong to the keyspace.
             .. leases.All.Where(lease => (lease.Keyspace == keyspace && lease.Phase == LeasePhase.Live)
                     || lease.Keys.Any(key => key.Keyspace == keyspace))
                 .Select(lease =>

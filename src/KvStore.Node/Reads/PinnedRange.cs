@@ -15,8 +15,8 @@ public sealed class PinnedRange : IDisposable
 
     internal PinnedRange(GroupReplica replica, OwnedRange owned, Revision? at)
     {
-        // Report a discarded revision as compacted, so that a backup takes a new snapshot. The error for a future
-        // revision would stop the backup.
+        // If a migration has discarded the revision, report it as compacted, so that a backup takes a new snapshot.
+        // Reporting it as a future revision would stop the backup.
         if (at > owned.Store.Revision && at <= owned.DiscardedRevision)
             throw new CompactedException(at.Value, owned.DiscardedRevision);
         (_replica, _snapshot) = (replica, owned.Store.Snapshot(at));

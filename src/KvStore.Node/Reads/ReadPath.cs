@@ -39,7 +39,9 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
             : ReadAsync(Find(route), consistency, maxStaleness, query, read, keysOf, trace, cancellationToken);
     }
 
-    /// <summary>Waits while the range is closed or has not arrived yet, and then starts again.</summary>
+    /// <summary>
+    /// Waits while the range is unavailable because it is being split, moved or merged, and then retries the read.
+    /// </summary>
     private async ValueTask<TAnswer> ReadDuringHandOffAsync<TQuery, TAnswer>(RangeRoute route,
         ReadConsistency consistency, TimeSpan maxStaleness, TQuery query,
         Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read, KeysOf<TQuery> keysOf, CallTrace? trace,
@@ -104,8 +106,9 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
     }
 
     /// <summary>
-    /// Finds the write locks that a query must wait for. This must precede the read. A transaction part that no longer
-    /// exists has published its writes, but a value that was read before this check could predate the part's Finish.
+    /// Finds the write locks that a query must wait for. Call it before reading the values. In the opposite order, a
+    /// transaction could publish its writes and release its locks between the two steps, and the query would miss both
+    /// the writes and the locks.
     /// </summary>
     private ReadWaiter? FindLocks<TQuery>(GroupReplica replica, TQuery query, KeysOf<TQuery> keysOf)
     {
@@ -361,8 +364,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseReadSwitch leaseTr
         (replica.Machine ?? throw new NodeException(Switching(replica))).Owned;
 
     /// <summary>
-    /// Checks ownership in the state that is read. A closed range serves only stale reads, because its new owner may
-    /// already have accepted writes.
+    /// Returns the range if the group owns it in the state that is being read. A range that was closed for a split,
+    /// move or merge serves only stale reads, because its new owner may already have accepted writes.
     /// </summary>
     private OwnedRange Owned(GroupReplica replica, RangeRoute route, ReadConsistency consistency)
     {

@@ -43,7 +43,8 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, Transac
             ? transactions.HoldBackWriters(leader, range.Keyspace, keys) : null;
         while (time.Now < deadline)
         {
-            // If the range has been split in the meantime, an attempt without locks reports that.
+            // If the range has left the map (for example, after a split), scan without locks, because that attempt
+            // returns the routing error.
             var answer = barrier is not null || replicas.View.Map!.Find(range.Id) is null
                 ? await TryScanAsync(query, cancellationToken)
                 : await TryScanLockedAsync(query, range, keys, deadline, cancellationToken);
@@ -66,7 +67,8 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, Transac
         }
         catch (NodeException e) when (e.Error.Code is NodeErrorCode.Compacted or NodeErrorCode.DeadlineExceeded)
         {
-            // This method chose the revision and the deadline, so these errors must not reach the caller.
+            // Return null to make the scan retry. This method chose the revision and the deadline itself, so these
+            // errors must not reach the caller.
             return null;
         }
     }
@@ -92,7 +94,8 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, Transac
             var machine = replicas.View.Find(owned.Descriptor.Group)?.Machine;
             var hasWriters = machine is null || (machine.Parts.Open is { } open
                 && BlockedReads.FindWriters(open, owned.Descriptor, keys) is not null);
-            // The locks belong to the snapshot's revision only if nothing was published in between.
+            // Use the snapshot only if no newer revision was published since it was taken. Otherwise the locks that
+            // were just checked may belong to a later revision.
             if (!hasWriters && owned.Store.Revision <= snapshot.Revision) return snapshot;
             snapshot.Dispose();
             if (hasWriters) return null;

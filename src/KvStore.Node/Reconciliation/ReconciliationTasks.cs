@@ -18,9 +18,9 @@ internal sealed class ReconciliationTasks(GroupReplica replica, GroupCalls calls
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long a recovered group blocks requests while reconciliation makes no progress. A lease's owning group that
-    /// is unresponsive for this long has no quorum. The keys of its leases then remain readable, as they do in any
-    /// other group.
+    /// How long a recovered group keeps blocking requests while reconciliation makes no progress. If the group that
+    /// owns a lease does not respond for this long, it is assumed to have no quorum. The recovered group then serves
+    /// requests again, and the keys attached to that lease remain readable, as they do in any other group.
     /// </summary>
     private static readonly TimeSpan OwnerTimeout = TimeSpan.FromSeconds(15);
 
@@ -45,7 +45,8 @@ internal sealed class ReconciliationTasks(GroupReplica replica, GroupCalls calls
         if (agenda.BlocksRequests && !machine.Leases.Agenda.IsCollecting
             && (agenda.Unverified.Count == 0 || now - _progressAt >= OwnerTimeout))
             Call(replica.Group, new() { ResumeRequests = new() { RecoveryId = agenda.RecoveryId } }, deadline);
-        // This covers recoveries that took place before the cluster version allowed reconciliation.
+        // Start a reconciliation if the map lists more recoveries than this group has reconciled. This covers
+        // recoveries that took place before the cluster version allowed reconciliation.
         if (map() is { Recoveries.Count: var recoveries } current && current.Supports(ClusterFeature.Reconciling)
             && recoveries > agenda.Recoveries)
             Call(replica.Group, new() { Recheck = new() { Recoveries = (uint)recoveries } }, deadline);

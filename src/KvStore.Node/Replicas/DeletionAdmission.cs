@@ -9,9 +9,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Replicas;
 
 /// <summary>
-/// Admits, on a leader, only the deletions that every voter of one group has memory for. A deleted key and its
-/// tombstone stay in memory until they are compacted, and one small entry deletes keys much faster than a replica frees
-/// them. A long key in a paged index counts as several keys. Thread-safe.
+/// Runs on a group's leader, and admits a deletion only if every voter has enough memory for it. Deletions need memory
+/// because a deleted key and its tombstone are kept until compaction, and one small log entry can delete keys much
+/// faster than a replica frees them. A long key in a paged index counts as several keys. Thread-safe.
 /// </summary>
 internal sealed class DeletionAdmission
 {
@@ -20,7 +20,7 @@ internal sealed class DeletionAdmission
 
     /// <summary>The size of the pieces in which the SDK deletes a large interval.</summary>
     private const int PieceKeys = 50_000;
-    /// <summary>Even a node without free memory deletes this many keys in each window.</summary>
+    /// <summary>The number of keys that may be deleted per time window even if a node has no free memory.</summary>
     private const int KeysMin = 1000;
     private const int BytesPerKey = DeletionMemory.BytesPerKey;
     /// <summary>
@@ -57,12 +57,13 @@ internal sealed class DeletionAdmission
     {
         var (level, limit, commands) = (replica.GroupMemoryLevel, replica.DeletableKeys, batch.Commands);
         if (commands is { DeletesIntervals: true, Count: 1 }) _hasRefusedBatch = false;
-        // Reservations based on an upper bound get only half of the budget, so that they cannot crowd out deletions
-        // whose keys were counted.
+        // First try to admit the batch with a cheap upper bound, without counting its keys. Such reservations may use
+        // only half of the budget, so that they cannot crowd out deletions whose keys were counted.
         if (level == MemoryLevel.Normal && (!commands.DeletesIntervals || limit == NoLimit
             || TryReserve(batch, DeletionEstimate.UpperBound(owned, commands.Count), limit / 2)))
             return null;
-        // The followers' indexes have about as much spare memory as the leader's.
+        // Add the index's spare memory to the budget. The leader's own value is used, because the followers' indexes
+        // have about the same amount.
         var room = (limit == NoLimit ? TransactionLimits.EtcdKeysVisitedMax : limit)
             + owned.Store.SpareIndexBytes / BytesPerKey;
         var finalAbove = Math.Max(room, PieceKeys);

@@ -10,7 +10,10 @@ namespace KvStore.Node.Replicas;
 /// </summary>
 internal sealed class DeletionEstimate(OwnedRange owned, long keysMax)
 {
-    /// <summary>The extra cost of an interval that <see cref="StagedWrites"/> must stage key by key.</summary>
+    /// <summary>
+    /// The factor by which an interval's cost is multiplied if <see cref="StagedWrites"/> must stage its deletion key
+    /// by key.
+    /// </summary>
     private const int KeyByKeyFactor = 2;
 
     /// <summary>The earlier writes of the branch, including both branches of its nested transactions.</summary>

@@ -91,11 +91,15 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     }
 
     /// <summary>
-    /// The worst memory level among the group's voters, as last reported. The leader admits writes according to it.
+    /// The most severe memory level among the group's voters, as last reported. The leader uses it to decide which
+    /// writes to admit.
     /// </summary>
     public MemoryLevel GroupMemoryLevel { get => _groupMemoryLevel; set => _groupMemoryLevel = value; }
 
-    /// <summary>On a leader, the lowest limit of <see cref="DeletionAdmission"/> among the voters.</summary>
+    /// <summary>
+    /// On a leader, the number of keys that every voter has memory to delete at once (see
+    /// <see cref="DeletionAdmission"/>).
+    /// </summary>
     public int DeletableKeys { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The size of the batches that wait to be proposed.</summary>
@@ -110,7 +114,10 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// <summary>Records that the replica has refused entries or a snapshot that it needs to catch up.</summary>
     public void ReportLackOfMemory() => Volatile.Write(ref _lackedMemoryAt, Applied.Value);
 
-    /// <summary>Set on a leader while a hand-off slows the writers of one of its ranges.</summary>
+    /// <summary>
+    /// On a leader, the throttle for writes to a range that is being copied to another group, or null if writes are not
+    /// throttled.
+    /// </summary>
     public WriteThrottle? Throttle { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The worker to wake after entries were applied, or null if the replica has no watches.</summary>
@@ -163,8 +170,8 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     public bool StartedEmpty { get; init; }
 
     /// <summary>
-    /// Whether the replica has persisted a term. Until then it accepts no snapshot, because a restart interprets state
-    /// without a term as lost votes.
+    /// Whether the replica has persisted a term. Until then it accepts no Raft snapshot, because after a restart, a
+    /// replica that has data but no term would be treated as having lost its votes.
     /// </summary>
     public bool HasStoredTerm { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
@@ -210,8 +217,9 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     public void ReleaseQueueSpace(WriteBatch batch) => Interlocked.Add(ref _queuedBytes, -batch.Commands.Bytes.Length);
 
     /// <summary>
-    /// Stops the replica if its store has failed. One corrupt record only sets <see cref="Corruption"/>, because the
-    /// group may need this replica for its quorum, and every read checks its record anyway. Thread-safe.
+    /// Reports a corrupt record, and stops the replica if its whole store has failed. Otherwise it only sets
+    /// <see cref="Corruption"/> and keeps the replica running, because the group may need it for a quorum. That is safe
+    /// because every read verifies the record that it reads. Thread-safe.
     /// </summary>
     public void ReportCorruption(RecordCorruptException corruption)
     {

@@ -29,11 +29,14 @@ internal sealed class NodeView
         _replicas.TryGetValue(group, out var found) ? found.Applier : null;
 
     /// <summary>
-    /// Returns the node that should receive a request for the group's leader, or none if there is currently no such
-    /// node. This applies to both client requests and the node's own calls. Without a running local replica, successive
-    /// attempts cycle through the group's other nodes, because one of them may know the leader. With a running replica,
-    /// this method never guesses, because an unanswered request may have been proposed.
+    /// Returns the node to which a request for the group's leader should be sent, or none if there is currently no such
+    /// node. This applies to both client requests and the node's own calls.
     /// </summary>
+    /// <remarks>
+    /// If this node has no running replica of the group, successive attempts cycle through the group's other nodes,
+    /// because one of them may know the leader. If it has one, the method never guesses a node: a request that gets no
+    /// answer may have been proposed, so its outcome would be unknown.
+    /// </remarks>
     /// <param name="hint">The leader named in the last rejection, or none.</param>
     public NodeId NodeToAsk(GroupId group, NodeId self, NodeId hint, int attempt)
     {

@@ -113,8 +113,8 @@ internal sealed class OutdatedReplicas
     }
 
     /// <summary>
-    /// Stops the replica if it is outdated. This is also called for each newly added replica, because a replica that
-    /// was created after the directory was copied is created again with an empty log.
+    /// Stops the replica if it is outdated. This is also called for each newly added replica. If the replica was first
+    /// created after the directory was copied, the copy creates it a second time, without its earlier log and votes.
     /// </summary>
     public void StopIfOutdated(GroupReplica replica)
     {

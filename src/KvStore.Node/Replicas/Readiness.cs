@@ -29,12 +29,15 @@ internal static class Readiness
         && replica.Machine is { Reconciliation.BlocksRequests: false } && now - replica.FreshSince <= LagMax;
 
     /// <summary>
-    /// Returns the reason why the node is not ready, or null if it is. A ready node has the map, and its meta replica
-    /// and its voters are running, know a leader, keep up, and have the ranges that the map assigns to their groups.
-    /// While all nodes are ready, any one of them can therefore stop, which rolling restarts and disruption budgets
-    /// rely on. Other learners count only if their group needs their vote, because a copy in progress or the loss of a
-    /// read replica's source region must not take a healthy node out of its load balancer.
+    /// Returns the reason why the node is not ready, or null if it is. A ready node has the cluster map. Its meta
+    /// replica and its voters are running, know a leader, keep up, and have the ranges that the map assigns to their
+    /// groups.
     /// </summary>
+    /// <remarks>
+    /// While all nodes are ready, any one of them can stop, which rolling restarts and disruption budgets rely on. A
+    /// learner of a data group affects readiness only if the group needs it as a voter. Otherwise a copy in progress,
+    /// or the loss of a read replica's source region, would take a healthy node out of its load balancer.
+    /// </remarks>
     public static string? Reason(NodeId self, NodeView view)
     {
         if (view.Map is not { } map) return "there is no cluster map yet";
@@ -62,7 +65,10 @@ internal static class Readiness
         return null;
     }
 
-    /// <summary>Whether the node's voter is lost or being replaced, or its group needs it as a third voter.</summary>
+    /// <summary>
+    /// Whether the group is waiting for a new voter on this node. That is the case if the node's voter is lost or being
+    /// replaced, or if the group has fewer than three voters and one is being added here.
+    /// </summary>
     private static bool IsVoteAwaited(GroupDescriptor group, NodeId self, ClusterMap map)
     {
         var voter = group.Voters.FirstOrDefault(replica => replica.Node == self);

@@ -54,7 +54,8 @@ internal sealed class RecoveryPointTracker
         }
         if (_counted is { } before && revisions > before.Revisions)
         {
-            // Revisions that a restore has skipped are not writes and are not in the history.
+            // Cap the count at the number of revisions in the history. A restore skips revision numbers, and those must
+            // not count as writes.
             var rate = Math.Min(revisions - before.Revisions, history) / (now - before.At).TotalSeconds;
             Volatile.Write(ref _writesPerSecondMax, Math.Max(_writesPerSecondMax, (long)Math.Ceiling(rate)));
         }

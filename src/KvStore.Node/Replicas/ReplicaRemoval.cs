@@ -24,7 +24,8 @@ internal sealed class ReplicaRemoval(
     public void Begin(GroupReplica replica) => background.Post(() =>
     {
         if (directory.Removed.Has(replica.Id)) return;
-        // A restart that cannot read the replica's state needs its id to find the tombstone.
+        // Store the id of a stopped replica on disk. After a restart, its state may be unreadable, and the id is needed
+        // to find its tombstone.
         if (replica.StoppedReason is not null) directory.Name(replica.Group, replica.Id);
         directory.Removed.Add(replica.Group, replica.Id);
         NodeLogMessages.ReplicaRemoved(logger, replica.Group, replica.Id);
@@ -33,7 +34,8 @@ internal sealed class ReplicaRemoval(
             ForgetUnreadable(replica);
             return;
         }
-        // As for the installation of a snapshot, no checkpoint may run and nothing may use the store.
+        // Retire the replica in the same way as a snapshot is installed, which ensures that no checkpoint is running
+        // and nothing uses the store.
         maintenance.Install(applier, () => replica.ApplyWorker.Post(
             ApplyJob.Inspect(applier, Retire)));
     });

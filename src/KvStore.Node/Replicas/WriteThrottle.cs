@@ -3,8 +3,8 @@ using KvStore.StateMachine;
 namespace KvStore.Node.Replicas;
 
 /// <summary>
-/// Slows the writers of a range whose copy does not catch up. They may write only a fraction of the bytes that the copy
-/// sends. Thread-safe.
+/// Throttles writes to a range that is being moved, if the copy to the new group cannot keep up with them. Writers may
+/// then write only a fraction of the bytes that the copy sends. Thread-safe.
 /// </summary>
 internal sealed class WriteThrottle(RangeId range)
 {

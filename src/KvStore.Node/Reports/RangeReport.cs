@@ -9,7 +9,7 @@ namespace KvStore.Node.Reports;
 /// <param name="Bytes">The size of the keys and values.</param>
 /// <param name="OperationsPerSecond">The leader's recent reads and writes, or null if they are not known.</param>
 /// <param name="Leader">The node that leads the range's group, or none.</param>
-/// <param name="Copy">The progress of the hand-off that the range is the source of, or null.</param>
+/// <param name="Copy">The progress of copying the range to another group, or null if it is not being copied.</param>
 public sealed record RangeReport(long Keys, long Bytes, double? OperationsPerSecond, NodeId Leader, CopyProgress? Copy)
 {
     /// <summary>False if the leader did not answer, and the sizes are those of another replica.</summary>

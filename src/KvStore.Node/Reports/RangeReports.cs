@@ -44,7 +44,8 @@ public sealed class RangeReports
         var (answers, left) = (new GroupStatistics[map.Groups.Count], map.Groups.Count);
         foreach (var (index, group) in map.Groups.Index())
         {
-            // A node of an earlier release would misread the statistics request as a range check.
+            // Skip the request if the cluster version is too low, because a node of an earlier release would misread it
+            // as a range check.
             if (!map.Supports(ClusterFeature.MovingRanges)) Answered(index, null);
             else _calls.ReadStatistics(group.Id, deadline,
                 (_, result, error) => Answered(index, error is null ? result.Response : null));
@@ -56,7 +57,7 @@ public sealed class RangeReports
                 : _view().Find(map.Groups[index].Id) is { } replica ? Describe(replica) : new GroupStatistics();
             if (Interlocked.Decrement(ref left) > 0) return;
             var reports = new Dictionary<RangeId, RangeReport>();
-            // During a move, two groups may report the range.
+            // During a move, two groups may report the same range. Use the report whose epoch matches the map.
             foreach (var group in answers)
                 foreach (var range in group.Ranges)
                     if (map.Find(new RangeId(range.RangeId))?.Epoch == range.Epoch)

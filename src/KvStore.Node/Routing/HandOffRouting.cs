@@ -5,13 +5,15 @@ using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Node.Routing;
 
-/// <summary>Determines how the hand-offs in a cluster map affect the route of a request.</summary>
+/// <summary>
+/// Determines how the hand-offs (range splits, moves and merges) in a cluster map affect the route of a request.
+/// </summary>
 internal static class HandOffRouting
 {
     /// <summary>
-    /// Whether the route depends on a hand-off whose outcome this node will soon learn. Either the range is closed and
-    /// the outcome is not in the map yet, or the route names a new range that the map or the local replica does not
-    /// have yet.
+    /// Whether a request should wait because its range is being split, moved or merged, and this node will soon learn
+    /// the outcome. Either the range is closed and the outcome is not in the map yet, or the route names a new range
+    /// that the map or the local replica does not have yet.
     /// </summary>
     public static bool IsInTransit(NodeView view, RangeRoute route)
     {
@@ -31,7 +33,10 @@ internal static class HandOffRouting
         return false;
     }
 
-    /// <summary>Returns the range that an undecided hand-off would create with this route, or null.</summary>
+    /// <summary>
+    /// Returns the range with this route that a split, move or merge in progress will create if it succeeds, or null if
+    /// there is none.
+    /// </summary>
     public static RangeDescriptor? FindPromised(ClusterMap map, RangeRoute route) =>
         map.HandOffs.Where(handOff => handOff.Phase == HandOffPhase.Copying)
             .Select(handOff => FindResult(handOff, route)).FirstOrDefault(range => range is not null);
@@ -54,7 +59,9 @@ internal static class HandOffRouting
         && handOff.Sources.Any(source => Names(route, source))
         && replica.Machine is { } machine && HasBegun(machine, handOff) ? handOff.Moved : null;
 
-    /// <summary>The error for a request that cannot wait any longer.</summary>
+    /// <summary>
+    /// Returns the error for a request that cannot wait any longer for its range to be split, moved or merged.
+    /// </summary>
     public static NodeError StillMoving(RangeRoute route) =>
         new(NodeErrorCode.Unavailable, $"range {route.Range} is being split, moved or merged; try again")
         {

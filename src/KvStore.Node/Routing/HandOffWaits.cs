@@ -6,15 +6,16 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Routing;
 
 /// <summary>
-/// Holds the requests that wait for a hand-off. Their conditions are evaluated whenever the cluster map or a group's
-/// hand-off has changed, so a request continues without waiting for a timer. The worker starts when it is first needed.
+/// Holds the requests that wait for a hand-off (a range split, move or merge). Their conditions are evaluated whenever
+/// the cluster map or a group's hand-off has changed, so a request continues without waiting for a timer. The worker
+/// starts when it is first needed.
 /// </summary>
 internal sealed class HandOffWaits(IWorkerHost host, ITimeSource time, long bytesMax, NodeFailure failure)
     : NodeWorker("hand-off-waits", failure)
 {
     /// <summary>
-    /// The interval after which a request is routed again. A node without a replica of a range cannot see when an
-    /// aborted hand-off has reopened the range.
+    /// The interval after which a waiting request is routed again even if nothing has changed. This is needed because a
+    /// node without a replica of the range cannot see that an aborted move has reopened the range.
     /// </summary>
     public static readonly TimeSpan PlanAgainAfter = TimeSpan.FromMilliseconds(20);
 

@@ -4,16 +4,21 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Routing;
 
-/// <summary>Makes writes wait for a hand-off, and then proposes them again. Thread-safe.</summary>
+/// <summary>
+/// Makes writes wait while their range is split, moved or merged, and then proposes them again. Thread-safe.
+/// </summary>
 /// <param name="view">The node's replicas and map.</param>
 /// <param name="waits">Holds the writes.</param>
 /// <param name="timeLimit">The maximum time that one write waits, over all its attempts.</param>
 /// <param name="time">The node's clock.</param>
-/// <param name="propose">The first stage of a write.</param>
+/// <param name="propose">Submits a write again, from the beginning of the write path.</param>
 internal sealed class HandOffWriteRetrier(Func<NodeView> view, HandOffWaits waits, TimeSpan timeLimit, ITimeSource time,
     Action<WriteBatch> propose)
 {
-    /// <summary>Holds the batch and returns true if its range is in transit or is throttled.</summary>
+    /// <summary>
+    /// If the batch's range is being split, moved or merged, or its writes are throttled, makes the batch wait and
+    /// returns true.
+    /// </summary>
     public bool TryHold(WriteBatch batch)
     {
         var (now, route) = (view(), batch.Commands.Route);
@@ -31,7 +36,7 @@ internal sealed class HandOffWriteRetrier(Func<NodeView> view, HandOffWaits wait
 
     /// <summary>
     /// Retries a batch that was not applied because one of its ranges is closed or has left its group. Returns false if
-    /// the cluster has never had a hand-off, in which case the rejection has another cause.
+    /// the cluster has never split, moved or merged a range, in which case the rejection has another cause.
     /// </summary>
     public bool TryRepeat(WriteBatch batch)
     {

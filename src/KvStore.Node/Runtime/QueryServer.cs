@@ -55,8 +55,9 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
             new CommandResult(CommandStatus.Ok, new Revision(machine.Map?.Revision ?? 0)), CancellationToken.None);
 
     /// <summary>
-    /// Lists the retention holds that a new keyspace inherits. They are read from the range of <c>system</c>, which
-    /// never moves and has a hold from every backup of all keyspaces.
+    /// Lists the retention holds (history kept for continuous backups) that a new keyspace inherits. They are read from
+    /// the range of the <c>system</c> keyspace, because that range never moves, and every backup that covers all
+    /// keyspaces has a hold on it.
     /// </summary>
     private static CommandResult ListInheritedHolds(GroupStateMachine machine)
     {

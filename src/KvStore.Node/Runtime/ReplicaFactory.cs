@@ -83,9 +83,10 @@ internal sealed class ReplicaFactory(
     }
 
     /// <summary>
-    /// Whether the replica may have voted before the data directory was rolled back. A rollback to a time before a
-    /// group was added loses that group's votes without a trace. Replica ids only increase, so every such replica has a
-    /// lower id than the rebuilt replica of the meta group.
+    /// Whether the replica may have voted before the data directory was rolled back. If the rollback goes back to
+    /// before a group was added, the directory has no trace of that group's votes, so the replica id must decide. Ids
+    /// only increase, so every such replica has a lower id than the meta group's replica that was rebuilt after the
+    /// rollback.
     /// </summary>
     private bool MayHaveRunBeforeRollback(ReplicaDescriptor own) =>
         !own.Joins && outdated.Last != ReplicaId.None && own.Id > outdated.Last
@@ -182,8 +183,8 @@ internal sealed class ReplicaFactory(
         Group = group, Self = id, Seed = random.Next(), HeartbeatInterval = options.HeartbeatInterval,
         CommitWaitsForTick = true, ElectionTimeoutMin = options.ElectionTimeoutMin,
         ElectionTimeoutMax = options.ElectionTimeoutMax, ClockDriftMax = options.ClockDriftMax,
-        // The proposal queue pauses at GroupBytes. The entry that crosses this limit may contain a large batch and a
-        // large group command.
+        // Allow two large batches beyond GroupBytes. The proposal queue pauses only after it has reached GroupBytes,
+        // and the entry that crosses that limit may contain both a large batch and a large group command.
         UncommittedBytesMax = options.Memory.GroupBytes + 2L * CommandLimits.Highest.LargestBatch,
         UnappliedBytesMax = options.Memory.GroupBytes,
         ApplyingBytesMax = options.Memory.GroupBytes / 2, InFlightBytesMax = options.InFlightBytesMax,

@@ -4,7 +4,8 @@ namespace KvStore.Node.Scrubbing;
 internal sealed record ScrubStatus(ScrubProgress Progress)
 {
     /// <summary>
-    /// The total for the current pass, or for the last pass. Work from before the process started is not included.
+    /// The result of the current pass, or of the last pass if none is running. It covers only the work done since the
+    /// process started.
     /// </summary>
     public long PassBytes { get; init; }
 

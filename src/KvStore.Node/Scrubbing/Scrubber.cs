@@ -17,8 +17,8 @@ internal sealed class Scrubber : NodeWorker
     private const string UnreadableRemedy = "Check the disk, the permissions and the limit on open files.";
 
     /// <summary>
-    /// Scrubbed bytes count this many times against the background budget. A scrub is not urgent, so it gets only a
-    /// fraction of the minimum rate that copies need.
+    /// The factor by which scrubbed bytes are multiplied when they are charged to the background budget. A scrub is not
+    /// urgent, so it gets only a fraction of the minimum rate that the budget guarantees for copying data.
     /// </summary>
     private const long BudgetFactor = 5;
 
@@ -39,7 +39,7 @@ internal sealed class Scrubber : NodeWorker
     /// </summary>
     private long _requested;
     private long _served;
-    /// <summary>The request that the current pass started for.</summary>
+    /// <summary>The number of the scrub request that started the current pass.</summary>
     private long _serving;
     /// <summary>
     /// The end of the current item when the pass reached it. The pass stops there, so that writes cannot prolong it.
@@ -97,7 +97,9 @@ internal sealed class Scrubber : NodeWorker
         return _nextStep = now + Step(Progress.Item, now);
     }
 
-    /// <summary>There are no callers to fail, because they poll and will see that the node has stopped.</summary>
+    /// <summary>
+    /// Does nothing, because no caller waits on this worker. Callers poll, and will see that the node has stopped.
+    /// </summary>
     protected override void Abandon(NodeError error)
     {
     }
@@ -148,14 +150,15 @@ internal sealed class Scrubber : NodeWorker
                 return RetryDelay;
             }
 
-            // The failure says nothing about the data, so no repair is started.
+            // Report the item without starting a repair, because this failure does not prove that the data is corrupt.
             Report(item with { Repair = static () => UnreadableRemedy }, position,
                 new CorruptFileException(item.Name, $"it cannot be verified: {failure.Message}"), now);
             step = ScrubStep.Last(0);
         }
 
         _failedAttempts = 0;
-        // A name with a character appended sorts directly after that name.
+        // When the item is finished, append "!" to its name. The result sorts directly after that name, so the pass
+        // continues with the next item.
         var (next, at) = step.Next >= _limit.End ? (item.Name + "!", 0) : (item.Name, step.Next);
         _status = _status with
         {

@@ -85,7 +85,8 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
     }
 
     /// <summary>
-    /// Retains the history of the scope's ranges from their current revisions on, or renews the hold with this id.
+    /// Keeps the history of the scope's ranges, from their current revisions on, from being compacted. If a retention
+    /// hold with this id already exists, it is renewed.
     /// </summary>
     /// <param name="scope">Selects the ranges.</param>
     /// <param name="id">Identifies the hold.</param>
@@ -119,7 +120,8 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
                 else if (result.Status == CommandStatus.Ok) done.SetResult();
                 else done.SetException(HoldRefusal(range, hold, result.Status));
             });
-        // Task.WhenAll would continue this task on the thread pool, where the simulator cannot schedule it.
+        // Await a completion source instead of Task.WhenAll, which would continue on the thread pool, where the
+        // simulator cannot schedule the continuation.
         await done.Task;
     }
 
@@ -151,9 +153,9 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
 
     /// <summary>
     /// Takes the snapshot under shared key locks, which pause writers. On slow disks or between distant nodes, the
-    /// first locks may expire before the last is acquired. The next attempt then uses a lifetime of twice the duration
-    /// of the failed attempt. A client waits only a few seconds for one call, which is too short to raise the lifetime
-    /// in small steps.
+    /// first locks may expire before the last is acquired. The next attempt then sets the lock lifetime to twice the
+    /// duration of the failed attempt. Smaller increases would need more attempts than fit into the few seconds that a
+    /// client waits for a call.
     /// </summary>
     private async Task<IReadOnlyList<RangeRevision>> TakeUnderLocksAsync(SnapshotScope scope, MonotonicTime deadline)
     {
@@ -161,7 +163,7 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
         for (var lifetime = KeyLockTimeouts.SnapshotLifetime; ;)
         {
             var started = keyLocks.Now;
-            // The call fails once the deadline has passed.
+            // The loop needs no deadline check of its own, because this call throws once the deadline has passed.
             if (await keyLocks.ReadRevisionsAsync(scope.Keyspaces, keys, lifetime, deadline) is { } locked)
                 return [.. locked.Select(each => new RangeRevision(each.Range, each.Revision))];
             var elapsed = keyLocks.Now - started;

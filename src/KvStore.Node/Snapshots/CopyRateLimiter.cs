@@ -12,8 +12,8 @@ namespace KvStore.Node.Snapshots;
 internal sealed class CopyRateLimiter(long bytesPerSecondMax, BackgroundAdmission admission)
 {
     /// <summary>
-    /// The longest delay that the following chunks may make up for by being sent sooner. A busy worker often sends a
-    /// chunk late.
+    /// If a chunk is sent late, which is common on a busy worker, the following chunks may be sent early to make up for
+    /// the delay. This is the maximum delay that can be made up.
     /// </summary>
     private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(100);
 

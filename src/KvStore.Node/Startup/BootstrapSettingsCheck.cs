@@ -22,7 +22,7 @@ internal static class BootstrapSettingsCheck
         IReadOnlyList<RecoveredReplica> recovered, IFileSystem fileSystem, ILogger logger)
     {
         var map = FindMap(recovered);
-        // Reading the log is needed only for a copy or a changed token.
+        // Read the log lazily, because it is needed only if the directory is a copy or the token has changed.
         var logged = new Lazy<IReadOnlyList<ClusterMap>>(() => UnappliedClusterMaps.Read(recovered));
         options = options with
         {
@@ -79,7 +79,8 @@ internal static class BootstrapSettingsCheck
 
     private static void CheckFounders(NodeOptions options, IReadOnlyList<InitialNode> first)
     {
-        // Nodes that were added to this list would bootstrap a separate cluster.
+        // The list of initial members must not change, because nodes that were added to it would bootstrap a separate
+        // cluster.
         var (then, now) = (string.Join(", ", first.Select(founder => founder.Id).Order()),
             string.Join(", ", options.Founders.Select(founder => founder.Id).Order()));
         if (then != now)

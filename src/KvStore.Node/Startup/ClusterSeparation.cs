@@ -41,8 +41,8 @@ internal static class ClusterSeparation
     }
 
     /// <summary>
-    /// Separates the directory. It relocates every address that a node has in any of the maps, because each of these
-    /// maps may still take effect.
+    /// Makes the directory a member of the new cluster. It records a replacement for every address that a node has in
+    /// any of the maps, because each of these maps may still take effect.
     /// </summary>
     private static void Separate(
         NodeOptions options, DataDirectory directory, IReadOnlyList<ClusterMap> maps, IFileSystem fileSystem)

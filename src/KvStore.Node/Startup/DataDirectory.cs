@@ -155,7 +155,8 @@ internal sealed class DataDirectory : IDisposable
     /// </summary>
     public ReplicaId NameOf(GroupId group) =>
         ReadName(Group(group), ReplicaName) is { Value: > 0 } name ? name
-        // The copy may name a removed replica, because not every release updates it for the successor.
+        // Ignore the backup file if it names a removed replica. Some releases do not update that file when they create
+        // the replacement.
         : ReadName(Path, $"{ReplicaName}-{group}") is var copy && !Removed.Has(copy) ? copy : ReplicaId.None;
 
     private void WriteName(string directory, string file, ReplicaId replica)

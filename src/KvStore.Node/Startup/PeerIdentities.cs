@@ -118,8 +118,8 @@ public sealed class PeerIdentities
     }
 
     /// <summary>
-    /// The highest replica id that was lost before this incarnation of the peer. The peer's own report, the map and the
-    /// file may each be outdated, so the maximum counts.
+    /// Returns the highest replica id that the peer lost with its earlier data directories. The peer's own report, the
+    /// map and the PEERS file may each be outdated, so the result is the maximum of the three.
     /// </summary>
     private ReplicaId LostBefore(NodeId peer, ReadOnlySpan<byte> incarnation, ReplicaId said)
     {

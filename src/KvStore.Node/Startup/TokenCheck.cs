@@ -10,9 +10,12 @@ namespace KvStore.Node.Startup;
 /// <summary>
 /// Distinguishes a node that has moved (the same token, other peer addresses) from a copy that is meant to be another
 /// cluster (another token, other peer addresses). The copy must not start, because it would dial the original nodes.
-/// The cluster id proves the token only together with the first peer addresses, which are lost when nodes move, so the
-/// file TOKEN keeps hashes of the token and of the peer addresses that were last configured with it.
 /// </summary>
+/// <remarks>
+/// The cluster id is derived from the token and the original peer addresses, so it cannot be used to verify the token
+/// after nodes have moved. The file TOKEN therefore stores hashes of the token and of the peer addresses that were last
+/// configured with it.
+/// </remarks>
 /// <param name="options">The node's settings.</param>
 /// <param name="directory">The node's data directory.</param>
 /// <param name="map">The stored cluster map, or null if there is none.</param>
@@ -68,8 +71,8 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
         var mapped = map?.Nodes.Select(node => new InitialNode(node.Id, node.ClientAddress, node.PeerAddress)).ToList();
         if (GivesClusterId(options.Founders) || (mapped is not null && GivesClusterId(mapped))) return Token.Same;
         if (stored is not null) return stored.Token == Current.Token ? Token.Same : Token.Changed;
-        // At cluster versions where the map cannot change, it still has the original addresses, so the token must have
-        // changed.
+        // At cluster versions where the map cannot change, the map still has the original addresses. The configured
+        // token did not yield the cluster id with those addresses, so the token must have changed.
         return IsFounder && map?.Supports(ClusterFeature.ChangingMap) == false ? Token.Changed : Token.Unknown;
     }
 

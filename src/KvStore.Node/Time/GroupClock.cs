@@ -4,12 +4,16 @@ using KvStore.StateMachine.Entries;
 namespace KvStore.Node.Time;
 
 /// <summary>
-/// Computes the group time for the next entry (docs/internals/decisions/time.md). It is the newest entry's time plus
-/// the monotonic time that has elapsed on this node since it appended or received that entry. It uses no wall clock and
-/// no other node's clock, and does not advance while no node is running. The group time in each of the leader's
-/// messages counts like an entry's time, so a follower relies on its own clock only since the last heartbeat, even in
-/// an idle group. A restarted candidate learns the time from vote responses.
+/// Computes the group time, which is the timestamp of a group's next log entry (docs/internals/decisions/time.md). It
+/// is the newest entry's time plus the monotonic time that has elapsed on this node since it appended or received that
+/// entry.
 /// </summary>
+/// <remarks>
+/// The clock reads no wall clock and no other node's clock, and does not advance while no node is running. Each message
+/// from the leader also carries the group time and advances this clock as an entry does. Even in an idle group, a
+/// follower therefore relies on its own clock only for the time since the last heartbeat. A restarted candidate learns
+/// the time from vote responses.
+/// </remarks>
 internal sealed class GroupClock(ulong microseconds, MonotonicTime now)
 {
     private ulong _microseconds = microseconds;
@@ -35,8 +39,8 @@ internal sealed class GroupClock(ulong microseconds, MonotonicTime now)
     }
 
     /// <summary>
-    /// Advances the clock, but never sets it back. A retransmitted entry has an older time than the message that
-    /// carries it.
+    /// Advances the clock to the given time, and ignores an earlier time. Earlier times are normal, because a
+    /// retransmitted entry is older than the message that carries it.
     /// </summary>
     public void AtLeast(ulong time, MonotonicTime now)
     {

@@ -4,9 +4,10 @@ using KvStore.StateMachine.CrossRange;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Issues the ids of transaction attempts. A term has one leader, so a counter makes the ids unique. The counter also
-/// follows the wall clock in microseconds, because a recovery can repeat a term of the lost nodes, and because the ids
-/// of reservations and snapshots have no term. Only the <c>GroupCalls</c> worker uses it.
+/// Issues unique ids for transaction attempts, from the leader's term and a counter. The counter is also kept at or
+/// above the wall clock in microseconds, because the term alone is not always enough: a quorum-loss recovery can reuse
+/// a term of the lost nodes, and the ids of reservations and snapshots have no term. Only the <c>GroupCalls</c> worker
+/// uses it.
 /// </summary>
 internal sealed class AttemptIds(NodeId node, Func<DateTimeOffset> wallClock)
 {

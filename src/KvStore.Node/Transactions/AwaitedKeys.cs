@@ -7,7 +7,9 @@ namespace KvStore.Node.Transactions;
 /// <param name="TimeLimit">After this time the read fails with <see cref="NodeError.LockedKeys"/>.</param>
 public readonly record struct AwaitedKeys(IEnumerable<KeySpan> Keys, TimeSpan TimeLimit)
 {
-    /// <summary>For reads of history, which open transactions cannot change.</summary>
+    /// <summary>
+    /// Waits for no keys. Reads at a past revision use it, because open transactions cannot change history.
+    /// </summary>
     public static AwaitedKeys None => new([], TimeSpan.Zero);
 
     /// <summary>Records the time that the read spends waiting, or is null.</summary>

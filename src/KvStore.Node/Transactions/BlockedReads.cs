@@ -11,7 +11,7 @@ namespace KvStore.Node.Transactions;
 
 /// <summary>
 /// Makes reads wait for the write locks on their keys. The transaction that holds such a lock may have been
-/// acknowledged although its writes have not reached this group. A read waits only for the parts that were open when it
+/// acknowledged although its writes have not reached this group. A read waits only for the locks that existed when it
 /// checked, so later transactions cannot starve it.
 /// </summary>
 internal sealed class BlockedReads
@@ -57,8 +57,8 @@ internal sealed class BlockedReads
     }
 
     /// <summary>
-    /// Returns the parts that may write in an interval, or null if there is none. The group may own other ranges of the
-    /// keyspace, whose locks do not count.
+    /// Returns the prepared transactions that hold write locks in an interval of the range, or null if there is none.
+    /// Locks in the group's other ranges of the same keyspace are ignored.
     /// </summary>
     public static List<PreparedPart>? FindWriters(PreparedPartSet open, RangeDescriptor range, KeySpan interval)
     {

@@ -12,7 +12,10 @@ namespace KvStore.Node.Transactions;
 /// </summary>
 internal sealed class CommitDelivery(Participants participants, TornTransactions torn)
 {
-    /// <summary>Bounds the calls that one sweep starts, and the size of one Forget.</summary>
+    /// <summary>
+    /// The maximum number of commit records that one call of Sweep handles. It bounds both the number of Finish calls
+    /// that are started and the size of the Forget command.
+    /// </summary>
     private const int RecordsPerSweepMax = 4096;
 
     /// <summary>The commit records for which a Finish or a Forget is in flight.</summary>
@@ -48,7 +51,10 @@ internal sealed class CommitDelivery(Participants participants, TornTransactions
         }
     }
 
-    /// <summary>Forgets the confirmed records of a group that this node leads, and delivers the others again.</summary>
+    /// <summary>
+    /// For a group that this node leads, removes the commit records that all participants have confirmed, and sends
+    /// Finish again for the other records.
+    /// </summary>
     public void Sweep(GroupReplica replica, GroupStateMachine machine, Func<AttemptId, bool> isRunning)
     {
         var (forget, started) = (new List<AttemptId>(), 0);

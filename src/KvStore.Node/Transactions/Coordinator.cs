@@ -18,9 +18,11 @@ namespace KvStore.Node.Transactions;
 /// </summary>
 /// <remarks>
 /// <list type="number">
-/// <item>Each group learns the leases of its part, before any key is locked.</item>
+/// <item>The transaction is divided into one part per group. Before any key is locked, each group registers the leases
+/// that its part uses.</item>
 /// <item>Each group prepares its part, one after the other in order of group id, which excludes deadlock.</item>
-/// <item>A part runs again if its dry run took a different branch than the comparisons of later parts require.</item>
+/// <item>Preparing a part evaluates it without applying its writes. If the comparisons of later parts select the other
+/// branch (success or failure), the part is prepared again.</item>
 /// <item>The Decide is proposed to this node's own replica exactly once, and its result answers the caller.</item>
 /// <item><see cref="CommitDelivery"/> finishes the other parts.</item>
 /// </list>
@@ -123,8 +125,9 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
     }
 
     /// <summary>
-    /// Releases the parts of an attempt whose Decide is in no log. Only this node could propose that Decide, so the
-    /// attempt can never commit. A part that misses this message asks for the outcome later.
+    /// Tells the participants to release the attempt's locks. Call it only if the Decide command is in no log. Only
+    /// this node could propose that command, so the attempt can then never commit. A participant that misses the
+    /// message asks for the outcome later.
     /// </summary>
     private void Abort(Attempt attempt)
     {
@@ -171,8 +174,8 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         request.Batch.Stages.Add(attempt.Decision!.Times);
         if (error is not null)
         {
-            // If the outcome is unknown, the Decide may still commit, so the parts must wait for the outcome in the
-            // log.
+            // If the outcome is unknown, the Decide may still commit, so do not abort. The participants keep their
+            // locks until the log shows the outcome.
             if (error.OutcomeUnknown) End(attempt);
             else Abort(attempt);
             Fail(request, error);
@@ -215,7 +218,8 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         public IReadOnlyList<PlannedPart> Parts => request.Plan.Parts;
 
         /// <summary>
-        /// The number of parts, counted from the first, that have been sent a Prepare and so may hold locks.
+        /// The number of participating groups, counted from the first, that have been sent a Prepare and so may hold
+        /// locks.
         /// </summary>
         public int PartsAsked { get; set; }
 

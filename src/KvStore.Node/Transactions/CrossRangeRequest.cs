@@ -23,7 +23,7 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
         if (view.Count != 1 || !commands.MoveNext())
             throw Invalid("across_ranges: the transaction must be the only command of its batch");
         var transaction = Transaction.Parser.ParseFrom(commands.Current.Transaction);
-        // The map may be newer than the one that the route was checked with.
+        // Check the route again, because this map may be newer than the one that it was first checked with.
         var range = map.Find(view.Route.Range)
             ?? throw new NodeException(RangeOwnershipErrors.Unknown(map, view.Route));
         if (range.Epoch != view.Route.Epoch)

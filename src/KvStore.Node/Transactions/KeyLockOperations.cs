@@ -192,7 +192,7 @@ public sealed class KeyLockOperations
         });
     }
 
-    /// <summary>Releases the locks, and reports whether every part had held them continuously.</summary>
+    /// <summary>Releases the locks, and reports whether all groups still held them, so that none had expired.</summary>
     private void Release(List<Step> steps, Action<bool> completed)
     {
         var (left, wereHeld) = (steps.Count, true);

@@ -23,17 +23,17 @@ namespace KvStore.Node.Transactions;
 /// place until it has been applied, so later Prepares cannot starve it.
 /// </item>
 /// <item>
-/// A parked write holds no lock after it is applied, so it waits only for open parts, and goes first when a part
-/// releases its locks.
+/// A write that a lock has blocked holds no lock of its own after it is applied. It therefore waits only for the
+/// current lock holders, and goes first when they release their locks.
 /// </item>
 /// <item>
 /// A <see cref="ScanBarrier"/> goes before all waiters. It cannot starve them, because a scan needs a barrier only
 /// while writers hold locks.
 /// </item>
 /// </list>
-/// A waiter waits only for earlier waiters and for parts, and a part's transaction waits only in groups with greater
-/// ids, so there is no cycle. A transaction that takes over a reservation is the exception, which ends when the
-/// reservation expires.
+/// Deadlock is impossible, because a request waits only for earlier requests and for lock holders, and a holder's
+/// transaction waits only in groups with greater ids. The exception is a transaction that takes over a reservation. A
+/// cycle through such a transaction ends when the reservation expires.
 /// </remarks>
 internal sealed class KeyLockQueue
 {
@@ -91,8 +91,9 @@ internal sealed class KeyLockQueue
     }
 
     /// <summary>
-    /// Call it after proposing the command that releases a part. The Prepares that wait for the part follow in the log
-    /// at once, which saves a consensus round at each hand-over of a contended key.
+    /// Call it after proposing the command that releases a transaction's locks. The Prepares that wait for those locks
+    /// are then proposed immediately behind that command, which saves one consensus round each time a contended key
+    /// changes hands.
     /// </summary>
     public void Releasing(AttemptId id)
     {
@@ -103,7 +104,8 @@ internal sealed class KeyLockQueue
             Leave(aborted);
         }
         var blocked = _waiters.Where(waiter => waiter.BlockingPart?.Id == id).ToList();
-        // An entry applies plain writes before group commands, so a write must wait for the actual release.
+        // If a plain write is waiting, do not propose early. Within a log entry, plain writes are applied before group
+        // commands, so the write would still find the key locked.
         if (blocked.Exists(waiter => waiter is ParkedWrite)) return;
         foreach (var prepare in blocked.Cast<WaitingPrepare>())
             if (!prepare.IsAbandoned(_time.Now) && FindEarlier(prepare, prepare.Place!.Previous) is null)
@@ -129,7 +131,8 @@ internal sealed class KeyLockQueue
     /// <summary>Fails the blocked waiters. The others are answered by the outcome of their proposals.</summary>
     public void Abandon(NodeError error)
     {
-        // Fail the waiters in reverse order, so that none is proposed because its predecessor has left.
+        // Fail the waiters in reverse order. Otherwise removing one waiter could cause the waiter behind it to be
+        // proposed.
         foreach (var waiter in _waiters.Reverse().ToList())
             if (waiter.IsBlocked) Fail(waiter, error with { OutcomeUnknown = false });
     }
@@ -156,7 +159,9 @@ internal sealed class KeyLockQueue
         return true;
     }
 
-    /// <summary>Proposes a waiter, or makes it wait for the next obstacle.</summary>
+    /// <summary>
+    /// Proposes a waiter's request, unless it must still wait for a lock holder or an earlier waiter.
+    /// </summary>
     private void Advance(LockWaiter waiter)
     {
         Unblock(waiter);
@@ -203,7 +208,8 @@ internal sealed class KeyLockQueue
         (waiter.BlockingPart, waiter.BlockedSince) = (part, _time.Now);
         waiter.Conflict ??= LockConflict.Of(part, waiter.Locks);
         _parts.Add(part, waiter);
-        // An earlier leader has prepared this part, and its caller has not received the answer.
+        // If the lock holder's own Prepare is waiting in this queue, propose it now. An earlier leader has already
+        // granted its locks, but its caller did not receive the answer.
         if (_prepares.TryGetValue(part.Id, out var owner) && owner.IsBlocked) Propose(owner);
     }
 
@@ -258,9 +264,9 @@ internal sealed class KeyLockQueue
     }
 
     /// <summary>
-    /// Restarts a parked transaction whose keys a hand-off has spread over several groups. The transaction leaves the
-    /// queue first, because its own Prepare would otherwise wait behind it. It is the only command of its batch, so
-    /// nothing has been applied.
+    /// Restarts a blocked transaction whose keys are now in several groups because a range has moved. The transaction
+    /// leaves the queue first, because its own Prepare would otherwise wait behind it. Restarting is safe: the
+    /// transaction is the only command of its batch, so nothing has been applied.
     /// </summary>
     private void Withdraw(ParkedWrite write)
     {
@@ -284,8 +290,8 @@ internal sealed class KeyLockQueue
     }
 
     /// <summary>
-    /// Re-evaluates a write that now needs the keys of its next command, and the waiters behind it, which may be able
-    /// to proceed.
+    /// Called when a blocked batch has advanced to its next command, which needs different keys. Checks again whether
+    /// the batch and the waiters behind it can proceed.
     /// </summary>
     private void Reconsider(ParkedWrite write)
     {

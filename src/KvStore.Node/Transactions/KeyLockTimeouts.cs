@@ -9,7 +9,9 @@ internal static class KeyLockTimeouts
     /// <summary>How long an operation on a locked key may hold up the other operations of its batch.</summary>
     public static readonly TimeSpan BatchTimeout = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The age at which a prepared part asks its coordinator for the outcome.</summary>
+    /// <summary>
+    /// How long a participant keeps a transaction prepared before it asks the coordinator for the outcome.
+    /// </summary>
     public static readonly TimeSpan AskAfter = TimeSpan.FromMilliseconds(200);
 
     public static readonly TimeSpan SnapshotLifetime = TimeSpan.FromMilliseconds(250);
@@ -19,7 +21,8 @@ internal static class KeyLockTimeouts
     public static readonly TimeSpan TurnLifetime = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The timeout of one outcome query or Finish. The leader's next sweep repeats a call that has failed.
+    /// The timeout of one outcome query or Finish. The leader repeats a failed call in its next periodic check of
+    /// unfinished transactions.
     /// </summary>
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 }

@@ -17,7 +17,7 @@ internal abstract class LockWaiter(MonotonicTime arrived)
     /// </summary>
     public LinkedListNode<LockWaiter>? Place { get; set; }
 
-    /// <summary>The open transaction part that this request waits for, if any.</summary>
+    /// <summary>The prepared transaction, reservation or snapshot whose locks this request waits for, if any.</summary>
     public PreparedPart? BlockingPart { get; set; }
 
     /// <summary>The earlier waiter that this request waits for, if any.</summary>
@@ -30,7 +30,8 @@ internal abstract class LockWaiter(MonotonicTime arrived)
     public LockConflict? Conflict { get; set; }
 
     /// <summary>
-    /// False while the request is being proposed. Only the proposal's result can then remove it from the queue.
+    /// Whether the request waits for a lock holder or an earlier waiter. It is false while the request is being
+    /// proposed, and only the proposal's result can then remove the request from the queue.
     /// </summary>
     public bool IsBlocked => BlockingPart is not null || BlockingWaiter is not null;
 

@@ -55,7 +55,7 @@ internal sealed class ParkedWrite : LockWaiter
 
     public override int Bytes => _batch.Commands.Bytes.Length;
 
-    /// <summary>Returns a part that the first pending command must wait for, if there is one.</summary>
+    /// <summary>Returns a lock holder that the first pending command must wait for, or null if there is none.</summary>
     public PreparedPart? FindBlocker(PreparedPartSet? open) => FindBlocker(open, _pending[0], Locks);
 
     /// <summary>Returns the pending commands as a batch.</summary>

@@ -10,14 +10,17 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Resolves unfinished transaction parts in the groups that this node leads. For an old part of a transaction, it asks
-/// the coordinator for the outcome. An overdue reservation or snapshot expires with the next log entry, so it proposes
-/// an entry. Only the <c>GroupCalls</c> worker uses it.
+/// Frees key locks that have been held too long in the groups that this node leads. For a transaction that has been
+/// prepared for a while, it asks the coordinator for the outcome. For an overdue reservation or snapshot, it proposes a
+/// log entry, because such locks expire only when the next entry is applied. Only the <c>GroupCalls</c> worker uses it.
 /// </summary>
 internal sealed class PartResolver(GroupReplica replica, Participants participants, ITimeSource time,
     TornTransactions torn, ILogger logger)
 {
-    /// <summary>The answer of a leader that is still running the attempt. It involves no log entry.</summary>
+    /// <summary>
+    /// The answer to an outcome query if the coordinator is still running the attempt. It is returned without writing a
+    /// log entry.
+    /// </summary>
     public static readonly CommandResult StillRunning = new(CommandStatus.KeyLocked, default);
 
     private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(10);
@@ -73,7 +76,7 @@ internal sealed class PartResolver(GroupReplica replica, Participants participan
         {
             _notBefore.Remove(part.Id);
             var isCommitted = outcome.IsCommitted;
-            // The abort may have been applied even if the call returned an error.
+            // Report the abort even if the call returned an error, because the abort may still have been applied.
             if (!isCommitted && (error is not null || finished.HasChanged)) torn.PartAborted(replica, part);
         });
 

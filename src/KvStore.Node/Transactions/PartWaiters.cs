@@ -4,9 +4,9 @@ using KvStore.StateMachine.CrossRange;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Tracks which waiters wait for which open transaction part. Each part gets one callback regardless of the number of
-/// waiters, so memory does not grow while a part stays open for hours. Only the <see cref="GroupCalls"/> worker uses
-/// it.
+/// Tracks which requests wait for which part (the locks and writes that a transaction has prepared in one group). Each
+/// part gets one callback regardless of the number of waiters, so memory does not grow while a part stays open for
+/// hours. Only the <see cref="GroupCalls"/> worker uses it.
 /// </summary>
 /// <param name="calls">Runs <paramref name="closed"/>.</param>
 /// <param name="closed">Receives a part that has closed and its waiters, in order of arrival.</param>

@@ -20,8 +20,8 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
         calls.Call(group, command, deadline, CallRetry.UntilAnswered, (_, result, error) => completed(result, error));
 
     /// <summary>
-    /// Sends a command on a best-effort basis. If it is lost, a later sweep, outcome query or expiry has the same
-    /// effect.
+    /// Sends a command on a best-effort basis. If it is lost, a periodic retry, an outcome query or the expiry of the
+    /// locks later has the same effect.
     /// </summary>
     public void Call(GroupId group, GroupCommand command, Action<CommandResult, NodeError?>? completed = null) =>
         Call(group, command, time.Now + KeyLockTimeouts.CallTimeout, completed ?? (static (_, _) => { }));
@@ -42,8 +42,9 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
     }
 
     /// <summary>
-    /// Returns the caller's error for a Prepare that has failed. The error is definite, and it names no leader or
-    /// range, because the caller's own route is right.
+    /// Returns the caller's error for a Prepare that has failed. The error guarantees that the transaction had no
+    /// effect. It names no leader or range, because the caller sent its request to the right node and must not change
+    /// its route.
     /// </summary>
     public static NodeError Refusal(GroupId group, in CommandResult result, NodeError? error)
     {

@@ -12,14 +12,16 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Reports the transactions that a recovery from quorum loss may have left partly applied (torn). The ordinary protocol
-/// resolves them, but if the part or commit record predates the recovery, two of its answers no longer prove atomicity.
-/// "Abort" may result from a lost Decide or a lost Finish, and "no such part" from a lost Prepare.
+/// Reports the transactions that a recovery from quorum loss may have left partly applied (torn). Two-phase commit
+/// still resolves them, but for a transaction that predates the recovery, two of its answers no longer prove atomicity.
+/// A coordinator may answer "abort" because the recovery lost the Decide or a Finish. A participant may answer that it
+/// does not know the transaction because the recovery lost the Prepare.
 /// </summary>
 /// <remarks>
-/// Every group records a recovery at the log index <see cref="PendingReconciliation.Round"/>. A recovered group gives
-/// neither answer to a group that has not confirmed that record (<see cref="TransactionDispatcher"/>), so the receiver
-/// always knows of the recovery. Only the <c>GroupCalls</c> worker reports transactions.
+/// Every group records a recovery at the log index <see cref="PendingReconciliation.Round"/>. A recovered group
+/// withholds both answers from another group until that group has confirmed that it has recorded the recovery
+/// (<see cref="TransactionDispatcher"/>). The receiver of such an answer therefore always knows of the recovery. Only
+/// the <c>GroupCalls</c> worker reports transactions.
 /// </remarks>
 internal sealed class TornTransactions(Func<DateTimeOffset> wallClock, ILogger logger)
 {

@@ -102,7 +102,10 @@ internal sealed class TransactionDispatcher : ICallInterceptor
         return true;
     }
 
-    /// <summary>Takes over responding to a batch in which a command was blocked by a key lock. Thread-safe.</summary>
+    /// <summary>
+    /// Queues a batch in which a command was blocked by a key lock. The lock queue retries the blocked commands and
+    /// then answers the caller. Thread-safe.
+    /// </summary>
     public void Park(GroupReplica replica, WriteBatch batch, CommandResult[] results) => _calls.Post(() =>
     {
         var timeLimit =
@@ -177,9 +180,9 @@ internal sealed class TransactionDispatcher : ICallInterceptor
     }
 
     /// <summary>
-    /// Proposes a Finish or an outcome query. A recovered group withholds a negative answer until the other group knows
-    /// of the recovery, so that the other group can report a partly applied transaction
-    /// (<see cref="TornTransactions"/>).
+    /// Proposes a Finish or an outcome query. If this group was recovered and the other group does not know that yet, a
+    /// result of "aborted" or "unknown transaction" is replaced by an error. The other group must know of the recovery
+    /// first, so that it can report a partly applied transaction (<see cref="TornTransactions"/>).
     /// </summary>
     private static void ProposeWithheld(GroupReplica replica, GroupProposal proposal, GroupId other) =>
         replica.Loop.Post(LoopInput.Propose(replica, proposal with

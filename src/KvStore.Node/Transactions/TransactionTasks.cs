@@ -3,7 +3,10 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Transactions;
 
-/// <summary>Requests sweeps from a leader's loop while its group has open parts or commit records.</summary>
+/// <summary>
+/// Runs on a leader's loop, and periodically triggers the resolution of unfinished transactions while the group has
+/// prepared transactions or commit records.
+/// </summary>
 internal sealed class TransactionTasks(GroupReplica replica, Action<GroupReplica> sweep)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(40);

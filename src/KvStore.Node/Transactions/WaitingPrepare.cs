@@ -9,8 +9,9 @@ namespace KvStore.Node.Transactions;
 internal sealed class WaitingPrepare(GroupProposal proposal, MonotonicTime arrived) : LockWaiter(arrived)
 {
     /// <summary>
-    /// A caller repeats an unanswered call every 500 ms. A Prepare that has not been repeated for this long is dropped,
-    /// because the locks of a dead caller would hold up the queue until they expire or are resolved.
+    /// A waiting Prepare is dropped if its caller has not repeated the call for this long. A live caller repeats an
+    /// unanswered call every 500 ms. Granting locks to a dead caller would block the queue until the locks expire or
+    /// are resolved.
     /// </summary>
     private static readonly TimeSpan CallerSilenceMax = TimeSpan.FromMilliseconds(750);
 

@@ -22,7 +22,8 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
     private const int SamplesMin = 3;
 
     /// <summary>
-    /// A peer that misses this many pings loses its samples, so that they do not lengthen any timeout.
+    /// After a peer has missed this many pings, its samples are discarded, so that an unreachable peer does not
+    /// lengthen any timeout.
     /// </summary>
     private const int MissesMax = 10;
 

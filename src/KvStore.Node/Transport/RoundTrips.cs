@@ -5,8 +5,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Transport;
 
 /// <summary>
-/// This node's round trips to the nodes that answer it, and the limits that follow from them. Safety depends on none of
-/// these values. Thread-safe.
+/// The measured round-trip times to the peers that respond, and the timeouts and pipelining limits that are derived
+/// from them. Safety depends on none of these values. Thread-safe.
 /// </summary>
 internal sealed class RoundTrips
 {

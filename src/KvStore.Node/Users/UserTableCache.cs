@@ -14,8 +14,8 @@ namespace KvStore.Node.Users;
 internal sealed class UserTableCache(ReplicaRegistry replicas, ReadPath reads, ITimeSource time)
 {
     /// <summary>
-    /// The maximum age of the user table. Revoked permissions must stop working within 5 s, and one second of that is
-    /// left for the periodic check of running calls.
+    /// The maximum age of the user table. Revoked permissions must stop working within 5 s. This limit uses 4 s of that
+    /// time, and leaves one second for the periodic permission check of calls that are already running.
     /// </summary>
     public static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(4);
     /// <summary>

@@ -5,8 +5,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Watches;
 
 /// <summary>
-/// The watchers of one range. The feed reads the writes that the replica publishes. Live watchers share the feed's
-/// position, and the others read with their own cursors until they reach it. Only the watch worker uses it.
+/// Reads the writes that a replica publishes for one range, and delivers them to the range's watchers. Watchers that
+/// are up to date (live) share the feed's cursor. Lagging watchers read with their own cursors until they reach the
+/// feed's position. Only the watch worker uses it.
 /// </summary>
 internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
 {
@@ -50,10 +51,11 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
     /// <summary>Starts reading a store. Called initially, and again after a snapshot was installed.</summary>
     public void Attach(RangeReader store)
     {
-        // Watchers that were added while the feed was detached keep their own cursors, which pin their history.
+        // Detach only if a store was attached. Watchers that were added while the feed was detached must keep their own
+        // cursors, which keep their history from being discarded.
         if (_store is not null) Detach();
         _store = store;
-        // Watchers read the writes before this position with their own cursors.
+        // Start the feed at the newest revision. Watchers that need earlier writes read them with their own cursors.
         _reader = new WatchReader(OpenAtNewest(store));
     }
 
@@ -128,7 +130,7 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
 
     void IWatchMatcher.Deliver(Watcher watcher, WatchBatch batch)
     {
-        // The watcher stopped being live earlier in this page, and will read these events with its own cursor.
+        // Skip a watcher that fell behind earlier in this page. It will read these events with its own cursor.
         if (watcher.State != WatcherState.Live) return;
         if (!watcher.Watch.HasRoomOrMarkFull())
         {

@@ -17,7 +17,10 @@ public sealed class SequencedWatch(Revision first, Func<WatchBatch?> take, Actio
     /// <summary>All events of the watch up to this revision have been handed out.</summary>
     internal Revision Position { get; set; } = new(first.Value - 1);
 
-    /// <summary>Events that were taken from the queue, but lie above the pending progress notification.</summary>
+    /// <summary>
+    /// Events that were taken from the queue, but are held back because their revisions are above that of the pending
+    /// progress notification.
+    /// </summary>
     internal WatchBatch? Held { get; set; }
 
     /// <summary>The revision of a requested bookmark that has not arrived yet.</summary>

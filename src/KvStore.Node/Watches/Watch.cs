@@ -128,8 +128,9 @@ public sealed class Watch
     }
 
     /// <summary>
-    /// Returns true, once, if the queue is empty and was refused events because the node's budget was exhausted. The
-    /// consumer has nothing to take in that state, so it would never trigger <see cref="Woken"/>.
+    /// Returns true, once, if the queue is empty but could not accept events because the node's memory budget was
+    /// exhausted. The worker must poll for this state, because the consumer has nothing to take and so would never
+    /// trigger <see cref="Woken"/>.
     /// </summary>
     internal bool TryResumeEmpty()
     {
@@ -153,7 +154,7 @@ public sealed class Watch
             _queue.Clear();
             _budget.Release(_bytes);
             (_bytes, _closed) = (0, true);
-            // The sink has already been notified, because the queue was not empty.
+            // The sink needs no new notification. It was already notified, because the queue was not empty.
             _queue.Enqueue(new WatchBatch(WatchBatchKind.Ended, [], _taken,
                 _budget.Interruption("the client has not read the events of this watch for seconds")));
             return true;

@@ -25,8 +25,8 @@ internal sealed class WatchBudget(int bytesPerWatch, long bytesMax, MemoryPressu
     public bool HasRoom => Volatile.Read(ref _bytes) + memory.UnsentBytes < bytesMax;
 
     /// <summary>
-    /// Whether even empty queues accept no events. This also requires a memory shortage, because the budget
-    /// overestimates memory by counting a shared event once per queue.
+    /// Whether even empty queues must refuse events. That is the case only if the budget is used up and the node is
+    /// really short of memory. The budget alone overestimates memory, because it counts a shared event once per queue.
     /// </summary>
     public bool IsExhausted => memory.Level >= MemoryLevel.Tight && !HasRoom;
 

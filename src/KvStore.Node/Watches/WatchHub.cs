@@ -19,7 +19,10 @@ internal sealed class WatchHub : NodeWorker
     private const int FeedPagesPerIteration = 64;
     private const int CatchUpStepsPerIteration = 4;
     private const int CatchUpPagesPerStep = 4;
-    /// <summary>A node that is short of memory still admits this many watches, because locks need them.</summary>
+    /// <summary>
+    /// The number of watches that a node admits even while it is short of memory, because distributed locks depend on
+    /// watches.
+    /// </summary>
     private const int WatchesMaxWhenShort = 1000;
     /// <summary>The memory of a live watch without events, including its part of a stream.</summary>
     private const int BytesPerWatch = 2 << 10;
@@ -180,13 +183,15 @@ internal sealed class WatchHub : NodeWorker
         if (!_feeds.TryGetValue(range.Id, out var feed))
         {
             replica.Watching = this;
-            // The barrier precedes reading the revision, so that every write published from now on wakes this worker.
+            // Make the write to Watching visible before the feed reads the range's revision, so that every write
+            // published after that revision wakes this worker.
             Interlocked.MemoryBarrier();
             _feeds.Add(range.Id, feed = new RangeFeed(range));
         }
         else if (feed.Range.Epoch != range.Epoch)
         {
-            // The next call of Follow checks whether the new feed's epoch is the range's current epoch.
+            // The epochs differ, so end the old feed's watches. The next call of Follow checks whether the new feed's
+            // epoch is the range's current epoch.
             EndAll(feed,
                 new NodeError(NodeErrorCode.EpochNotMatch,
                     $"range {range.Id} has epoch {range.Epoch}, not {feed.Range.Epoch}")
@@ -322,8 +327,8 @@ internal sealed class WatchHub : NodeWorker
         catch (Exception ended) when (ended is SnapshotEndedException or ObjectDisposedException
             && watcher.Reader is { Cursor.HasEnded: true })
         {
-            // The cursor pinned history for too long. The watcher resumes from its position, unless that has been
-            // compacted.
+            // Close the cursor, because it has kept history from being discarded for too long. The watcher later
+            // resumes from its position, unless that revision has been compacted by then.
             watcher.DropReader();
         }
         return true;

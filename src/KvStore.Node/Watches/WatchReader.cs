@@ -24,8 +24,8 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
     private long _gatheredBytes;
     private int _gatheredEvents;
     /// <summary>
-    /// The revision of the last examined write. It is known to be complete only when a write of another revision
-    /// follows.
+    /// The revision of the last examined write. More writes of this revision may follow, until a write of another
+    /// revision is seen.
     /// </summary>
     private Revision _open;
 

@@ -111,7 +111,10 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
         replica!.Loop.Post(LoopInput.Propose(replica, proposal));
     }
 
-    /// <summary>Registers each unknown fence once, so that the group can check it during apply.</summary>
+    /// <summary>
+    /// Registers each write fence that the group does not know yet, once per fence, so that the group can check the
+    /// fence when it applies the batch.
+    /// </summary>
     private void RegisterFences(WriteBatch batch, IReadOnlyList<WriteFence> fences, int registered)
     {
         var replica = replicas.View.Map?.Find(batch.Commands.Route.Range) is { } range

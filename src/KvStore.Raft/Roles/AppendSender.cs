@@ -32,7 +32,8 @@ internal sealed class AppendSender(Replica replica)
         if (progress.AwaitsCommit || replica.SendsCommitEagerly)
         {
             (progress.AwaitsCommit, mustSendCommit) = (false, true);
-            // A heartbeat can commit only acknowledged entries. An empty append also commits those that are in flight.
+            // Send the commit index in an empty append if entries are in flight. A heartbeat can tell the follower to
+            // commit only the entries that it has acknowledged, but an append also covers those in flight.
             var reachable = LogIndex.Min(progress.Next.Previous, Log.Commit);
             if (reachable > progress.Match && reachable > progress.CommitSent) SendAppend(progress, bytesMax: 0);
         }
@@ -44,9 +45,10 @@ internal sealed class AppendSender(Replica replica)
 
     /// <summary>
     /// Whether the replica joined with an empty log and must start from a snapshot, even if the leader's log is
-    /// complete. Such a replica knows no members of the group, and the snapshot contains the configuration. If nothing
-    /// has been applied yet, there is no snapshot, so the replica receives the log instead: a voter that was added
-    /// without first being a learner may be needed for the first commit.
+    /// complete. Such a replica knows no members of the group, and the snapshot contains the configuration. The
+    /// exception is a leader that has applied nothing yet and so has no snapshot. It sends the log instead, because it
+    /// may need the new replica's acknowledgement to commit its first entry, if that replica was added directly as a
+    /// voter.
     /// </summary>
     private bool NeedsInitialSnapshot(Progress progress) =>
         progress.Next == LogIndex.None.Next && Log.Applied > LogIndex.None

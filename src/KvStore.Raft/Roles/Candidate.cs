@@ -16,8 +16,8 @@ internal sealed class Candidate(Replica replica, CampaignKind kind) : CandidateB
 
     public override void Tick()
     {
-        // A sole voter only waits for its own vote to be synced. Starting a new term would restart that wait on a slow
-        // disk.
+        // A sole voter ignores the election timeout, because it only waits for its own vote to be synced. On a slow
+        // disk, starting a new term would restart that wait.
         if (!Replica.Configuration.IsSoleVoter(Replica.Self)) base.Tick();
     }
 

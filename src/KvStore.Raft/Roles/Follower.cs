@@ -94,8 +94,8 @@ internal sealed class Follower(Replica replica) : Role(replica)
 
     private void OnHeartbeat(RaftMessage message)
     {
-        // A commit index beyond the end of the log means that this replica has lost entries that it had acknowledged.
-        // Ignoring a commit index is always safe.
+        // Ignore a commit index beyond the end of the log, which is always safe. Such an index means that this replica
+        // has lost entries that it had acknowledged.
         if (message.Commit <= Log.Last) CommitTo(message.Commit);
         if (message.Round == 0) return;
         // The response need not wait for the term to be synced, because it confirms no vote and no entry. The implied

@@ -7,8 +7,8 @@ namespace KvStore.Raft.Roles;
 internal sealed class PreCandidate(Replica replica) : CandidateBase(replica)
 {
     /// <summary>
-    /// The time by which the responses to the latest pre-vote requests are expected. From then until its next requests,
-    /// this replica does not claim priority over other pre-candidates.
+    /// The time until which this replica claims priority over competing pre-candidates. It is the time by which the
+    /// responses to its latest pre-vote requests are expected, and is renewed when it sends new requests.
     /// </summary>
     private MonotonicTime _priorityUntil;
 

@@ -13,7 +13,7 @@ internal abstract class Role(Replica replica)
 
     /// <summary>
     /// The time until which this role forbids voting for another candidate. Only a leader has such a time: it refuses
-    /// votes for as long as a quorum has promised to refuse them.
+    /// to vote for as long as a quorum of its followers has promised not to vote.
     /// </summary>
     public virtual MonotonicTime PromisedUntil => new(long.MinValue);
 

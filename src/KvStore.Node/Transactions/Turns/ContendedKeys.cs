@@ -3,8 +3,9 @@ using KvStore.StateMachine;
 namespace KvStore.Node.Transactions.Turns;
 
 /// <summary>
-/// The set of hot keys, for which a get advises the caller to take a turn. Every get checks the set, so a lookup takes
-/// no lock and allocates nothing. Keys that hash to the same slot evict each other, which costs their readers a
+/// The set of contended keys. A get of such a key advises the caller to queue for a turn, which is the leader's
+/// permission to update the key next. Every get checks the set, so a lookup takes no lock and allocates nothing. Keys
+/// that hash to the same slot evict each other, and a reader of the evicted key then gets no advice and may have a
 /// conflict. Any thread may read the set, but only the <c>GroupCalls</c> worker writes it.
 /// </summary>
 internal sealed class ContendedKeys

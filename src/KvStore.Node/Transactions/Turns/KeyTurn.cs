@@ -4,7 +4,10 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Transactions.Turns;
 
-/// <summary>One caller's place in a <see cref="KeyTurnQueue"/>. Disposing it gives up the place or the turn.</summary>
+/// <summary>
+/// One caller's request for a turn, which is the permission to update a contended key next. Disposing it removes the
+/// request from its <see cref="KeyTurnQueue"/>, or gives up the turn if it was already granted.
+/// </summary>
 internal sealed class KeyTurn(ulong id, IReadOnlyList<ByteString> pendingKeys, MonotonicTime deadline,
     Action<KeyTurn> release) : IDisposable
 {
@@ -19,7 +22,10 @@ internal sealed class KeyTurn(ulong id, IReadOnlyList<ByteString> pendingKeys, M
 
     public CallOrigin Origin { get; init; }
 
-    /// <summary>Set when the turn is queued behind others. Any thread may read it.</summary>
+    /// <summary>
+    /// The conflict to report if this request had to queue behind other callers, and otherwise null. Any thread may
+    /// read it.
+    /// </summary>
     public LockConflict? Conflict { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Completes when the turn is granted, or faults with <see cref="NodeException"/>.</summary>

@@ -6,12 +6,15 @@ using KvStore.StateMachine;
 
 namespace KvStore.Node.Transactions.Turns;
 
-/// <summary>The queue of turns on one hot key. Only the <c>GroupCalls</c> worker uses it.</summary>
+/// <summary>
+/// The queue of transactions that wait for their turn to update one contended key. Only the <c>GroupCalls</c> worker
+/// uses it.
+/// </summary>
 /// <remarks>
-/// A holder gives up its turn when its commit is proposed. The next waiter starts at once if it can work with the
-/// values that the pending commits will store, so that several commits share a consensus round. Otherwise it starts
-/// when they have been decided. If a commit fails, the commits behind it fail too, so the limit on pending commits
-/// grows only with the number of consecutive successes.
+/// A transaction's turn ends when its commit is proposed. The next waiter starts at once if it can use the values that
+/// the pending commits will store, so that several commits share a consensus round. Otherwise it starts when the
+/// outcomes of those commits are known. If one pending commit fails, all commits behind it fail too. The queue
+/// therefore allows more pending commits only after a series of consecutive successes.
 /// </remarks>
 internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
 {
@@ -60,14 +63,17 @@ internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
         else if (_waiters.Remove(turn)) turn.Cancel();
     }
 
-    /// <summary>Ends the turn that a proposed commit names, unless it has already expired.</summary>
+    /// <summary>
+    /// Passes the turn to the next waiter after the holder has proposed its commit, unless the turn has already
+    /// expired.
+    /// </summary>
     public void HandOn(TurnCommit commit)
     {
         if (_holder?.Id != commit.Turn) return;
         EndTurn();
         _writeLead = Math.Clamp(_writeLead + (commit.WritesKey ? 1 : -1), 0, WriteLeadMax);
         _pending.Add(commit);
-        // The outcome may have been reported before this call.
+        // Process the outcome now if it was reported before this method was called.
         if (commit.IsDecided) Settle(commit);
     }
 
@@ -111,12 +117,14 @@ internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
         _holder = null;
     }
 
-    /// <returns>Null if the waiter cannot start before more commits have been decided.</returns>
+    /// <returns>The values that the pending commits will store for the keys that the waiter asked for, or null if the
+    /// waiter must wait until more of these commits have finished.</returns>
     private Dictionary<ByteString, ByteString>? PendingValuesFor(KeyTurn waiter)
     {
         if (_pending.Count == 0) return [];
         if (waiter.PendingKeys.Count == 0 || _pending.Count > _successes / SuccessesPerPendingCommit) return null;
-        // Commits across groups hold their key locks one at a time, so more of them would only wait for the locks.
+        // If a pending commit spans groups, allow at most two pending commits. Such commits take their key locks one
+        // after another, so further commits would only wait for the locks.
         if (_pending.Count > 1 && _pending.Exists(commit => commit.SpansGroups)) return null;
         Dictionary<ByteString, ByteString> values = [];
         foreach (var commit in _pending)

@@ -11,13 +11,16 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Transactions.Turns;
 
 /// <summary>
-/// Lets interactive transactions on a contended key run one after another, in order of arrival at the key's leader.
-/// Turns are advisory: they are not replicated and block no read or write, and the conditions of each commit provide
-/// the isolation. The <see cref="GroupCalls"/> worker owns the queues.
+/// Grants turns, which let interactive transactions on a contended key run one after another, in order of arrival at
+/// the key's leader. Turns are advisory: they are not replicated and block no read or write. Isolation comes only from
+/// the conditions that each commit checks. The <see cref="GroupCalls"/> worker owns the queues.
 /// </summary>
 internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSource time)
 {
-    /// <summary>The number of keys whose pending values one turn can ask for.</summary>
+    /// <summary>
+    /// The maximum number of keys for which a waiting transaction can ask for the values of commits that are still in
+    /// progress.
+    /// </summary>
     public const int PendingKeysMax = 16;
 
     private const int WaitersMax = 10_000;
@@ -29,7 +32,7 @@ internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSourc
 
     public bool IsEmpty => _queues.Count == 0;
 
-    /// <summary>Queues for a key of the range. Thread-safe.</summary>
+    /// <summary>Queues the caller for its turn to update a contended key of the range. Thread-safe.</summary>
     /// <param name="pendingKeys">The keys whose values the caller can take from commits in progress.</param>
     /// <exception cref="NodeException">The request is invalid, or this node is not the leader.</exception>
     public KeyTurn Take(RangeDescriptor range, ByteString key, IReadOnlyList<ByteString> pendingKeys,
@@ -62,7 +65,7 @@ internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSourc
         {
             Commands = batch.Commands, Deadline = batch.Deadline, Origin = batch.Origin,
         };
-        // The commit of the next turn must follow this one in the log.
+        // Propose before passing the turn on, so that the next transaction's commit follows this one in the log.
         propose(commit);
         if (keyspace is { } found) Post(found, commit.Key, queue => queue.HandOn(commit));
     }
@@ -87,7 +90,7 @@ internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSourc
     {
         if (!_queues.TryGetValue((keyspace, key), out var queue))
             _queues.Add((keyspace, key), queue = new KeyTurnQueue(keyspace, key) { Replica = replica });
-        // The key may have moved to another group of this node.
+        // Update the queue's replica, because the key may have moved to another group on this node.
         queue.Replica = replica;
         if (queue.WaiterCount < WaitersMax) queue.Add(turn);
         else

@@ -6,10 +6,15 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Transactions.Turns;
 
-/// <summary>Wraps the batch of a transaction that names a turn, so that the turn's queue learns the outcome.</summary>
+/// <summary>
+/// Wraps the commit of a transaction that was granted its turn to update a contended key, so that the key's queue
+/// learns the outcome.
+/// </summary>
 internal sealed class TurnCommit : WriteBatch
 {
-    /// <summary>The size limit for a commit whose values are passed to the next turn.</summary>
+    /// <summary>
+    /// The maximum size of a commit whose values are passed to the next transaction that waits for the key.
+    /// </summary>
     private const int BytesMax = 64 << 10;
 
     private readonly WriteBatch _batch;

@@ -2,9 +2,9 @@ using Google.Protobuf;
 
 namespace KvStore.Node.Transactions.Turns;
 
-/// <summary>The start of a turn.</summary>
-/// <param name="Turn">The value for the <c>turn</c> field of the commit.</param>
-/// <param name="IsContended">Whether the turns before this one have mostly written the key.</param>
+/// <summary>The leader's permission for one transaction to update a contended key next.</summary>
+/// <param name="Turn">The id of this permission, which the client sends in the <c>turn</c> field of its commit.</param>
+/// <param name="IsContended">Whether most of the preceding transactions in the queue wrote the key.</param>
 /// <param name="PendingValues">The values that commits in progress will store if they succeed.</param>
 internal sealed record TurnGrant(ulong Turn, bool IsContended,
     IReadOnlyDictionary<ByteString, ByteString> PendingValues);
