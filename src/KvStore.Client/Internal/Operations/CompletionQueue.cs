@@ -107,7 +107,8 @@ internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
         }
         catch (Exception e)
         {
-            // A raw continuation or a synchronization context threw. The other callers still get their results.
+            // A continuation or a synchronization context threw an exception. Log it and continue, so that the other
+            // callers still get their results.
             Log.CallbackFailed(log, "continuation of a call", e);
             operation.ReleaseAfterSignal();
         }
