@@ -221,7 +221,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (!command.BeyondHolds && range.Held.Floor is { } floor && floor < revision) revision = floor;
         if (!command.BeyondHolds && range.SnapshotHolds.FloorAt(_groupTime) is { } read && read < revision)
             revision = read;
-        // A range is not compacted during a hand-off, because the copy needs every record after its position.
+        // Skip compaction while the range is being split, moved or merged, because the copy to the target needs every
+        // record that it has not received yet.
         if (revision <= range.Store.CompactRevision || range.Leaving is not null)
             return new CommandResult(CommandStatus.Ok, range.Revision);
         range.Store.Compact(revision);
@@ -237,7 +238,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         {
             ranges.StartAbove(new Revision(command.Number));
             HandOffs.Interrupt();
-            // Only a restore records floors in the map. A recovery, which sets LeaseGap, affects only its own group.
+            // Record the counters' new minimum values in the cluster map only for a restore. A recovery from quorum
+            // loss, which is recognized by a non-zero LeaseGap, affects only its own group.
             if (command.LeaseGap == 0 && _map.Supports(ClusterFeature.MovingRanges))
                 Volatile.Write(ref _map, ClusterMapCodec.WithFloors(_map, command));
         }

@@ -143,7 +143,9 @@ public sealed class GroupStateMachine
     /// <summary>The fence table. Only the apply worker uses it, except for <see cref="FenceTable.Known"/>.</summary>
     internal FenceTable Fences => _fences;
     internal KeyspaceTable Keyspaces => _entry.Keyspaces;
-    /// <summary>The hand-off that the group takes part in. Immutable; safe to read from any thread.</summary>
+    /// <summary>
+    /// The range split, move or merge that the group takes part in. Immutable; safe to read from any thread.
+    /// </summary>
     internal HandOffStatus HandOffs => _handOffs.Status;
     /// <summary>What remains to be reconciled after a recovery. Immutable; safe to read from any thread.</summary>
     internal PendingReconciliation Reconciliation => _reconciler.Agenda;
@@ -195,8 +197,8 @@ public sealed class GroupStateMachine
     public OwnedRanges Owned => _ranges.Owned;
 
     /// <summary>
-    /// Returns the command that raises the group's counters to the floors in a cluster map, or null if they have
-    /// already reached the floors. Thread-safe.
+    /// Returns the command that raises the group's counters to the minimum values that a restore has recorded in the
+    /// cluster map, or null if they have already reached those values. Thread-safe.
     /// </summary>
     internal GroupCommand? CommandToReach(CounterFloors floors) => _groupCommands.SessionBase >= floors.Number ? null
         : new() { StartAbove = new() { Number = floors.Number, LeaseNumber = floors.LeaseNumber, KeepsRanges = true } };

@@ -4,8 +4,8 @@ using KvStore.Backup.Progress;
 namespace KvStore.Backup.Catalog;
 
 /// <summary>
-/// The cluster that wrote a backup or a log segment, and the revisions that it had reached. Guards a location against
-/// a cluster whose backups would hide the existing ones from a restore.
+/// The cluster that wrote a backup or a log segment, and the revisions that it had reached. It is used to refuse
+/// backups from another cluster when a restore would then choose those backups instead of the existing ones.
 /// </summary>
 /// <param name="Path">The backup or log, for messages.</param>
 /// <param name="ClusterId">The id of the cluster.</param>

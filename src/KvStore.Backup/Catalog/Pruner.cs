@@ -131,8 +131,8 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
     }
 
     /// <summary>
-    /// Returns the recovery windows that must be kept. For each gapless run of segments, these are the last intact
-    /// window that contains the oldest retained recovery point, and all later windows.
+    /// Returns the recovery windows that must be kept. For each gapless sequence of log segments, the method keeps the
+    /// last intact window that contains the oldest recovery point of the retention period, and all later windows.
     /// </summary>
     private async Task<List<RecoveryWindow>> FindRetainedAsync(List<RecoveryWindow> windows,
         CancellationToken cancellationToken)

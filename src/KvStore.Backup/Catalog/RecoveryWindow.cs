@@ -12,8 +12,8 @@ namespace KvStore.Backup.Catalog;
 internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long First, SegmentManifest Last, long From)
 {
     /// <summary>
-    /// The last recovery point. Just after the full backup finishes, it is earlier than <see cref="From"/>, and the
-    /// window is still empty.
+    /// The last recovery point. Just after the full backup finishes, this value is still earlier than
+    /// <see cref="From"/>, which means that the window is empty.
     /// </summary>
     public long Until => Last.Until;
 
@@ -37,14 +37,15 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
         CancellationToken cancellationToken)
     {
         var full = backup.Manifest;
-        // Revisions alone are not enough, because a cluster that is rebuilt with the same settings has the same id.
+        // Compare the start times as well as the cluster ids and revisions, because a cluster that is rebuilt with the
+        // same settings has the same id.
         if (full.ClusterId != last.ClusterId || full.Started < last.Started || !HasReached(last, full)) return null;
         var needed = await log.SearchAsync(first, last, IsNeeded, cancellationToken).ConfigureAwait(false);
         if (!needed.Continues(full.Definitions, full.Ranges)
             || Pairs(needed, full).Any(pair => pair.Log.After > pair.Full.Revision))
             return null;
-        // A backup of format 1 has no keyspace ids, so it cannot distinguish a keyspace from a later keyspace with the
-        // same name.
+        // Do not combine a format 1 backup with a log that has user-created keyspaces. Format 1 has no keyspace ids, so
+        // it cannot distinguish a keyspace from a later keyspace with the same name.
         if (full.Definitions is null && needed.Ranges.Exists(range => range.KeyspaceId != 0)) return null;
         var reached =
             await log.SearchAsync(needed.Number, last, segment => HasReached(segment, full), cancellationToken)

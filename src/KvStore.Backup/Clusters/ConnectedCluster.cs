@@ -11,7 +11,8 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
     private readonly IKvClient _client = client switch
     {
         null => throw new ArgumentNullException(nameof(client)),
-        // A backup would ignore the prefix, but a restore would add it to every key.
+        // Reject a client that has a key prefix, because a backup would ignore the prefix, but a restore would add it
+        // to every key.
         { Prefix.Length: > 0 } => throw new ArgumentException(
             $"Backup and restore need a client without a prefix, but this one has '{client.Prefix}'.", nameof(client)),
         _ => client,

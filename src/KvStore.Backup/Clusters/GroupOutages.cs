@@ -21,8 +21,8 @@ internal sealed class GroupOutages(KvClusterMap map, Func<ulong, bool> isRequire
         .Union(map.Ranges.Select(range => range.Group)).Where(group => group != MetaGroup);
 
     /// <summary>
-    /// Whether the map reports the group as unreachable. A node that cannot reach the meta group either is probably
-    /// partitioned itself, so its report is ignored.
+    /// Whether the cluster map reports the group as unreachable. Returns false if the map also reports the meta group
+    /// as unreachable, because the node that supplied the map is then probably partitioned itself.
     /// </summary>
     public static bool IsReported(KvClusterMap map, ulong group) =>
         map.Groups.Any(each => each.Id == group && each.IsUnreachable)

@@ -119,8 +119,8 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
     }
 
     /// <summary>
-    /// Closes the log and releases the location's lock, because the lock file no longer exists if the location was
-    /// moved.
+    /// Closes the log and releases the lock on the backup location. The lock must be acquired again afterwards, because
+    /// the lock file no longer exists if the location was moved.
     /// </summary>
     private async Task CloseAsync()
     {
@@ -129,7 +129,10 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
         if (held is not null) await held.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Closes the log and cancels any running full backup, which could not be the base of a new log.</summary>
+    /// <summary>
+    /// Closes the log and cancels any running full backup. A new log cannot build on a full backup that started before
+    /// that log.
+    /// </summary>
     private Task CloseLogAsync()
     {
         (_log, _monitor) = (null, new RestorabilityMonitor(storage, time));

@@ -51,7 +51,8 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
             .. files.Where(segment => segment.Contains(ManifestName(segment.Key))).OrderBy(segment => segment.Key)
                 .Select(segment => (segment.Key, segment.Any(IsDataFile))),
         ];
-        // The listing of an object store may not include the newest segments yet.
+        // Also probe for the segments after the last listed one, because an object store's listing may not include the
+        // newest segments yet.
         var next = segments.LastOrDefault().Number + 1;
         while (await HasAsync(next, cancellationToken).ConfigureAwait(false)) segments.Add((next++, true));
         return segments;

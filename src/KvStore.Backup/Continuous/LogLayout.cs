@@ -52,8 +52,9 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
     }
 
     /// <summary>
-    /// Fails if the map is outdated. If the map lacks a keyspace whose id is greater than all ids that the map knows,
-    /// the map predates the keyspace, and the keyspace has not been dropped.
+    /// Fails if the cluster map is older than the log. That is the case if the log has a keyspace whose id is greater
+    /// than every id that the map has assigned. Such a keyspace is missing from the map because it was created later,
+    /// and must not be treated as dropped.
     /// </summary>
     private void RequireCurrent(KvClusterMap map, KeyspaceSet next)
     {
@@ -86,8 +87,9 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
         foreach (var (id, name) in gone)
         {
             var saved = Ranges.Where(range => range.KeyspaceId == id).Min(range => (long?)range.Second) ?? last.Until;
-            // The map may have no record of the drop, because old drops are removed from it, and a recovery from quorum
-            // loss may lose the creation of a keyspace.
+            // If the map has no record of the drop, use the time up to which the log is saved. The record can be
+            // missing because the map keeps only recent drops, or because a recovery from quorum loss lost the creation
+            // of the keyspace.
             var drop = map.DroppedKeyspaces.FirstOrDefault(each => each.Id == id);
             var second = drop?.Time.ToUnixTimeSeconds() ?? saved;
             yield return new StoredKeyspaceDrop(id, name, second,

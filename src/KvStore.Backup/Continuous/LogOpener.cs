@@ -79,7 +79,9 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
     private static GroupOutages SkipReported(KvClusterMap map) =>
         new(map, isRequired: group => !GroupOutages.IsReported(map, group));
 
-    /// <summary>Starts a log, which inherits the hold's name and the retention period from the previous log.</summary>
+    /// <summary>
+    /// Starts a new log. It inherits the name of the retention hold and the retention period from the previous log.
+    /// </summary>
     private async Task<OpenedLog> BeginAsync(KvClusterMap map, List<KvRangePlace> ranges, SegmentManifest? previous,
         ulong run, CancellationToken cancellationToken)
     {
@@ -141,8 +143,8 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
                 var mark =
                     await cluster.History.AdvanceAsync(range, log.HoldAfter(log.Last), new(saved.Through, 0),
                         cancellationToken).ConfigureAwait(false);
-                // This read fails if the log has lost its last files, because the hold has then advanced beyond the end
-                // of the log.
+                // Check that the cluster still has the writes after the end of the log. The read fails if the log has
+                // lost its last files, because the retention hold has then advanced beyond the remaining segments.
                 await cluster.History.ReadAsync(range, saved.Through, mark.Revision, cancellationToken)
                     .AnyAsync(cancellationToken).ConfigureAwait(false);
             }

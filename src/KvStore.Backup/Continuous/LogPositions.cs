@@ -22,9 +22,9 @@ internal static class LogPositions
     }
 
     /// <summary>
-    /// Derives the position of a range from the saved ranges that it overlaps. The cluster merges ranges only if their
-    /// retention holds are at the same revision. If the log has lost that position, the saved revisions differ, and
-    /// using the lower revision makes the cluster report the gap.
+    /// Derives the log position of a range from the saved ranges that it overlaps. Their saved revisions are normally
+    /// equal, because the cluster merges ranges only if their retention holds are at the same revision. If they differ,
+    /// the log has lost data. The lower revision is then used, so that the cluster reports the missing history.
     /// </summary>
     private static LogRange Inherit(IGrouping<LogRange, LogRange> sources) =>
         sources.Any(source => source.Range > sources.Key.Range)

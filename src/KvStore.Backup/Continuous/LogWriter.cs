@@ -68,7 +68,8 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     public async Task SaveAsync(CancellationToken cancellationToken)
     {
         IsBehind = false;
-        // An earlier attempt to store a segment may have succeeded even though it reported a failure.
+        // First look for segments that are already stored, because an earlier attempt to store a segment may have
+        // succeeded even though it reported a failure.
         while (await Folder.HasAsync(Last.Number + 1, cancellationToken).ConfigureAwait(false))
         {
             var found = await Folder.ReadAsync(Last.Number + 1, cancellationToken).ConfigureAwait(false);
@@ -143,7 +144,8 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         }
         var layout = _saved.Follow(_map, log.Keyspaces, Last, warn);
         (_saved, _places) = (layout ?? _saved, _map.Ranges.ToDictionary(place => place.Id));
-        // A keyspace that was created just as the log began may not have inherited the hold.
+        // Look for a live keyspace that lacks the log's retention hold. A keyspace that was created just as the log
+        // began may not have inherited the hold.
         var unheld =
             _map.Keyspaces.FirstOrDefault(keyspace => !keyspace.IsDropping && _unheld.ContainsKey(keyspace.Id));
         if (unheld is not null) warn($"the keyspace '{unheld.Name}' has no retention hold, so a new log begins");

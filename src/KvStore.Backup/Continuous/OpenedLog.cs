@@ -18,8 +18,9 @@ internal sealed record OpenedLog(LogFolder Folder, SegmentManifest Last, BackupK
     public IReadOnlyList<string>? Keyspaces { get; init; }
 
     /// <summary>
-    /// Returns the retention hold to request after the given segment. A log of format 1 can follow a split only after
-    /// it has stored the bounds of its ranges.
+    /// Returns the retention hold to request after the given segment. For a log of format 1, the hold permits range
+    /// splits only after a segment has stored the bounds of the ranges, because the log cannot follow a split without
+    /// them.
     /// </summary>
     public KvHistoryHold HoldAfter(SegmentManifest last) => Hold with
     {

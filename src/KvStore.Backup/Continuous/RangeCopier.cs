@@ -22,7 +22,9 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file,
 
     public long Bytes { get; private set; }
 
-    /// <summary>Adds the next of the writes that were requested up to the mark.</summary>
+    /// <summary>
+    /// Adds the next write from the range's history, which was requested up to the revision of the given mark.
+    /// </summary>
     /// <exception cref="KvBackupException">A revision is missing.</exception>
     public void Add(KvChange change, KvHistoryMark mark)
     {
@@ -55,8 +57,10 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file,
         }
         Writes += _open.Count;
         var closed = _open[0];
-        // A transaction's writes may be ordered after writes with later timestamps, and an open transaction is not
-        // among the requested writes at all. The range is therefore complete only up to the lower of both bounds.
+        // Compute the second before which all writes to the range are stored, as the lower of two bounds. The
+        // revision's earliest timestamp is needed because a transaction's writes may follow writes with later
+        // timestamps. The mark's timestamp is needed because an open transaction is not among the requested writes at
+        // all.
         var complete = Math.Min(closed.EarliestSecond > 0 ? closed.EarliestSecond : closed.Second, mark.Second);
         Range = Range with
         {

@@ -8,7 +8,10 @@ namespace KvStore.Backup.Continuous;
 /// <summary>The name under which a cluster retains history for the continuous backup of a location.</summary>
 internal static class RetentionHoldName
 {
-    /// <summary>Prefers the name in the newest log, so that the name survives a move of the files.</summary>
+    /// <summary>
+    /// Returns the name of the location's retention hold. The name stored in the newest log is preferred to one derived
+    /// from the location, so that the name stays the same if the files are moved.
+    /// </summary>
     public static async Task<string> FindAsync(IBackupStorage storage, CancellationToken cancellationToken) =>
         (await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false)).Newest?.Last.Name
         ?? Derive(storage);

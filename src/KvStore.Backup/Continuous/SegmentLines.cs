@@ -48,8 +48,8 @@ internal sealed class SegmentLines
     }
 
     /// <summary>
-    /// Reads the writes that are newer than the full backup and within the recovery cut, and the users that were stored
-    /// before the given second.
+    /// Reads the writes that are newer than the full backup and precede the recovery point. Also reads the users if
+    /// they were stored before the given second.
     /// </summary>
     /// <exception cref="KvBackupException">The content is invalid.</exception>
     public static SegmentLines Read(BackupFileContent content, BackupKey? key, SegmentManifest segment,

@@ -48,8 +48,9 @@ internal sealed record SegmentManifest(int Format, string ClusterId, string Name
     public long Latest => Ranges.Max(range => Math.Max(range.Second, range.LatestSecond));
 
     /// <summary>
-    /// Returns the segment with only the ranges of one keyspace, or unchanged if it has no such range. A transaction
-    /// stays within one keyspace, so that keyspace can be restored beyond the time at which another one has stalled.
+    /// Returns a copy of the segment with only the ranges of one keyspace, or the segment itself if it has no such
+    /// range. This lets one keyspace be restored to a later time than another keyspace whose backup has stalled. That
+    /// is safe, because a transaction never spans keyspaces.
     /// </summary>
     public SegmentManifest Of(string? keyspace) =>
         Ranges.FindAll(range => range.Keyspace == keyspace) is { Count: > 0 } own ? this with { Ranges = own } : this;

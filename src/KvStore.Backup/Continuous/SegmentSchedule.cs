@@ -27,7 +27,7 @@ internal sealed class SegmentSchedule(TimeSpan idleInterval, TimeProvider time)
     private long _lastStored;
 
     /// <summary>
-    /// Makes the next segment due, and also the following segments until the log has a new recovery point.
+    /// Requests that segments are stored even if they have no changes, until the log has a new recovery point.
     /// </summary>
     public void Request() => _isRequested = true;
 
@@ -39,7 +39,8 @@ internal sealed class SegmentSchedule(TimeSpan idleInterval, TimeProvider time)
     public void RecordStored(SegmentManifest previous, SegmentManifest stored)
     {
         var hasWrites = stored.File.Keys > 0;
-        // A recovery window can begin only after a segment in which every range has a timestamp.
+        // Treat the log as active if a range had no timestamp in the previous segment, because a recovery window can
+        // begin only after a segment in which every range has one.
         if (hasWrites || stored.HasUsers || _isRequested || previous.Until == 0
             || !KeyspaceSet.AreEqual(stored.Definitions, LogLayout.After(previous).Keyspaces))
             _wantedRecoveryPoint = Math.Max(_wantedRecoveryPoint,

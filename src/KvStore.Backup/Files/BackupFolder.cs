@@ -78,7 +78,8 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
         }
         finally
         {
-            // The caller has failed and reports its own error. The storage must be idle before it is disposed.
+            // The caller has stopped early and reports its own error. Cancel the pending read, wait for it and ignore
+            // its result, because the storage must be idle before it is disposed.
             if (next is { IsCompleted: false }) await abandoned.CancelAsync().ConfigureAwait(false);
             if (next is not null) await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

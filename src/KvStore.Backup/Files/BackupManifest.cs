@@ -27,8 +27,8 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     public List<ulong>? NewestLeases { get; init; }
 
     /// <summary>
-    /// If all ranges are read from one snapshot, the id of the hold that retains its history. Absent if each range has
-    /// its own snapshot, as in format 1 and below cluster version 3.
+    /// The id of the snapshot hold, which stops the cluster from compacting the one snapshot from which all ranges are
+    /// read. Absent if each range has its own snapshot, as in format 1 and below cluster version 3.
     /// </summary>
     public ulong? Snapshot { get; init; }
 

@@ -37,8 +37,8 @@ internal sealed record KeyspaceSet(bool IsComplete, ulong LastId, List<StoredKey
     public ulong IdOf(string name) => Live.Find(keyspace => keyspace.Name == name)?.Id ?? 0;
 
     /// <summary>
-    /// Whether every keyspace with an id greater than <paramref name="lastId"/> is covered from its first write by the
-    /// given ranges.
+    /// Whether the given ranges contain all writes, from the first one on, of every keyspace whose id is greater than
+    /// <paramref name="lastId"/>.
     /// </summary>
     public bool StartsKeyspacesAfter(ulong lastId, IEnumerable<(ulong Keyspace, ulong After)> ranges) =>
         ranges.All(range => range.Keyspace <= lastId

@@ -2,8 +2,9 @@ namespace KvStore.Backup.Files;
 
 /// <summary>Relates the ranges that a cluster had at different times.</summary>
 /// <remarks>
-/// Both parts of a split continue the revisions of their range, and a merged range continues at the greater revision.
-/// The revisions of two ranges can therefore be compared whenever the ranges have a key in common.
+/// After a split, both new ranges continue from the revision of the original range. After a merge, the new range
+/// continues from the greater of the two revisions. The revisions of two ranges can therefore be compared whenever the
+/// ranges have a key in common.
 /// </remarks>
 internal static class RangeLayouts
 {

@@ -6,7 +6,7 @@ namespace KvStore.Backup.Full;
 /// <summary>The part of a cluster that one attempt of a full backup saves.</summary>
 /// <param name="Map">The cluster map, without the keyspaces that are being dropped.</param>
 /// <param name="Survey">The state of all ranges that could be reached.</param>
-/// <param name="Outages">The groups that the backup does without.</param>
+/// <param name="Outages">The groups that the backup skips because they are unavailable.</param>
 /// <param name="Ranges">The ranges to save.</param>
 /// <param name="Missing">The keyspaces that were requested, but are unavailable.</param>
 internal sealed record BackupScope(KvClusterMap Map, ClusterSurvey Survey, GroupOutages Outages,

@@ -42,8 +42,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         RepeatAfterDropsAsync(() => TryCreateBaseAsync(logStarted, cancellationToken), cancellationToken);
 
     /// <summary>
-    /// Restarts the backup without a keyspace that is dropped during it, because a drop does not wait for a full
-    /// backup.
+    /// Runs the backup. If a keyspace is dropped during the backup, restarts the backup without that keyspace. This can
+    /// happen because a drop does not wait for a full backup.
     /// </summary>
     private async Task<StoredBackup> RepeatAfterDropsAsync(Func<Task<StoredBackup>> create,
         CancellationToken cancellationToken)
@@ -110,7 +110,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         var definitions = KeyspaceSet.Of(map, ranges, scope.IsComplete);
         _created = [.. definitions?.Live.Select(keyspace => keyspace.Id).Where(id => id != 0) ?? []];
         await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
-        // A backup that is ahead of the cluster was taken before the cluster was rebuilt with the same id.
+        // Do not resume a backup that has higher revisions than the cluster. Such a backup was taken before the cluster
+        // was rebuilt with the same id.
         var resumable = unfinished.Where(stopped => stopped.Manifest.Ranges.TrueForAll(range =>
             range.Revision <= survey.Ranges.GetValueOrDefault(range.Range)?.Revision));
         await using var backup =
@@ -180,8 +181,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     }
 
     /// <summary>
-    /// Stores the leases and keys of one snapshot. After a failure the hold is left to expire, so that the backup can
-    /// be resumed at the same revisions.
+    /// Stores the leases and keys of one snapshot. After a failure, the hold that protects the snapshot from compaction
+    /// is left to expire instead of being released, so that the backup can be resumed at the same revisions.
     /// </summary>
     private async Task WriteSnapshotAsync(PendingBackup backup, BackupScope scope, CancellationToken cancellationToken)
     {
@@ -197,8 +198,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             if (resumed is null)
             {
                 var snapshot = await cluster.History.SnapshotAsync(keys, cancellationToken).ConfigureAwait(false);
-                // The snapshot selects keyspaces by name, so it would be wrong if a keyspace of the manifest had been
-                // dropped and recreated with the same name.
+                // Check that no keyspace of the manifest has been dropped. The snapshot selects keyspaces by name, so
+                // it could otherwise contain a new keyspace with the same name.
                 if (!await AreKeyspacesLiveAsync(cancellationToken).ConfigureAwait(false))
                     throw new KvUnavailableException("a keyspace was dropped during the backup");
                 await backup.BeginSnapshotAsync(id, snapshot, cancellationToken).ConfigureAwait(false);
@@ -264,7 +265,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     {
         using var writer = new BackupFileWriter(backup.Folder, backup.Key);
         var count = 0L;
-        // Any group can own the lease of a saved key.
+        // List the leases of all data groups, because the lease of a saved key can belong to any group.
         foreach (var group in GroupOutages.DataGroups(scope.Map))
             await scope.Outages.RunAsync(group, () => WriteAllAsync(cluster.ListLeasesAsync(group, cancellationToken),
                 id => cluster.FindLeaseAsync(id, cancellationToken))).ConfigureAwait(false);

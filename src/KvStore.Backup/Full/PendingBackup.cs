@@ -77,7 +77,8 @@ internal sealed class PendingBackup : IAsyncDisposable
             var isUnfinished = false;
             try
             {
-                // The previous holder of the lock may have finished the backup. Its files must not be overwritten.
+                // Check for a manifest again now that the folder is locked. The previous lock holder may have finished
+                // the backup, and the files of a finished backup must not be overwritten.
                 isUnfinished =
                     !await folder.HasAsync(BackupFolder.ManifestName, cancellationToken).ConfigureAwait(false);
             }
@@ -117,7 +118,7 @@ internal sealed class PendingBackup : IAsyncDisposable
     }
 
     /// <summary>Discards all stored files, so that every range is read from the given snapshot.</summary>
-    /// <param name="hold">The id of the snapshot's hold.</param>
+    /// <param name="hold">The id of the hold that protects the snapshot from compaction.</param>
     /// <param name="snapshot">The snapshot. Its ranges replace those with which the backup was opened.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task BeginSnapshotAsync(ulong hold, IReadOnlyList<KvRangeRevision> snapshot,
@@ -128,7 +129,8 @@ internal sealed class PendingBackup : IAsyncDisposable
         var manifest = _manifest with
         {
             Snapshot = hold, Files = [], Updated = now,
-            // A range that was never written is empty, and a read at revision 0 would return its newest state.
+            // Mark a range at revision 0 as complete without reading it. It was empty in the snapshot, and a read at
+            // revision 0 would return its newest state instead.
             Ranges = [.. _manifest.Keyspaces.SelectMany(name => keyspaces[name]).Select(taken =>
                 Unread(taken.Range, _manifest.Definitions) with
                 {
@@ -164,7 +166,8 @@ internal sealed class PendingBackup : IAsyncDisposable
         if (await Folder.FindMissingFileAsync(manifest, cancellationToken).ConfigureAwait(false) is { } missing)
             throw new KvBackupException(KvBackupError.Corrupt,
                 $"{missing.Message}. The backup was moved or deleted while it was being written.");
-        // An interrupted run may have stored files that its progress file did not list yet.
+        // Delete the data files that the manifest does not list. An interrupted backup may have stored them before it
+        // could update its progress file.
         foreach (var file in await Folder.ListAsync(cancellationToken).ConfigureAwait(false))
             if (NumberOf(file.Name) > 0 && !manifest.Files.Exists(listed => listed.Name == file.Name))
                 await Folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);

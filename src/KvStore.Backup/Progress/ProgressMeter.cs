@@ -19,7 +19,8 @@ internal sealed class ProgressMeter(TimeProvider time, long totalBytes, long byt
         {
             _bytes += bytes;
             var elapsed = time.GetElapsedTime(_started);
-            // Concurrent writes can make the total larger than expected.
+            // Report at least the processed bytes as the total, because concurrent writes can make the data larger than
+            // expected.
             progress?.Report(new KvBackupProgress(_bytes, Math.Max(totalBytes, _bytes), elapsed));
             if (bytesPerSecondMax == 0) return Task.CompletedTask;
             var ahead = TimeSpan.FromSeconds((double)_bytes / bytesPerSecondMax) - elapsed;

@@ -40,8 +40,8 @@ internal sealed class EntryBatcher
     }
 
     /// <summary>
-    /// Sends the added entries. It waits only until the limit on batches in flight allows that, and not for the
-    /// response. Call it after each file.
+    /// Sends the entries that have been added. The call waits until the limit on batches in flight permits another
+    /// batch, but does not wait for the cluster's response. Call it after each file.
     /// </summary>
     /// <exception cref="KvBackupException">An entry could not be written.</exception>
     public async Task SendAsync(string path, CancellationToken cancellationToken)

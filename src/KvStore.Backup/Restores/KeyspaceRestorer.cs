@@ -29,7 +29,9 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         return missing;
     }
 
-    /// <summary>Creates the missing keyspaces without their quotas, which the saved keys may exceed.</summary>
+    /// <summary>
+    /// Creates the missing keyspaces. Their quotas are not set yet, because the restored keys may exceed them.
+    /// </summary>
     public async Task PrepareAsync(RestoreSource source, CancellationToken cancellationToken)
     {
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
@@ -119,7 +121,8 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         var cuts = keyspace.Ranges.Select(range => range.Keys?.Start ?? "").Except(
             map.Ranges.Where(range => range.Keyspace == options.Keyspace)
                 .Select(range => Convert.ToHexStringLower(range.Keys.Start.Span)).Append("")).ToList();
-        // A split needs a second data group besides the meta group.
+        // Skip the splits unless the cluster has the meta group and at least two data groups, because a split moves
+        // keys to another data group.
         if (cuts.Count == 0 || map.Groups.Count < 3) return;
         notices.Inform($"splitting the keyspace '{options.Keyspace}' at {cuts.Count} keys");
         for (var (next, attempt) = (0, 1); next < cuts.Count;)
@@ -137,7 +140,7 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
                     notices.Warn($"the keyspace '{options.Keyspace}' gets fewer ranges than it had: {e.Message}");
                     return;
                 }
-                // A group may be busy with another hand-off.
+                // Wait and retry, because a group may be busy with another split, move or merge.
                 await Task.Delay(SplitPause, time, cancellationToken).ConfigureAwait(false);
             }
         }

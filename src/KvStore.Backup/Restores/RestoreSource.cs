@@ -41,10 +41,14 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     /// <summary>The only keyspace that is restored, or null for all.</summary>
     public string? OnlyKeyspace { get; init; }
 
-    /// <summary>The part of the last segment that is restored, or null for a full backup alone.</summary>
+    /// <summary>
+    /// The last segment, reduced to the ranges that are restored. Null if a full backup is restored without a log.
+    /// </summary>
     public SegmentManifest? Last => Segments.LastOrDefault()?.Of(OnlyKeyspace);
 
-    /// <summary>The second before which all writes are restored, or null for a full backup alone.</summary>
+    /// <summary>
+    /// The Unix second before which all writes are restored. Null if a full backup is restored without a log.
+    /// </summary>
     public long? RecoveryPoint => At ?? Last?.Until;
 
     /// <summary>The filter that selects the logged writes to restore. It requires at least one segment.</summary>

@@ -44,7 +44,7 @@ internal sealed class RestoreSourceSelector
         var newest = backups.RequireNewest();
         backups.WarnOfUnreadable(notices);
         // A backup of all keyspaces is always eligible, because its log also contains the keyspaces that were created
-        // later. A backup of format 1 does not record whether it covers all keyspaces.
+        // later. A backup of format 1 is eligible too, because it does not record whether it covers all keyspaces.
         var eligible = backups.Finished.FindAll(backup =>
             backup.Manifest.Definitions is not { IsComplete: false }
             || backup.Manifest.Keyspaces.Any(target.Includes));
@@ -139,7 +139,8 @@ internal sealed class RestoreSourceSelector
     {
         var log = window.Log.WithKey(_userKey);
         var key = log.Files.UnwrapKey(window.Last, _userKey);
-        // Without a recovery point the whole log is needed, so that a gap is not mistaken for its end.
+        // If no recovery point was requested, require every segment up to the last one in the folder, so that a gap is
+        // not mistaken for the end of the log.
         var last = at is null
             ? (await log.ListSegmentsAsync(cancellationToken).ConfigureAwait(false)).Select(found => found.Number)
                 .Append(window.Last.Number).Max()

@@ -74,7 +74,7 @@ internal sealed class Restorer
         }
         catch
         {
-            // Only the first failure is reported.
+            // Wait for the batches in flight and ignore their errors, so that only the first failure is reported.
             await _batcher.DrainAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _notices.Inform($"the restore stopped after at least {_batcher.Written} keys. Run it again to resume it.");
             throw;
@@ -224,7 +224,7 @@ internal sealed class Restorer
         }
         catch (KvLeaseNotFoundException)
         {
-            // The lease has expired during the restore, so the key would have been deleted by now.
+            // Skip the key. Its lease has expired during the restore, so the key would have been deleted by now.
         }
     }
 

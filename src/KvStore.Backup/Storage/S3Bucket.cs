@@ -96,7 +96,8 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         var existing = await GetAsync(name, cancellationToken).ConfigureAwait(false);
         if (!_lacksConditions && tag is not null && existing?.Tag == tag)
         {
-            // The object is unchanged, so the store may expect the other form of the ETag.
+            // The condition failed although the object is unchanged. Retry with the ETag's quotes added or removed,
+            // because stores differ in which form they accept.
             if (await TryAsync(!unquoted).ConfigureAwait(false))
             {
                 _unquotesTags = !unquoted;
@@ -104,7 +105,8 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
             }
             existing = await GetAsync(name, cancellationToken).ConfigureAwait(false);
         }
-        // If a response was lost, the retry fails its condition because the first attempt wrote the object.
+        // Report success if the object already has the new content. After a lost response, the retry fails its
+        // condition because the first attempt wrote the object.
         if (!_lacksConditions) return existing is { } found && content.Span.SequenceEqual(found.Content);
         if (existing?.Tag != tag) return false;
         await PutAsync(name, content, cancellationToken).ConfigureAwait(false);
@@ -158,7 +160,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
                 await CallAsync(folder, RequestTimeMax, token => _client.ListObjectsV2Async(request, token),
                     cancellationToken).ConfigureAwait(false);
             folders.UnionWith((page.CommonPrefixes ?? []).Select(found => found[prefix.Length..^1]));
-            // Web consoles represent a folder by an empty object with the folder's name.
+            // Skip the empty object with the folder's own name, which web consoles create to represent a folder.
             files.AddRange((page.S3Objects ?? []).Where(found => found.Key != prefix)
                 .Select(found => Describe(found.Key, found.Size, found.LastModified)));
             request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
@@ -239,7 +241,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         return new PutObjectRequest
         {
             BucketName = settings.Bucket, Key = KeyOf(name), ContentType = "application/octet-stream",
-            // The SDK repeats a request only if it can read the body again.
+            // Use a seekable stream, because the AWS SDK retries a request only if it can read the body again.
             InputStream = new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count, writable: false),
             UseChunkEncoding = false, MD5Digest = Convert.ToBase64String(MD5.HashData(content.Span)),
         };

@@ -57,13 +57,14 @@ internal sealed class S3Lock : IAsyncDisposable
             var later = (await bucket.GetAsync(taken.Name, cancellationToken).ConfigureAwait(false))?.Tag;
             tag = later is null || later == tag ? later : throw taken.HeldByAnother();
         }
-        // An earlier release may have left as many versions as the store permits.
+        // Delete old versions of the lock object before writing it, because an earlier release may have left as many
+        // versions as the store permits.
         await versions.DeleteSomeOldAsync(taken.Name, cancellationToken).ConfigureAwait(false);
         await taken.WriteAsync(tag, cancellationToken).ConfigureAwait(false);
         if (!await bucket.EnforcesConditionsAsync(taken.Name, taken.Content, cancellationToken).ConfigureAwait(false))
         {
-            // Another process may have written the lock at the same time. The last write wins, and after this delay
-            // the loser notices that before it writes a file.
+            // Wait and then check the lock again, because another process may have written it at the same time. The
+            // last write wins, so the other writer finds that it has lost the lock before it writes any file.
             await Task.Delay(TrustedFor, time, cancellationToken).ConfigureAwait(false);
             await taken.RenewAsync(TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
         }

@@ -66,7 +66,8 @@ internal sealed record S3Settings(string Bucket, string Folder, Uri? Endpoint, s
             (config.ServiceURL, config.AuthenticationRegion) = (Endpoint.AbsoluteUri, Region);
             config.ForcePathStyle = true;
         }
-        // Many stores reject trailing checksums. Content-MD5 and the signature protect the body.
+        // Use the SDK's checksums only where they are required, because many stores reject trailing checksums.
+        // Content-MD5 and the signature still protect the body.
         config.RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED;
         config.ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED;
         try
@@ -130,7 +131,8 @@ internal sealed record S3Settings(string Bucket, string Folder, Uri? Endpoint, s
 
     private static WebIdentity ReadWebIdentity(Func<string, string?> of, Uri? store, string region)
     {
-        // The token of another store must never be sent to AWS just because a variable is missing.
+        // Require an explicit STS endpoint for a store other than AWS. Otherwise a missing variable would cause that
+        // store's token to be sent to AWS.
         var endpoint = ReadEndpoint(of("AWS_ENDPOINT_URL_STS") ?? of("AWS_ENDPOINT_URL"));
         if (endpoint is null && store is not null) throw Missing("AWS_ENDPOINT_URL_STS when an S3 endpoint is set");
         return new WebIdentity(of("AWS_WEB_IDENTITY_TOKEN_FILE") ?? throw Missing("AWS_WEB_IDENTITY_TOKEN_FILE"),

@@ -4,8 +4,9 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.Commands;
 
 /// <summary>
-/// The size limits for requests (docs/reference/limits.md). Etcd keyspaces have higher limits. They are never split or
-/// handed off, so range bounds stay short and hand-offs carry only ordinary records.
+/// The size limits for requests (docs/reference/limits.md). Etcd keyspaces have higher limits. Their ranges are never
+/// split or moved, so their larger keys never become range bounds and their larger records are never copied between
+/// groups.
 /// </summary>
 public sealed record CommandLimits
 {

@@ -52,7 +52,10 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     internal bool IsFinal => Status is not (CommandStatus.ResourceExhausted or CommandStatus.FenceUnregistered
         or CommandStatus.KeyLocked or CommandStatus.Aborted or CommandStatus.EpochNotMatch);
 
-    /// <summary>The result of a command that is blocked by a key lock of the prepared part with this number.</summary>
+    /// <summary>
+    /// Returns the result of a command that is blocked by a key lock. The argument is the number of the prepared
+    /// transaction part that holds the lock.
+    /// </summary>
     internal static CommandResult LockedBy(long part) => new(CommandStatus.KeyLocked, default, Flag: true, part);
 
     /// <summary>The size of the referenced content in bytes, excluding the struct itself.</summary>
@@ -91,15 +94,23 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     /// <summary>ExpireKeys: more keys have expired and are waiting to be deleted.</summary>
     internal bool HasMoreDue { get => Flag; init => Flag = value; }
 
-    /// <summary>HoldHistory: the Unix second of the range's newest writes, or 0 if it is not known yet.</summary>
+    /// <summary>
+    /// For a HoldHistory command, the timestamp of the range's newest writes in Unix seconds, or 0 if it is not known
+    /// yet.
+    /// </summary>
     internal ulong HeldSecond { get => (ulong)Number; init => Number = (long)value; }
 
-    /// <summary>HoldHistory with FailedPrecondition: the reason.</summary>
+    /// <summary>
+    /// For a HoldHistory command that failed with FailedPrecondition, the reason why the retention hold was refused.
+    /// </summary>
     internal HoldRefusal HoldRefusal { get => (HoldRefusal)Number; init => Number = (long)value; }
 
     // Leases
 
-    /// <summary>GrantLease with LeaseExists: the earlier lease has ended, but still has keys.</summary>
+    /// <summary>
+    /// For a GrantLease command that failed with LeaseExists, whether the existing lease has expired or was revoked,
+    /// but still has keys to delete.
+    /// </summary>
     internal bool IsIdStillEnding { get => Flag; init => Flag = value; }
 
     /// <summary>KeepLeasesAlive: every lease was renewed.</summary>
@@ -131,7 +142,8 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     // Transactions across ranges
 
     /// <summary>
-    /// KeyLocked: whether this command itself hit the key lock, as opposed to following such a command in its batch.
+    /// For a KeyLocked result, true if this command needs the locked key. False if the command was refused only because
+    /// an earlier command in its batch was blocked.
     /// </summary>
     internal bool IsFirstLocked { get => Flag; init => Flag = value; }
 

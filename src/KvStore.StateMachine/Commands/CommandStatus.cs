@@ -24,7 +24,10 @@ public enum CommandStatus : byte
     InvalidArgument = 6,
     /// <summary>The lease of a put is unknown or has ended: nothing was applied.</summary>
     LeaseNotFound = 7,
-    /// <summary>A transaction crosses colocation units: nothing was applied.</summary>
+    /// <summary>
+    /// A transaction combines keys that are not guaranteed to stay in one range (they are in different colocation
+    /// units). Nothing was applied.
+    /// </summary>
     NotColocated = 8,
     /// <summary>A transaction needs a key that does not exist. Nothing was applied.</summary>
     FailedPrecondition = 9,
@@ -50,8 +53,8 @@ public enum CommandStatus : byte
     /// <summary>The write would enlarge the keyspace beyond its storage quota: nothing was applied.</summary>
     QuotaExceeded = 30,
     /// <summary>
-    /// A prepared part holds a conflicting key lock. The command was not applied, and the client session does not store
-    /// the result. The command can be proposed again when that part has been released.
+    /// A prepared transaction holds a conflicting key lock. The command was not applied, and the client session does
+    /// not store the result. The command can be proposed again after the lock has been released.
     /// </summary>
     KeyLocked = 70,
     /// <summary>

@@ -47,6 +47,6 @@ public readonly record struct ValidatedCommands
     public bool UsesIncrementingPuts { get; internal init; }
     /// <summary>Whether any command is a load.</summary>
     public bool UsesLoad { get; internal init; }
-    /// <summary>Whether any transaction has `turn`.</summary>
+    /// <summary>Whether any transaction sets `turn`, the leader's permission to update a contended key next.</summary>
     public bool UsesTurn { get; internal init; }
 }

@@ -4,7 +4,10 @@ using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.CrossRange;
 
-/// <summary>A committed transaction whose parts in other groups may not have been applied yet. Immutable.</summary>
+/// <summary>
+/// The coordinator's record of a committed transaction that the other participating groups may not have applied yet.
+/// Immutable.
+/// </summary>
 internal sealed class CommitRecord(CommitState state)
 {
     public AttemptId Id { get; } = AttemptId.From(state.Attempt);
@@ -21,11 +24,16 @@ internal sealed class CommitRecord(CommitState state)
     /// <summary>The groups other than the coordinator.</summary>
     public IEnumerable<GroupId> Participants => state.Participants.Select(other => new GroupId(other.Group));
 
-    /// <summary>Whether the transaction was committed with the part that got this ticket in this group.</summary>
+    /// <summary>
+    /// Whether the commit includes the part (the group's portion of the transaction) that the given group prepared. The
+    /// ticket identifies the log entry that prepared the part.
+    /// </summary>
     public bool Names(GroupId group, TicketRecord? ticket) =>
         state.Participants.Any(other => other.Group == group.Value && other.Ticket.Equals(ticket));
 
-    /// <summary>The command that applies the part of one of <see cref="Participants"/>.</summary>
+    /// <summary>
+    /// Builds the command that makes one of the <see cref="Participants"/> apply its prepared writes.
+    /// </summary>
     public GroupCommand Finish(GroupId group)
     {
         var participant = state.Participants.First(other => other.Group == group.Value);

@@ -4,8 +4,9 @@ using KvStore.StateMachine.Protos.State;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// The outcomes of the transactions that a group coordinates. Only commits are recorded. An attempt at or below the
-/// abort floor that has no record can never commit. The apply thread writes, and any thread may read.
+/// The outcomes of the transactions that a group coordinates. Only commits are recorded individually. Aborts are
+/// summarized by the abort floor: an attempt that has no commit record and whose id is at or below the floor can never
+/// commit. The apply thread writes, and any thread may read.
 /// </summary>
 internal sealed class CommitTable(StateHasher hash)
 {

@@ -4,31 +4,32 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// Tracks the results of a transaction's conditions while its per-range shares are evaluated one after the other. The
-/// state has one byte per condition, in the order of <see cref="AccessedKeys.AllOf"/>, and is passed from each part to
-/// the next.
+/// Tracks the results of a transaction's conditions while its shares are evaluated one after the other. A share is the
+/// piece of the transaction that lies in one range. The state has one byte per condition, in the order of
+/// <see cref="AccessedKeys.AllOf"/>, and is passed from each participating group to the next.
 /// </summary>
 internal static class ConditionResults
 {
-    /// <summary>The condition holds in all shares that have been evaluated so far.</summary>
+    /// <summary>The condition is true in all ranges that have been evaluated so far.</summary>
     private const byte Unrefuted = 0;
 
-    /// <summary>The condition does not hold, whatever the other shares contain.</summary>
+    /// <summary>The condition is false, regardless of what the remaining ranges contain.</summary>
     private const byte Refuted = 1;
 
     /// <summary>
-    /// The states of a condition that tests whether any key exists in an interval. A single share can satisfy it.
+    /// The states of a condition that tests whether any key exists in an interval. A key in any one range satisfies it.
     /// </summary>
     private const byte NotFoundYet = 2, Found = 3;
 
     public static byte[] Initial(Transaction transaction) => new byte[Count(transaction)];
 
-    /// <summary>Evaluates the conditions of one share and updates their states.</summary>
+    /// <summary>Evaluates the transaction's conditions in one range and updates their states.</summary>
     public static void Evaluate(Transaction share, CompareEvaluation compares, Span<byte> truths) =>
         Visit(share, compares, ref truths);
 
     /// <summary>
-    /// Returns the branches that will run, unless a remaining share changes the result of a condition.
+    /// Returns the branches that the conditions select so far. A range that has not been evaluated yet may still change
+    /// them.
     /// </summary>
     public static TransactionPath PathOf(Transaction transaction, ReadOnlySpan<byte> truths) =>
         Choose(transaction, ref truths);

@@ -26,7 +26,8 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
     };
 
     /// <summary>
-    /// Commits or aborts an attempt. It always releases the coordinator's own part, so an attempt is decided only once.
+    /// Commits or aborts a transaction attempt. In both cases it releases the part of the transaction that the
+    /// coordinator itself has prepared, so an attempt is decided only once.
     /// </summary>
     private CommandResult Decide(DecideTransaction command)
     {
@@ -64,12 +65,13 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         };
     }
 
-    /// <summary>
-    /// Whether all participants still hold their key locks. A participant releases a part only after
-    /// <see cref="Resolve"/> has reported an abort in the coordinator's log. Such an entry either raises the abort
-    /// floor, or has an earlier term than the attempt. In the second case, the attempt's leader was elected before that
-    /// entry was appended, so no entry of the attempt's term can follow it in the log.
-    /// </summary>
+    /// <summary>Whether all participants are certain to still hold their key locks for the attempt.</summary>
+    /// <remarks>
+    /// A participant releases its locks early only after <see cref="Resolve"/> has reported an abort in the
+    /// coordinator's log. That entry either raised the abort floor to the attempt's id, or has an earlier term than the
+    /// attempt. The floor check detects the first case. The term check covers the second: the attempt's leader was
+    /// elected before that entry was appended, so no entry of the attempt's term can follow it in the log.
+    /// </remarks>
     private bool HoldsAllLocks(AttemptId id) => id.CompareTo(commits.Floor) > 0 && id.Term == entry.Term.Value;
 
     /// <returns>The response, with the revisions of this group's writes filled in.</returns>
@@ -94,8 +96,9 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         var group = new GroupId(command.Group);
         var record = commits.Find(id);
         var isCommitted = record is not null && record.Names(group, command.Ticket);
-        // After a recovery, a participant may ask about a term that this group has lost. An abort floor in that term
-        // would abort every transaction until the group's term has caught up.
+        // Raise the abort floor only for an attempt from a term that this group has reached. After a recovery from
+        // quorum loss, a participant may ask about a later term that this group has lost. A floor in that term would
+        // abort every transaction until the group's term had caught up.
         if (record is null && id.Term <= entry.Term.Value) commits.RaiseFloor(id);
         var finish = isCommitted
             ? record!.Finish(group).FinishPart

@@ -49,10 +49,10 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
     }
 
     /// <summary>
-    /// Writes the shares while holding a temporary lock on the transaction's keys. Ranges are published one after the
-    /// other, so readers see the lock until the entry ends. Otherwise a reader could find the new state in one range
-    /// and then the old state in the next. The lock also covers the keys that were only read, because an earlier
-    /// command of the entry may have written them.
+    /// Writes the transaction to each of its ranges while holding a temporary lock on its keys. The ranges become
+    /// visible to readers one after the other, so without the lock a reader could find the new state in one range and
+    /// then the old state in the next. The lock lasts until the whole log entry is applied. It also covers the keys
+    /// that were only read, because an earlier command of the entry may have written them.
     /// </summary>
     private void Write(List<PartExecutor.RangeOperations> shares, ByteString path, KeyLocks locks)
     {

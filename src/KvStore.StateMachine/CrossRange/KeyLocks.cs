@@ -28,7 +28,8 @@ internal sealed class KeyLocks
     public static KeyLocks Of(PreparePart part, IEnumerable<Transaction> shares)
     {
         var locks = Of(new KeyspaceId(part.KeyspaceId), shares);
-        // Reservations are exclusive, because two shared reservations of one key would deadlock at commit.
+        // A reservation locks all its keys exclusively. If two transactions could reserve the same key in shared mode,
+        // they would deadlock when both tried to write it at commit.
         return part.Kind == PartKind.Reservation ? locks.AsExclusive() : locks;
     }
 

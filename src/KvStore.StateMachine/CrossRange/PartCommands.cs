@@ -18,7 +18,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
 
-    /// <summary>The size of the dry runs that the current entry has returned.</summary>
+    /// <summary>The total size of the dry-run results that the current log entry has returned, in bytes.</summary>
     private long _answerBytes;
 
     private CommandResult Full =>
@@ -44,13 +44,13 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
         if (_answerBytes >= RangeCommandsApplier.AnswerBytesMax) return Full;
         if (parts.Find(AttemptId.From(command.Attempt)) is { } earlier)
         {
-            // The shares are compared too, because a coordinator that has lost its log in a recovery can reuse the
-            // attempt id of an orphaned part.
+            // Treat the command as a duplicate only if its operations match too. A coordinator that has lost its log in
+            // a recovery can reuse the attempt id of a transaction that is still prepared here.
             var isRepeated = earlier.Kind == command.Kind && earlier.Command.Shares.Equals(command.Shares);
             return isRepeated ? Report(earlier, command, shares) : CommandResult.LockedBy(earlier.Number);
         }
-        // A range that is being handed off accepts no new parts. Otherwise a busy range would always have a prepared
-        // part, and could never be closed.
+        // Refuse to prepare new transactions on a range that is waiting to be closed for a split, move or merge.
+        // Otherwise a busy range would always have a prepared transaction, and could never be closed.
         if (shares.Exists(share => share.Range.Leaving == SourcePhase.Draining))
             return new CommandResult(CommandStatus.EpochNotMatch, default);
         var locks = KeyLocks.Of(command, shares.Select(share => share.Transaction));
@@ -92,13 +92,15 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
     }
 
     /// <summary>
-    /// Commits or aborts a part. This never fails, and runs even in a group that refuses requests after a recovery.
+    /// Commits or aborts this group's prepared part of a transaction. This never fails, and runs even in a group that
+    /// refuses requests after a recovery.
     /// </summary>
     private CommandResult Finish(FinishPart command)
     {
         if (parts.Find(AttemptId.From(command.Attempt)) is not { } part) return Done;
-        // A delayed Prepare may have created a new part for the same attempt, with a different ticket. Such a part can
-        // only be aborted.
+        // Ignore the command if its ticket, which identifies the log entry that prepared the part, does not match. A
+        // delayed duplicate of Prepare may have prepared the same attempt again with a different ticket, and that
+        // second part can only be aborted.
         if ((command.Commit || command.Ticket is not null) && !part.Ticket.Equals(command.Ticket)) return Done;
         if (command.Commit) runner.Write(runner.Locate(part), command.Path, command.UnixSecond);
         parts.Release(part);

@@ -10,8 +10,8 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// Runs one group's part of a transaction, which consists of one share per range. It evaluates the conditions, makes
-/// dry runs and writes the records.
+/// Executes one group's part of a transaction. A part consists of shares, each of which has the transaction's
+/// operations on one range. The executor evaluates the conditions, makes dry runs and writes the records.
 /// </summary>
 internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWriter records, LeaseAttachments leases,
     EntryContext entry)
@@ -23,7 +23,8 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
         part.Shares.Select(share => Transaction.Parser.ParseFrom(share.Transaction));
 
     /// <summary>
-    /// Finds the range of each share. Returns null if the group does not own all of the part's ranges.
+    /// Pairs each per-range piece of the transaction with its range. Returns null if the group does not own all of
+    /// those ranges.
     /// </summary>
     public List<RangeOperations>? Locate(PreparePart part)
     {
@@ -66,9 +67,9 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
     }
 
     /// <summary>
-    /// Runs the shares without writing. If that succeeds, <see cref="Write"/> cannot fail on the same path while the
-    /// part is held, because the part's keys are locked, its leases are pinned and its space in the lease table is
-    /// reserved.
+    /// Executes the group's part of a transaction without writing (a dry run). If the dry run succeeds,
+    /// <see cref="Write"/> cannot fail for the same branches while the part stays prepared, because the part's keys are
+    /// locked, the records of its leases are kept, and its space in the lease table is reserved.
     /// </summary>
     /// <param name="shares">The part's shares.</param>
     /// <param name="path">The branches to run.</param>
@@ -107,7 +108,10 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
         return result;
     }
 
-    /// <summary>Writes each share at one new revision of its range, and makes the writes visible to readers.</summary>
+    /// <summary>
+    /// Writes the transaction's changes to each range at one new revision of that range, and makes them visible to
+    /// readers.
+    /// </summary>
     /// <param name="shares">The part's shares.</param>
     /// <param name="path">The branches to run.</param>
     /// <param name="second">The timestamp of the writes, which may be older than those of other recent writes.</param>
@@ -128,7 +132,10 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
         }
     }
 
-    /// <summary>Fills in the revisions of keys that were just written to these shares and are read back.</summary>
+    /// <summary>
+    /// Fills in the revisions of the keys in the response that the transaction wrote to these ranges and then read
+    /// back.
+    /// </summary>
     /// <returns>Whether there was such a key.</returns>
     public static bool FillRevisions(TransactionResponse response, List<RangeOperations> shares)
     {

@@ -9,9 +9,9 @@ using KvStore.StateMachine.Protos.State;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// The prepared parts of a group and their key locks. A locked key does not change until its part is released: plain
-/// writes are rejected with KeyLocked, and TTL expiry and lease expiry skip the key. Only the apply thread uses the
-/// table, except for <see cref="Open"/>.
+/// The prepared parts of a group and their key locks. A part is the portion of a cross-range transaction that belongs
+/// to one group. A locked key does not change until its part is released: plain writes are rejected with KeyLocked, and
+/// TTL expiry and lease expiry skip the key. Only the apply thread uses the table, except for <see cref="Open"/>.
 /// </summary>
 internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContext entry)
 {
@@ -88,8 +88,9 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
     }
 
     /// <summary>
-    /// Pins the leases and reserves the space in the lease table that a dry run of the part needs. Nothing is freed
-    /// before the part is released, so a delayed duplicate of a command cannot remove anything that Finish relies on.
+    /// Reserves what a dry run has found that the prepared transaction part needs: the records of its leases, and space
+    /// in the lease table. Reservations only grow until the part is released, so a delayed duplicate of a command
+    /// cannot free anything that the commit relies on.
     /// </summary>
     public void Reserve(PreparedPart part, IEnumerable<ulong> leaseIds, long leaseBytes)
     {
@@ -100,7 +101,7 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
         part.ReservedLeaseBytes = leaseBytes;
     }
 
-    /// <summary>The parts that have a share in one of the ranges, oldest first.</summary>
+    /// <summary>Returns the prepared transaction parts that access any of the given ranges, oldest first.</summary>
     public IEnumerable<PreparedPart> In(IReadOnlyList<RangeDescriptor> ranges) => All.Where(part =>
         part.Command.Shares.Any(share => ranges.Any(range => range.Id.Value == share.Route.RangeId)));
 
@@ -128,7 +129,7 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
     /// <returns>Whether the group had a reservation with this token.</returns>
     public bool ReleaseReservation(ByteString token) => !token.IsEmpty && ReleaseAll(part => part.IsReservation(token));
 
-    /// <summary>Releases the snapshot parts and reservations whose lifetime is over.</summary>
+    /// <summary>Releases the key locks of snapshots and reservations that have expired.</summary>
     public void BeginEntry()
     {
         if (_nextDeadline <= entry.Now)

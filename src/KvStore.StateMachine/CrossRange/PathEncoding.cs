@@ -18,7 +18,8 @@ internal static class PathEncoding
     }
 
     /// <summary>
-    /// Decodes a path. Every share has the same nesting as the whole transaction, so any share can be passed.
+    /// Decodes the branches that a transaction takes. The argument may be the transaction's piece for any one range (a
+    /// share), because each piece has the same nesting as the whole transaction.
     /// </summary>
     public static TransactionPath Decode(Transaction share, ByteString path)
     {

@@ -7,7 +7,10 @@ using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.CrossRange;
 
-/// <summary>The part of a transaction that one group runs. It has one share for each of the group's ranges.</summary>
+/// <summary>
+/// The portion of a transaction that one group executes. It is divided into shares, each of which has the operations on
+/// one range of that group.
+/// </summary>
 internal sealed class PlannedPart
 {
     /// <param name="transaction">The whole transaction.</param>

@@ -47,7 +47,7 @@ internal sealed class PreparedPart(PartState state, KeyLocks locks)
     public ulong Deadline => Kind == PartKind.Transaction
         ? ulong.MaxValue : PreparedAt + Math.Min(Command.LifetimeUs, ulong.MaxValue - PreparedAt);
 
-    /// <summary>The part's writes will have this Unix second as their timestamp, or a later one.</summary>
+    /// <summary>A lower bound on the timestamp that the transaction's writes will have, in Unix seconds.</summary>
     public ulong Second { get; } = state.UnixSecond;
 
     /// <summary>
@@ -67,7 +67,9 @@ internal sealed class PreparedPart(PartState state, KeyLocks locks)
     /// </summary>
     public bool IsReleased => _isReleased;
 
-    /// <summary>The command that the part's group applies once the coordinator has answered.</summary>
+    /// <summary>
+    /// Extracts, from the coordinator's answer, the command that commits or aborts the prepared part in its group.
+    /// </summary>
     public static GroupCommand FinishFor(in CommandResult resolved) =>
         new() { FinishPart = FinishPart.Parser.ParseFrom(resolved.Response) };
 
@@ -79,8 +81,8 @@ internal sealed class PreparedPart(PartState state, KeyLocks locks)
     public GroupCommand Abort() => new() { FinishPart = new FinishPart { Attempt = Command.Attempt, Ticket = Ticket } };
 
     /// <summary>
-    /// Whether this part blocks the Prepare of another part. A reservation does not block the Prepare that takes it
-    /// over.
+    /// Whether this part's key locks prevent another transaction from being prepared. If this part is a reservation, it
+    /// does not block the transaction that presents the reservation's token.
     /// </summary>
     public bool BlocksPrepare(KeyLocks wanted, ByteString takesOver) =>
         Locks.ConflictsWith(wanted) && !IsReservation(takesOver);

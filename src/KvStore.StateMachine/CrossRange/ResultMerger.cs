@@ -5,7 +5,10 @@ using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.CrossRange;
 
-/// <summary>Combines the dry runs of a transaction's parts into the response that one range would have given.</summary>
+/// <summary>
+/// Combines the dry-run results from all groups of a transaction into the response that the transaction would have had
+/// in a single range.
+/// </summary>
 internal static class ResultMerger
 {
     /// <summary>
@@ -52,7 +55,7 @@ internal static class ResultMerger
                 new(RefusalCode.TooManyKeysVisited, TransactionLimits.KeysVisitedMax));
     }
 
-    /// <summary>Merges the responses of the shares, which must be in key order.</summary>
+    /// <summary>Merges the responses of the transaction's ranges, which must be in key order.</summary>
     private static TransactionResponse Merge(Transaction transaction, TransactionPath path,
         List<TransactionResponse> shares)
     {

@@ -29,8 +29,9 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
     private TransactionPath Path => ConditionResults.PathOf(plan.Transaction, _truths.Span);
 
     /// <summary>
-    /// Whether a Decide has committed writes. Its commit record is then kept until ForgetCommits removes it. A
-    /// read-only transaction leaves no record, because commit and abort have the same effect on its parts.
+    /// Whether the result of a Decide command shows that writes were committed. The coordinator then keeps a commit
+    /// record until ForgetCommits removes it. A read-only transaction leaves no record, because its participants only
+    /// release their locks, whether it commits or aborts.
     /// </summary>
     public static bool HasCommitRecord(in CommandResult decided) => decided.CommitSecond is not null;
 
@@ -136,7 +137,10 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
         return new GroupCommand { DecideTransaction = command };
     }
 
-    /// <summary>Aborts the attempt in the coordinator's log, instead of <see cref="Decide"/>.</summary>
+    /// <summary>
+    /// Builds the command that aborts the attempt in the coordinator's log. It is proposed instead of
+    /// <see cref="Decide"/>.
+    /// </summary>
     public GroupCommand Abandon() =>
         new() { DecideTransaction = new DecideTransaction { Attempt = id.ToRecord(), Abandon = true } };
 
@@ -156,8 +160,8 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
     };
 
     /// <summary>
-    /// Builds the command that releases a snapshot part or a reservation. The result's flag is set if the part was
-    /// still held.
+    /// Builds the command that releases the key locks of a snapshot or a reservation in one group. The result's flag is
+    /// set if the group still held the locks.
     /// </summary>
     public GroupCommand Release(int part) =>
         new() { FinishPart = new FinishPart { Attempt = id.ToRecord(), Ticket = _prepared[part]?.Ticket } };

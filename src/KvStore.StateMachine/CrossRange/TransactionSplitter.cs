@@ -38,9 +38,9 @@ internal sealed class TransactionSplitter(RangeDescriptor range)
             throw TransactionRefusedException.Invalid(new(RefusalCode.UnchangedSinceAcrossRanges, compare.Key.Span));
         var copy = compare.Clone();
         (copy.Key, copy.End) = (clipped.Key, clipped.End);
-        // A split may have divided the interval since it was read, and it is unknown which range the revision belongs
-        // to. With revision 0, the condition holds only if the keys were never written. Otherwise the caller reads them
-        // again.
+        // Reset the revision of an `unchanged_since` condition to 0. A split may have divided the interval since it was
+        // read, so it is unknown which range the revision belongs to. The condition is then true only if the keys were
+        // never written. Otherwise it fails, and the caller reads the keys again.
         if (compare.HasUnchangedSince) copy.UnchangedSince = 0;
         return copy;
     }

@@ -184,8 +184,8 @@ internal ref struct CommandView
 
     private void BeginBody(CommandKind kind)
     {
-        // A load must be the only member of the oneof. Earlier releases skip it as an unknown field, and would merge
-        // the other members instead.
+        // Treat a command as malformed if it combines a load with another member of the oneof. Earlier releases skip
+        // the load as an unknown field, so they would apply the other members instead.
         Malformed |= Kind != CommandKind.None && (Kind == CommandKind.Load || kind == CommandKind.Load);
         if (Kind != kind && Kind != CommandKind.None)
             this = new CommandView

@@ -25,7 +25,10 @@ internal sealed class ExpiryIndex
 
     public int Count => _items.Count + _deferred.Count;
 
-    /// <summary>The earliest deadline that is not deferred, or <see cref="KeyTtl.Never"/>.</summary>
+    /// <summary>
+    /// The earliest key deadline, ignoring expired keys that were set aside because they are locked.
+    /// <see cref="KeyTtl.Never"/> if there is none.
+    /// </summary>
     public ulong NextDeadline => _items.Count == 0 ? KeyTtl.Never : _items.Min.Deadline;
 
     /// <summary>The key with the earliest deadline. The index must not be empty.</summary>

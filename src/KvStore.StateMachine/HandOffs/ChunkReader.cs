@@ -6,9 +6,9 @@ using KvStore.Storage.Engine;
 namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>
-/// Reads the records that a hand-off moves, with their history, as chunks for the target group. The source does not
-/// compact during the hand-off, so a reader on any replica can continue at the target's position. Only one thread may
-/// use the reader at a time, and a read may block on the disk.
+/// Reads the records that a range split or move transfers, with their history, as chunks for the target group. The
+/// source does not compact during the transfer, so a reader on any replica can continue at the target's position. Only
+/// one thread may use the reader at a time, and a read may block on the disk.
 /// </summary>
 internal sealed class ChunkReader(OutgoingHandOff source) : IDisposable
 {
@@ -52,7 +52,8 @@ internal sealed class ChunkReader(OutgoingHandOff source) : IDisposable
             chunk.To = _position = new RecordPosition { Revision = next.Revision.Value, Sub = next.Sub };
             return chunk;
         }
-        // A replica that is behind the target has nothing to add.
+        // If this source replica has not yet reached the requested revision, return `from` unchanged so that the
+        // target's position does not move backwards.
         chunk.To = from.Revision > _snapshot.Revision.Value
             ? from : new RecordPosition { Revision = _snapshot.Revision.Next.Value };
         Dispose();

@@ -1,8 +1,8 @@
 namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>
-/// Converts the source's group time to the target's. The source's time is read before the target's, so the remaining
-/// time of a deadline can only grow.
+/// Converts a time from the clock of the group that gives up a range to the clock of the group that receives it. The
+/// source's clock is read before the target's, so the conversion can delay a deadline but never bring it forward.
 /// </summary>
 internal readonly record struct GroupTimeConverter(ulong SourceNow, ulong TargetNow)
 {

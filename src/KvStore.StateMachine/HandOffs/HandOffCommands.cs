@@ -14,8 +14,8 @@ using Step = KvStore.StateMachine.Protos.Commands.HandOffStep.StepOneofCase;
 namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>
-/// Dispatches the steps of a hand-off to the source or target logic, and ignores steps of hand-offs that have ended
-/// (docs/internals/ranges.md).
+/// Dispatches the commands of a hand-off (a range split, move or merge) to the source or target logic. Commands of
+/// hand-offs that have ended are ignored (docs/internals/ranges.md).
 /// </summary>
 internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTable leases, ExpirySchedule expiries,
     StateHasher hash, HandOffSource source, HandOffTarget target, EntryContext entry)
@@ -25,8 +25,9 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
     /// <summary>An upper bound on the indexes of the client sessions that have left this group with a range.</summary>
     private ulong _lastDeparture;
     /// <summary>
-    /// The id of the incoming hand-off whose Finish step and later writes may have been lost in a recovery, or zero.
-    /// When its range opens again, the range must not reuse the revisions of those writes.
+    /// The id of the incoming range transfer whose completion, and the writes after it, may have been lost in a
+    /// recovery from quorum loss. Zero if there is none. When that range opens again, it must not reuse the revisions
+    /// of the lost writes.
     /// </summary>
     private ulong _recoveredArrival;
 
@@ -122,7 +123,8 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
         var result = isSource ? source.Release(handOff)
             : finish.Force ? target.OpenAfterRecovery(handOff, sessionIndex)
             : target.Open(handOff, _lastDeparture, _recoveredArrival == handOff.Id ? floor : Revision.Zero);
-        // The target of a committed hand-off can lack a complete copy only after a recovery.
+        // If the target cannot complete a committed transfer, remember that a recovery has affected it. Only a recovery
+        // from quorum loss can leave the target without a complete copy at this point.
         if (!isSource && result.Status != CommandStatus.Ok) _recoveredArrival = handOff.Id;
         if (result.Status != CommandStatus.Ok) return result;
         if (isSource && !handOff.IsMerge) _lastDeparture = sessionIndex;

@@ -13,7 +13,9 @@ using KvStore.StateMachine.Sessions;
 
 namespace KvStore.StateMachine.HandOffs;
 
-/// <summary>Applies the steps of the group that gives a range away, or that merges two ranges.</summary>
+/// <summary>
+/// Applies the commands of a hand-off (a range split, move or merge) in the group that owns the original ranges.
+/// </summary>
 internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable leases, PartTable parts,
     SessionTransfer sessions, RangeCleanup release, RangeMerge merge, EntryContext entry)
 {
@@ -25,7 +27,8 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         if (Refusal(handOff, leaving) is { } reason) return entry.Refuse(reason);
         if (Current is not null)
         {
-            // If a committed hand-off is copied again, its Seal step must tell the target that it is committed.
+            // Record that the hand-off is already committed. This happens when the range is copied again after a
+            // recovery, and the final Seal command must then pass that fact to the target.
             if (handOff.Phase == HandOffPhase.Committed) Current = Current with { HandOff = handOff };
             return StepResults.Unchanged;
         }
@@ -139,8 +142,8 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
     }
 
     /// <summary>
-    /// Returns why the hand-off cannot proceed, or null. A committed hand-off is copied again only after a recovery,
-    /// and that copy must not be refused.
+    /// Returns why the split, move or merge cannot proceed, or null if it can. One that is already committed is never
+    /// refused, because its range may have to be copied again after a recovery.
     /// </summary>
     private Refusal? Refusal(HandOff handOff, HostedRange[] leaving)
     {

@@ -7,7 +7,9 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.HandOffs;
 
-/// <summary>Builds the commands that the driver of a hand-off proposes, and reads their results.</summary>
+/// <summary>
+/// Builds the commands that carry out a hand-off (a range split, move or merge), and reads their results.
+/// </summary>
 internal static class HandOffSteps
 {
     /// <summary>The size at which records, or the state of a closed range, are split into chunks.</summary>
@@ -23,7 +25,8 @@ internal static class HandOffSteps
         Step(handOff, new() { Stage = chunk ?? new StageRecords() });
 
     /// <summary>
-    /// Builds the AdmitLeases step for the target group. The first step of a round has no answers from lease owners.
+    /// Builds the command that makes the target group accept the leases of the copied keys. The first command of a
+    /// round carries no answers from the groups that own the leases.
     /// </summary>
     /// <param name="handOff">The hand-off.</param>
     /// <param name="asked">The announced leases whose owners have answered <see cref="RegisterLeases"/>.</param>
@@ -37,7 +40,10 @@ internal static class HandOffSteps
         },
     });
 
-    /// <summary>One command for each owner of announced leases. <see cref="EndedLeases"/> reads its result.</summary>
+    /// <summary>
+    /// Builds one command for each group that owns any of the announced leases, to register the target group as a user
+    /// of those leases. <see cref="EndedLeases"/> reads the result.
+    /// </summary>
     public static IEnumerable<(GroupId Owner, GroupCommand Command)> RegisterLeases(HandOff handOff,
         IEnumerable<LeaseTicket> announced) =>
         announced.GroupBy(ticket => new LeaseId(ticket.Lease).Owner, ticket => ticket.Lease).Select(leases =>
@@ -49,11 +55,12 @@ internal static class HandOffSteps
     public static IReadOnlyCollection<ulong> EndedLeases(in CommandResult registered) =>
         EndLeases.Parser.ParseFrom(registered.Response ?? []).Leases;
 
-    /// <summary>Builds the Close step for the source group.</summary>
+    /// <summary>Builds the command that makes the source group stop accepting writes to the range.</summary>
     public static GroupCommand Close(HandOff handOff) => Step(handOff, new() { Close = new CloseRange() });
 
     /// <summary>
-    /// Builds a Seal step for the target group. The target must already have all records and no unsettled lease.
+    /// Builds a Seal command, which sends the closed range's remaining state to the target group. The target must
+    /// already have all records, and must have confirmed each of their leases or learned that it has ended.
     /// </summary>
     /// <param name="closed">The source's hand-off after Close.</param>
     /// <param name="offset">The target's <see cref="HandOffProgress.StateBytes"/>.</param>

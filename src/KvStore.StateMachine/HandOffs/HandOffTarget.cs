@@ -13,7 +13,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.HandOffs;
 
-/// <summary>Applies the steps of the group that receives a range.</summary>
+/// <summary>Applies the commands of a range split or move in the group that receives the range.</summary>
 internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable leases, SessionTransfer sessions,
     StateHasher hash, EntryContext entry)
 {
@@ -46,7 +46,8 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         if (!staging.Records.Position.Equals(chunk.From)) return Report(StepResults.Unchanged);
         if (staging.Records.Refusal(chunk) is { } reason) return entry.Refuse(reason);
         staging.Records.Add(chunk, new GroupTimeConverter(chunk.SourceTimeUs, entry.Now));
-        // Records newer than the received closed state make that state obsolete. This happens only after a recovery.
+        // Discard the final state that the source sent when it closed the range if newer records have arrived since.
+        // This happens only after a recovery from quorum loss.
         if (staging.Closed?.Revision < staging.Records.Range.Revision.Value) staging.Closed = null;
         return Report(StepResults.Changed);
     }
@@ -113,9 +114,9 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
     }
 
     /// <summary>
-    /// Applies a committed hand-off after a recovery has lost steps that the source can no longer repeat. The range
-    /// opens with the remaining records, above every revision that it may have had. No earlier client session is valid
-    /// for it.
+    /// Completes a committed range transfer after a recovery from quorum loss has lost data that the source can no
+    /// longer send again. The range opens with the records that remain, at a revision above every revision that it may
+    /// have had. No earlier client session is valid for it.
     /// </summary>
     /// <param name="handOff">The committed hand-off.</param>
     /// <param name="sessionIndex">This entry's index plus the value above which the recovery restarted the

@@ -20,8 +20,8 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
     public bool CanRunNow => ranges.IsUnused(NewIncarnation);
 
     /// <summary>
-    /// Whether <see cref="Prepare"/> runs before the ranges stop accepting prepared parts. In that order, a refused
-    /// merge causes no transaction to be rejected.
+    /// Whether <see cref="Prepare"/> checks the merge before the ranges stop accepting new cross-range transactions.
+    /// With that order, a merge that is refused causes no transaction to be rejected.
     /// </summary>
     public bool IsCheckedBeforeDraining => RecordsSkips;
 
@@ -50,8 +50,8 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
         if (Refusal(handOff, pair) is { } reason) return entry.Refuse(reason);
         var revision = pair.Max(range => range.Revision);
         if (LiveHolds(pair).All(hold => hold.Saved == revision)) return null;
-        // A backup has only one position in the merged range, so it must first save both ranges up to the merged
-        // range's revision.
+        // Raise both ranges to the same revision and retry later. A continuous backup tracks only one position in the
+        // merged range, so it must first save both ranges up to that revision.
         AlignRevisions(pair);
         return StepResults.TryAgain;
     }

@@ -4,8 +4,9 @@ using KvStore.StateMachine.Leases;
 namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>
-/// The leases of the keys that a hand-off has staged. Another group's lease is settled once this group has confirmed it
-/// or has learned that it ended. From then on, only the lease table determines whether the lease is alive.
+/// The leases of the keys that have been copied to this group for a range that it does not own yet. Another group's
+/// lease is called settled once this group has confirmed it or has learned that it ended. From then on, only the lease
+/// table determines whether the lease is alive.
 /// </summary>
 internal sealed class StagedLeases(GroupId group)
 {
@@ -21,7 +22,8 @@ internal sealed class StagedLeases(GroupId group)
     public IReadOnlyCollection<LeaseId> Settled => _settled;
 
     /// <summary>
-    /// The leases that are not settled yet, in order of id. Each of them has at least one staged key.
+    /// The leases that this group has neither confirmed nor found to be ended, in order of id. Each has at least one
+    /// copied key.
     /// </summary>
     public IReadOnlyCollection<LeaseId> Unsettled => _unsettled;
 

@@ -2,7 +2,7 @@ using KvStore.StateMachine.Commands;
 
 namespace KvStore.StateMachine.HandOffs;
 
-/// <summary>The results of the steps of a hand-off, as commands.proto describes them.</summary>
+/// <summary>The results of the commands that split, move or merge a range, as commands.proto describes them.</summary>
 internal static class StepResults
 {
     public static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);

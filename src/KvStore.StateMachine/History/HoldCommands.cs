@@ -47,18 +47,18 @@ internal static class HoldCommands
     }
 
     /// <summary>
-    /// Returns the second up to which the result of a HoldHistory command is complete: every write with an earlier
-    /// timestamp is at or below the result's revision. It is less than the result's own timestamp only while a prepared
-    /// part may still write to the range.
+    /// Returns the Unix second up to which the result of a HoldHistory command is complete: every write with an earlier
+    /// timestamp is at or below the result's revision. This is normally the result's own timestamp. It is earlier while
+    /// a prepared transaction may still write to the range with an older timestamp.
     /// </summary>
     public static ulong CoveredSecond(in CommandResult held) =>
         held.Response is { Length: > 0 } oldestPart
             ? BinaryPrimitives.ReadUInt64LittleEndian(oldestPart) : held.HeldSecond;
 
     /// <summary>
-    /// Releases a backup's holds. A closed range keeps its hold, because Close has captured the hold for the target
-    /// group. The result is then <see cref="CommandStatus.EpochNotMatch"/>, and the command must be repeated after the
-    /// hand-off.
+    /// Releases a backup's retention holds. A range that is closed for a split, move or merge keeps its hold, because
+    /// the hold has already been captured for the target group. The result is then
+    /// <see cref="CommandStatus.EpochNotMatch"/>, and the command must be repeated after that operation has ended.
     /// </summary>
     public static CommandResult Release(RangeTable ranges, ReleaseHistory command)
     {

@@ -17,7 +17,10 @@ namespace KvStore.StateMachine.History;
 /// that the loss can be reported.</param>
 internal sealed record RetentionHold(string Name, ulong Log, ulong Run, Revision Saved, ulong SavedSecond, bool IsLost)
 {
-    /// <summary>Whether the backup can continue after a hand-off. Any other live hold prevents hand-offs.</summary>
+    /// <summary>
+    /// Whether the backup can continue after a range is split, moved or merged. A retention hold without this flag
+    /// prevents those operations, unless the hold is lost.
+    /// </summary>
     public bool FollowsMoves { get; init; }
 
     /// <summary>Whether the backup saves all keyspaces, so that a new keyspace inherits the hold.</summary>

@@ -33,7 +33,10 @@ internal sealed class SkippedRevisions
     /// </summary>
     private readonly record struct Skip(KeyBounds Keys, Revision After);
 
-    /// <summary>Returns the end of the skip that contains the revision, or else the revision itself.</summary>
+    /// <summary>
+    /// If a merge skipped the given revision for these keys, returns the revision at the end of the skipped interval.
+    /// Otherwise returns the given revision.
+    /// </summary>
     public Revision Forward(KeyBounds keys, Revision at) => at < _through && EarliestFor(keys) <= at ? _through : at;
 
     /// <inheritdoc cref="Forward(KeyBounds, Revision)"/>
@@ -41,8 +44,8 @@ internal sealed class SkippedRevisions
         at < _through ? Forward(KeyBounds.Single(key), at) : at;
 
     /// <summary>
-    /// If the range reached its newest revision by a skip, returns the revision before the skip. Otherwise returns the
-    /// newest revision.
+    /// If a merge raised the range to its newest revision without a write, returns the revision from which the range
+    /// was raised. Otherwise returns the newest revision.
     /// </summary>
     public Revision BeforeSkip(KeyBounds range, Revision newest) => newest == _through ? EarliestFor(range) : newest;
 

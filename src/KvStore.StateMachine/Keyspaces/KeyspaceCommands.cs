@@ -34,7 +34,8 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
         range.StartAbove(new Revision(origin.RevisionFloor));
         // The revision of an etcd keyspace must always be above its compaction revision.
         if (range.Descriptor.IsEtcd) range.RaiseTo(new Revision(origin.RevisionFloor).Next);
-        // A write that may have been applied in an earlier keyspace of this name must not be retried in this one.
+        // If a keyspace of this name may have existed before, invalidate all older client sessions for the range. A
+        // write that may have been applied in the earlier keyspace must not be retried in this one.
         if (origin.RevisionFloor > 0) ranges.Set(range, range.Properties with { SessionFloor = sessionIndex });
         foreach (var hold in origin.Holds.Take(RetainedHistory.HoldsMax))
             ranges.Hold(range, range.Held.With(

@@ -44,7 +44,8 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     /// </summary>
     public ulong Deadline { get; set; } = ulong.MaxValue;
     /// <summary>
-    /// The id of the announcement, which the confirmation must match. It is 0 if this group owns the lease.
+    /// For another group's lease, the number that this group assigned when the lease was announced here. The later
+    /// confirmation must carry the same number. It is 0 if this group owns the lease.
     /// </summary>
     public ulong Ticket { get; init; }
     /// <summary>The id of the user who granted the lease, or 0 for none. No decision in apply depends on it.</summary>
@@ -57,7 +58,8 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     /// </summary>
     public bool IsRenewable { get; set; } = true;
     /// <summary>
-    /// The number of prepared parts that may still attach keys. The record is kept for them even after the lease ends.
+    /// The number of prepared transactions that may still attach keys to the lease. While it is not zero, the lease's
+    /// record is kept even after the lease ends.
     /// </summary>
     public int Pins { get; set; }
     /// <summary>Whether the lease has been removed from the lease table.</summary>

@@ -128,7 +128,8 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
 
     private CommandResult Announce(LeaseId id)
     {
-        // An id that a caller chose does not encode an owner group that could be asked.
+        // Refuse an id that names no owner or names this group. Such an id is either this group's own or was chosen by
+        // a caller, so there is no other group to ask about the lease.
         if (id.IsNone || id.Owner == group) return Refused;
         if (leases.Announce(id) is not { } lease) return leases.Find(id) is null ? Full : Refused;
         return lease.Phase == LeasePhase.Ending

@@ -7,8 +7,8 @@ namespace KvStore.StateMachine.Leases;
 internal sealed class LeaseExpiryQueue
 {
     /// <summary>
-    /// The queue may contain stale entries of renewed and ended leases. It is rebuilt when it exceeds twice the number
-    /// of leases by more than this.
+    /// The queue may contain stale entries of renewed and ended leases. It is rebuilt when its length exceeds twice the
+    /// number of leases plus this constant.
     /// </summary>
     private const int StaleEntriesMax = 1024;
 

@@ -18,7 +18,10 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     private readonly LeaseExpiryQueue _deadlines = new();
     /// <summary>The ended leases that still have keys in this group.</summary>
     private readonly SortedSet<LeaseId> _collecting = [];
-    /// <summary>The ended leases of this group that other groups have yet to release.</summary>
+    /// <summary>
+    /// This group's expired or revoked leases for which other groups have not yet confirmed that they deleted the
+    /// attached keys.
+    /// </summary>
     private readonly SortedSet<LeaseId> _releasing = [];
     /// <summary>
     /// The live leases whose id does not encode this group: confirmed leases of other groups, and this group's leases
@@ -83,7 +86,8 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     /// </summary>
     public void BeginEntry(ulong groupTime, Term term = default, uint clusterVersion = 0)
     {
-        // A new leader's entries may carry an older cluster version until its cluster map has caught up.
+        // Once leases have been extended in any term, keep extending them regardless of the entry's cluster version. A
+        // new leader's entries may carry an older version until its cluster map has caught up.
         if (term.Value > _extendedTerm
             && (_extendedTerm > 0 || ClusterFeature.ExtendedEtcdLeases.IsEnabledAt(clusterVersion)))
         {
@@ -312,7 +316,10 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
         _collectionAwaitsRelease = false;
     }
 
-    /// <summary>Keeps the record of a lease for a prepared part.</summary>
+    /// <summary>
+    /// Keeps the record of a lease, even after the lease ends, because a prepared transaction may still attach keys to
+    /// it.
+    /// </summary>
     public void Pin(LeaseId id) => _leases[id].Pins++;
 
     public void Unpin(LeaseId id)

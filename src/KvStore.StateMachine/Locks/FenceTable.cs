@@ -71,8 +71,9 @@ internal sealed class FenceTable(StateHasher hash)
     }
 
     /// <summary>
-    /// Called after a recovery, so that every token must be registered with its lock's home again. Admissions that
-    /// began before this entry are refused, because their registration may have been lost.
+    /// Forgets the accepted tokens after a recovery, so that this group must register for each token again with the
+    /// group that owns the lock. Admissions that began before this entry are refused, because their registration may
+    /// have been lost.
     /// </summary>
     public void ForgetAdmissions(LogIndex index)
     {

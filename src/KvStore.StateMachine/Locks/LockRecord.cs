@@ -33,8 +33,9 @@ internal sealed class LockRecord(string name)
     public ulong Token { get; set; }
 
     /// <summary>
-    /// The number of the holder's newest proclamation. If the holder does not number its proclamations, this is how
-    /// many times it has replaced its value. It never decreases while that holder has the lock.
+    /// The sequence number of the holder's newest proclamation (an update of its published value). If the holder does
+    /// not number its proclamations, this is how many times it has replaced its value. It never decreases while that
+    /// holder has the lock.
     /// </summary>
     public ulong Proclaimed { get; set; }
 

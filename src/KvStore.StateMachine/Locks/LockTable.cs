@@ -84,8 +84,8 @@ internal sealed class LockTable(StateHasher hash, Func<ulong, bool> isLive)
 
     public void ForgetEvents() => _events.Clear();
 
-    /// <param name="index">The index of the current entry. It becomes the token if it is greater than the last token,
-    /// so that a token helps to find its grant in the log.</param>
+    /// <param name="index">The log index of the current entry. It is used as the fencing token if it is greater than
+    /// the last token, so that the grant of a token is easy to find in the log.</param>
     /// <returns>The token if the lock is granted, and otherwise the position in the queue.</returns>
     public CommandResult Acquire(string name, ulong lease, ReadOnlyMemory<byte> value, LockWaiting waiting,
         LogIndex index)

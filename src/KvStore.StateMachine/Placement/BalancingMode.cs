@@ -8,6 +8,8 @@ public enum BalancingMode
 
     On = 1,
 
-    /// <summary>An operator has paused balancing. Hand-offs that have begun still finish.</summary>
+    /// <summary>
+    /// An operator has paused balancing. Range splits, moves and merges that have begun still finish.
+    /// </summary>
     Paused = 2,
 }

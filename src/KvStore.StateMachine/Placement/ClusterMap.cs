@@ -98,9 +98,15 @@ public sealed class ClusterMap
     public ulong LastBackupSecond { get; init; }
     /// <summary>The recoveries from quorum loss, oldest first. Their count is the cluster's epoch.</summary>
     public IReadOnlyList<QuorumRecovery> Recoveries { get; init; } = [];
-    /// <summary>The hand-offs that have not ended, in order of id. A group takes part in at most one.</summary>
+    /// <summary>
+    /// The hand-offs (range splits, moves and merges) that have not ended, in order of id. A group takes part in at
+    /// most one.
+    /// </summary>
     public IReadOnlyList<HandOff> HandOffs { get; init; } = [];
-    /// <summary>The most recently ended hand-offs, oldest first, so that callers can learn their outcome.</summary>
+    /// <summary>
+    /// The most recently ended range splits, moves and merges, oldest first. They are kept so that callers can learn
+    /// their outcome.
+    /// </summary>
     public IReadOnlyList<HandOff> EndedHandOffs { get; init; } = [];
     /// <summary>The greatest range id ever assigned or reserved. Ids are never reused.</summary>
     public RangeId LastRange =>
@@ -145,10 +151,10 @@ public sealed class ClusterMap
     }
 
     public RangeDescriptor? Find(RangeId range) => _rangesById.GetValueOrDefault(range);
-    /// <summary>The hand-off in which the group takes part, or null.</summary>
+    /// <summary>Returns the range split, move or merge in which the group takes part, or null.</summary>
     public HandOff? HandOffOf(GroupId group) =>
         HandOffs.FirstOrDefault(handOff => handOff.SourceGroup == group || handOff.TargetGroup == group);
-    /// <summary>The running or recently ended hand-off with this id, or null.</summary>
+    /// <summary>Returns the running or recently ended range split, move or merge with this id, or null.</summary>
     public HandOff? FindHandOff(ulong id) => HandOffs.Concat(EndedHandOffs).FirstOrDefault(handOff => handOff.Id == id);
     public GroupDescriptor? Find(GroupId group) => _groupsById.GetValueOrDefault(group);
     public NodeDescriptor? Find(NodeId node) => _nodesById.GetValueOrDefault(node);

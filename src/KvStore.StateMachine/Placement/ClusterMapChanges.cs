@@ -68,7 +68,8 @@ internal static class ClusterMapChanges
     private static MapChange SetBalancing(ClusterMap map, BalancingMode mode) =>
         mode is not (BalancingMode.On or BalancingMode.Paused)
             ? MapChange.Refused(new(RefusalCode.UnknownBalancingMode))
-            // Pausing must not turn a cluster that was never balanced into one that can be resumed.
+            // Ignore a request to pause if balancing is off. Otherwise a later resume would enable balancing in a
+            // cluster that never had it enabled.
             : mode == map.Balancing || (mode, map.Balancing) is (BalancingMode.Paused, BalancingMode.Off)
                 ? MapChange.None() : MapChange.To(map.Next(balancing: mode));
 

@@ -11,8 +11,8 @@ public enum Colocation
     /// unit.
     /// </summary>
     ByPrefix,
-    /// <summary>The whole keyspace is one unit, so it is never split.</summary>
+    /// <summary>All keys of the keyspace stay in one range, so the keyspace is never split.</summary>
     Keyspace,
-    /// <summary>Every key is its own unit, and every transaction may cross ranges.</summary>
+    /// <summary>The keyspace may be split at any key, and every transaction may cross ranges.</summary>
     Anywhere,
 }

@@ -51,8 +51,8 @@ internal sealed class GroupPolicies
         && Needed.Count(policy => !_map.Groups.Any(group => Serves(group, policy))) > _map.Groups.Count(IsSpare);
 
     /// <summary>
-    /// The intended policy of the group that owns the locks. It also applies to leases that are granted without
-    /// `near_key`.
+    /// The placement policy that the group that owns the locks should have. It also applies to leases that are granted
+    /// without `near_key`.
     /// </summary>
     public PlacementPolicy OfLocks => IntendedFor(_map.Find(LockGroup)!);
 

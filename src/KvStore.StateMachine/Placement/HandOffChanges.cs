@@ -44,7 +44,7 @@ internal static class HandOffChanges
         RangeDescriptor? kept = null;
         if (command.Part != HandOffPart.Whole)
         {
-            // A range id never changes its bounds, so both parts get new ids.
+            // Give both halves of the split new ids, because the bounds that belong to a range id never change.
             var lower = moved with { Id = new RangeId(map.LastRange.Value + 1), End = command.SplitKey.Memory };
             var upper = moved with { Id = new RangeId(map.LastRange.Value + 2), Start = command.SplitKey.Memory };
             (moved, kept) = command.Part == HandOffPart.Upper ? (upper, lower) : (lower, upper);

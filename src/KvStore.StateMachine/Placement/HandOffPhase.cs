@@ -1,6 +1,6 @@
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>The meta group's decision on a hand-off. The numeric values are persisted.</summary>
+/// <summary>The meta group's decision on a range split, move or merge. The numeric values are persisted.</summary>
 public enum HandOffPhase
 {
     /// <summary>Nothing is decided, and the map still lists the source ranges.</summary>

@@ -17,9 +17,9 @@ internal static class HandOffRules
     public const long MergeBytesMax = 16L << 20;
 
     /// <summary>
-    /// Whether the range must stay in its group. System ranges must, because a lock needs a lease of its own group.
-    /// Etcd ranges must, because lease ids that etcd clients choose do not encode an owner. The ranges of a keyspace
-    /// that is being dropped do not move either.
+    /// Whether the range must stay in its group. A range of the system keyspace must stay, because a lock and its lease
+    /// must be in the same group. An etcd range must stay, because the lease ids that etcd clients choose do not
+    /// identify the group that owns the lease. The ranges of a keyspace that is being dropped do not move either.
     /// </summary>
     public static bool IsPinned(ClusterMap map, RangeDescriptor range) =>
         range.Keyspace == KeyspaceId.System || range.IsEtcd || map.Find(range.Keyspace) is not { Drop: null };

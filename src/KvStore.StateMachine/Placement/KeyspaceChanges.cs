@@ -6,8 +6,8 @@ using KvStore.StateMachine.Refusals;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Creates and drops keyspaces in the cluster map, and records their quotas (docs/internals/keyspaces.md). The number
-/// of each result is the id of the keyspace.
+/// Creates and drops keyspaces in the cluster map, and records their quotas (docs/internals/keyspaces.md). Each method
+/// returns the id of the keyspace in the result's Number.
 /// </summary>
 internal static class KeyspaceChanges
 {
@@ -34,8 +34,9 @@ internal static class KeyspaceChanges
     }
 
     /// <summary>
-    /// The groups that have yet to delete their ranges of a keyspace that is being dropped. There are none while one of
-    /// its hand-offs is running, because the owners of its ranges are not final until then.
+    /// Returns the groups that have yet to delete their ranges of a keyspace that is being dropped. The list is empty
+    /// while one of the keyspace's ranges is being split, moved or merged, because the owners of its ranges are not
+    /// final until that ends.
     /// </summary>
     public static List<GroupId> PendingGroups(ClusterMap map, KeyspaceDescriptor keyspace) =>
         keyspace.Drop is not { } drop || map.HandOffs.Any(handOff => handOff.Source.Keyspace == keyspace.Id) ? []

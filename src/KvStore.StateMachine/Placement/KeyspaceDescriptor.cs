@@ -6,9 +6,10 @@ namespace KvStore.StateMachine.Placement;
 public sealed record KeyspaceDescriptor(KeyspaceId Id, string Name, Colocation Colocation)
 {
     /// <summary>
-    /// The spread prefixes in key order. Under each of them, colocation units are one path level deeper. Each prefix
-    /// ends with '/', and the list also contains each of its shorter prefixes that ends with '/'. The list is empty
-    /// unless the keyspace is sharded by prefix.
+    /// The spread prefixes, in key order. Keys that share their first path segment normally stay in one range, but
+    /// under a spread prefix only keys that also share the next segment do. Each prefix ends with '/', and the list
+    /// also contains each of its shorter prefixes that ends with '/'. The list is empty unless the keyspace is sharded
+    /// by prefix.
     /// </summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> SpreadPrefixes { get; init; } = [];
 
@@ -27,7 +28,7 @@ public sealed record KeyspaceDescriptor(KeyspaceId Id, string Name, Colocation C
     /// <summary>The drop that is in progress, or null. The message must not be modified.</summary>
     public KeyspaceDrop? Drop { get; init; }
 
-    /// <summary>Whether the whole keyspace is one colocation unit.</summary>
+    /// <summary>Whether all keys of the keyspace must stay in one range.</summary>
     public bool SplitNever => Colocation == Colocation.Keyspace;
 
     /// <summary>

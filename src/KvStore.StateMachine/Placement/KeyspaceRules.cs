@@ -21,7 +21,10 @@ internal static class KeyspaceRules
 
     public static bool IsBuiltIn(KeyspaceId id) => id.Value <= KeyspaceId.System.Value;
 
-    /// <summary>Whether the keyspace no longer exists, as opposed to being newer than the map.</summary>
+    /// <summary>
+    /// Whether the keyspace has been dropped. Returns false for a keyspace that is missing only because it was created
+    /// after this revision of the map.
+    /// </summary>
     public static bool IsGone(ClusterMap map, KeyspaceId id) =>
         !IsBuiltIn(id) && CreatedAt(id) <= map.Revision && map.Find(id) is null;
 

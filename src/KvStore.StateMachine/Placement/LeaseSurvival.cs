@@ -6,7 +6,10 @@ namespace KvStore.StateMachine.Placement;
 /// </summary>
 internal static class LeaseSurvival
 {
-    /// <summary>Whether a group can change its policy without endangering the keys of its leases.</summary>
+    /// <summary>
+    /// Whether a group can change its placement policy without making its leases less durable than the keys that may be
+    /// attached to them.
+    /// </summary>
     public static bool AllowsChange(ClusterMap map, PlacementPolicy from, PlacementPolicy to) =>
         Covers(map, to, from) || Policies(map).All(policy => Covers(map, to, policy));
 

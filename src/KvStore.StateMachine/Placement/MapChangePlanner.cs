@@ -25,7 +25,8 @@ internal static class MapChangePlanner
         if (TakeBack(map, silence) is { } back) return new ChangeClusterMap { TakeMoveBack = back };
         if (MetaGroupPlanner.Of(map, silence) is { } change) return change;
         if (map.Policies.Next(silence.IsLive, ownsLeases) is { } placed) return placed;
-        // No group is added while another needs a repair. An empty group fills new nodes more cheaply than a move.
+        // Try to add a group before moving replicas, because an empty group puts new nodes to use more cheaply than a
+        // move does. NewGroupPlanner adds no group while an existing group needs a repair.
         if (map.Balancing == BalancingMode.On && NewGroupPlanner.Next(map, silence.IsLive) is { } added)
             return NewGroupPlanner.Spare(map, silence.IsLive, PlacementPolicy.FromRecord(added.Placement), ownsLeases)
                 is { } spare
@@ -158,8 +159,8 @@ internal static class MapChangePlanner
             group => group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == node.Id)).ToList();
         if (held.Count == 0) return new ChangeClusterMap { RemoveNode = node.Id.Value };
         if (held is not [{ Id: var only, Wanted.Count: 0 } meta] || only != GroupId.Meta) return null;
-        // While another voter is unresponsive, this move would only be cancelled, and would block the removal of the
-        // unresponsive voter.
+        // Do not remove a live node from the meta group while a voter is unresponsive. The move would only be
+        // cancelled, and would block the removal of the unresponsive voter in the meantime.
         if (silence.IsLive(node.Id)
             && meta.Replicas.Any(replica => replica.Kind == ReplicaKind.Voter && !silence.IsLive(replica, map)))
             return null;

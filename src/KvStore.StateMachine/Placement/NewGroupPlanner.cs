@@ -86,8 +86,8 @@ internal static class NewGroupPlanner
     ];
 
     /// <summary>
-    /// The number of groups that the policy has beyond its target, or a negative number if it needs more. The policies
-    /// divide the replicas of their nodes equally among themselves.
+    /// Returns how many more groups have this policy than it needs. The result is negative if it needs more groups. The
+    /// target comes from dividing the nodes' replica capacity equally among the policies.
     /// </summary>
     private static int ExcessOf(ClusterMap map, Func<NodeId, bool> isLive, PlacementPolicy policy)
     {

@@ -5,8 +5,8 @@ using KvStore.StateMachine.Refusals;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Records placement policies in the cluster map. <see cref="PolicyRules"/> runs before a change is proposed, so its
-/// rules can change between releases.
+/// Records placement policies in the cluster map. The checks in <see cref="PolicyRules"/> run before a change is
+/// proposed instead of here, so they can differ between releases without making replicas diverge.
 /// </summary>
 internal static class PolicyChanges
 {

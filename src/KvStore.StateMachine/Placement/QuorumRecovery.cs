@@ -9,8 +9,8 @@ namespace KvStore.StateMachine.Placement;
 public sealed record QuorumRecovery(IReadOnlyList<NodeId> LostNodes, long UnixTimeMilliseconds)
 {
     /// <summary>
-    /// The greatest voter id of a group that is restarted after its nodes were replaced, and otherwise none. This id
-    /// identifies a recovery that declares no node lost.
+    /// If the recovery restarted a group whose nodes had already been replaced, the greatest replica id among that
+    /// group's voters. Otherwise none. Such a recovery may declare no node lost, so this id is what identifies it.
     /// </summary>
     public ReplicaId LostVoter { get; init; }
 }

@@ -5,8 +5,9 @@ using KvStore.StateMachine.Refusals;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Repairs a cluster map that has lost committed hand-offs in a recovery from quorum loss. A group owns a range only
-/// after the hand-off was committed, so an owned range with a higher epoch than the map's proves such a loss.
+/// Repairs a cluster map that has lost committed range splits, moves or merges in a recovery from quorum loss. A group
+/// owns a range only after the map has committed the change, so an owned range with a higher epoch than the map's
+/// proves such a loss.
 /// </summary>
 internal static class RangeAdoption
 {
@@ -14,8 +15,8 @@ internal static class RangeAdoption
         a.Keyspace == b.Keyspace && (a.Contains(b.Start.Span) || b.Contains(a.Start.Span));
 
     /// <summary>
-    /// Returns the owned ranges whose epoch is higher than that of the map's overlapping ranges, unless an overlapping
-    /// owned range has an even higher epoch.
+    /// Returns the ranges that groups own and that have a higher epoch than the map's ranges for the same keys. A range
+    /// is left out if another owned range overlaps it and has an even higher epoch.
     /// </summary>
     public static List<RangeDescriptor> FindNewer(ClusterMap map, IReadOnlyList<RangeDescriptor> owned) =>
     [

@@ -49,8 +49,9 @@ internal static class ReplicaChanges
     }
 
     /// <summary>
-    /// Replaces a replica with a new replica on the same node. The node deletes the old data only after the group's
-    /// leader has removed the old replica, because only a group with a quorum can fill the new replica.
+    /// Replaces a replica with a new, empty replica on the same node. The node deletes the old data only after the
+    /// group's leader has removed the old replica. That removal proves that the group has a quorum, which it needs to
+    /// fill the new replica.
     /// </summary>
     public static MapChange Reseed(ClusterMap map, ReseedReplica command)
     {

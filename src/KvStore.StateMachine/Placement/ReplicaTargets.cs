@@ -47,14 +47,14 @@ internal sealed class ReplicaTargets
     public int EffectOf(GroupDescriptor group, ReplicaDescriptor leaving, NodeId target) =>
         CostOf(group, target, leaving).CompareTo(CostOf(group, leaving.Node, leaving));
 
-    /// <summary>Whether the group would breach its policy more after the move than before.</summary>
+    /// <summary>Whether the group would violate its placement policy more after the move than before.</summary>
     public bool Breaches(GroupDescriptor group, ReplicaDescriptor leaving, NodeId target) =>
         CostOf(group, target, leaving).Breaches > CostOf(group, leaving.Node, leaving).Breaches;
 
     /// <summary>
-    /// Returns a move that improves the layout of a group, or that keeps the layout and balances two nodes whose loads
-    /// differ by more than one. A later move therefore never reverses it. Returns null if there is no such move, or if
-    /// a voter is unresponsive.
+    /// Returns a replica move that spreads a group's voters better, or that spreads them equally well and evens out two
+    /// nodes whose loads differ by more than one. Every such move is a strict improvement, so a later move never
+    /// reverses it. Returns null if there is no such move, or if a voter is unresponsive.
     /// </summary>
     public MoveReplica? Balance(List<GroupDescriptor> groups)
     {

@@ -24,7 +24,9 @@ public readonly struct ShardingRule(Colocation colocation, IReadOnlyList<ReadOnl
         return key;
     }
 
-    /// <summary>Whether a split at this key leaves every colocation unit in one range.</summary>
+    /// <summary>
+    /// Whether the keyspace may be split at this key without separating keys that must stay in one range.
+    /// </summary>
     public bool AllowsCutAt(ReadOnlySpan<byte> key) => !key.IsEmpty && UnitOf(key).Length == key.Length;
 
     /// <summary>
@@ -42,7 +44,8 @@ public readonly struct ShardingRule(Colocation colocation, IReadOnlyList<ReadOnl
     }
 
     /// <summary>
-    /// Whether making this unit (a result of <see cref="UnitOf"/>) a spread prefix would allow splits inside it.
+    /// Whether declaring this key prefix (a result of <see cref="UnitOf"/>) a spread prefix would allow splits among
+    /// the keys under it, which must currently stay in one range.
     /// </summary>
     public bool CanSpread(ReadOnlySpan<byte> unit) =>
         colocation == Colocation.ByPrefix && unit.EndsWith(Separator) && !IsSpread(unit) && AllowsCutAt(unit);

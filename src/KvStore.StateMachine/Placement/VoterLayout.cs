@@ -3,9 +3,10 @@ using KvStore.Raft;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Rates nodes as voters of a group with a given policy. Every term of the cost depends only on how many voters share a
-/// region or a zone, and never falls as that number grows. Adding the cheapest node, or exchanging one voter for a
-/// cheaper node, therefore reaches the best layout without a search.
+/// Computes the cost of choosing a node as a voter of a group with a given placement policy. Each component of the cost
+/// depends only on how many voters are in the same region or zone, and never falls as that number grows. Repeatedly
+/// adding the cheapest node, or exchanging one voter for a cheaper node, therefore reaches the best layout without a
+/// search.
 /// </summary>
 /// <param name="map">The locations of the nodes.</param>
 /// <param name="policy">The group's policy.</param>

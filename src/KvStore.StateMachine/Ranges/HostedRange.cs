@@ -41,13 +41,14 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
         ? Properties.RequestedCompaction : Store.CompactRevision;
 
     /// <summary>
-    /// The phase of the range's outgoing hand-off, or null if there is none. Set by <see cref="RangeTable"/>.
+    /// The phase of the split, move or merge of this range, or null if none is in progress. Set by
+    /// <see cref="RangeTable"/>.
     /// </summary>
     public SourcePhase? Leaving { get; set; }
 
     /// <summary>
-    /// Whether a hand-off has closed the range. A closed range does not change, because another group may already own
-    /// its keys.
+    /// Whether a split, move or merge has closed the range to writes. A closed range must not change, because another
+    /// group may already own its keys.
     /// </summary>
     public bool IsClosed => Leaving == SourcePhase.Closed;
 

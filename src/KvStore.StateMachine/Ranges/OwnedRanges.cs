@@ -19,8 +19,8 @@ public sealed class OwnedRanges(IReadOnlyDictionary<RangeId, OwnedRange> ranges)
 public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store)
 {
     /// <summary>
-    /// A hand-off has stopped the range's writes, and another group may already own its keys. Only stale reads may be
-    /// served from it.
+    /// Whether a split, move or merge has stopped the range's writes. Another group may already own its keys, so only
+    /// stale reads may be served from it.
     /// </summary>
     public bool IsClosed { get; init; }
 

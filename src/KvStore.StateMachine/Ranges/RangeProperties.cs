@@ -56,8 +56,8 @@ internal sealed record RangeProperties(RetainedHistory Held, SnapshotHolds Snaps
         DiscardedRevision: Revision.Zero);
 
     /// <summary>
-    /// Returns the properties that move with the range to another group. The session floor is omitted, because it is
-    /// meaningful only in its own group.
+    /// Returns the properties that move with the range to another group. SessionFloor is omitted, because it refers to
+    /// the client sessions of this group.
     /// </summary>
     public ClosedRangeState Export(uint clusterVersion)
     {

@@ -43,10 +43,10 @@ internal sealed class RangeTable
         PublishChangedSet();
     }
 
-    /// <summary>The range that a hand-off or a merge is filling. The group does not own it yet.</summary>
+    /// <summary>The range that a split, move or merge is filling with records. The group does not own it yet.</summary>
     public HostedRange? Staged { get; private set; }
 
-    /// <summary>Whether the group takes part in a hand-off, or ever did.</summary>
+    /// <summary>Whether the group takes part in a range split, move or merge, or ever did.</summary>
     public bool HasHandOffs { get; set; }
 
     /// <summary>The ids of the ranges that the group no longer has, in order.</summary>
@@ -102,7 +102,9 @@ internal sealed class RangeTable
         static (ulong, RangeId) OrderOf(HostedRange range) => (range.Expiries.NextDeadline, range.Descriptor.Id);
     }
 
-    /// <summary>The number of keys with a TTL. It runs after each entry that changes one, so it avoids LINQ.</summary>
+    /// <summary>
+    /// Counts the keys with a TTL. The method avoids LINQ, because it runs after every entry that changes such a key.
+    /// </summary>
     public long CountExpiring()
     {
         var count = 0L;

@@ -111,8 +111,8 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
     }
 
     /// <summary>
-    /// Begins a new round of verification. It includes leases that are only announced, because their confirmation may
-    /// be in flight.
+    /// Begins a new round of checking other groups' leases with their owners. The round includes leases that are
+    /// announced but not confirmed yet, because their confirmation may be in flight.
     /// </summary>
     private void Recheck(LogIndex index)
     {

@@ -4,8 +4,9 @@ using KvStore.StateMachine.Users;
 namespace KvStore.StateMachine.Reconciliation;
 
 /// <summary>
-/// Other groups record user ids in leases and client sessions. A recovered meta group skips the ids and revisions that
-/// lost entries may have issued, so that a new user does not inherit the leases of a lost one.
+/// Makes the meta group, after a recovery from quorum loss, skip the user ids and revisions that lost entries may have
+/// issued. Other groups record user ids in leases and client sessions, so a new user with a reused id would inherit the
+/// leases of a lost user.
 /// </summary>
 internal static class UserIdGap
 {

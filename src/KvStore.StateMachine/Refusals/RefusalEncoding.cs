@@ -4,9 +4,10 @@ using KvStore.Shared.Versions;
 namespace KvStore.StateMachine.Refusals;
 
 /// <summary>
-/// The bytes of a refusal in a result (docs/internals/formats/state.md). The first byte distinguishes a code from a
-/// text, so a reader needs no cluster version. That matters because a result outlives an upgrade in its client session,
-/// and travels to groups and nodes that learn of the upgrade at other times.
+/// Encodes the reason for a refused command in its result (docs/internals/formats/state.md). The first byte shows
+/// whether a numeric code or a legacy text follows, so decoding does not depend on the cluster version. That is
+/// necessary because a client session can keep a result across an upgrade, and because results are sent to groups and
+/// nodes that learn of the upgrade at different times.
 /// </summary>
 internal static class RefusalEncoding
 {

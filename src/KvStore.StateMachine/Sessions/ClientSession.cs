@@ -42,8 +42,8 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
 
     public SessionId Id { get; } = id;
     /// <summary>
-    /// If the session arrived with a range in a hand-off, the only range for which it is valid. Zero if the session was
-    /// opened in this group.
+    /// If the session was copied from another group together with a range, the id of that range. The session is valid
+    /// only for that range. Zero if the session was opened in this group.
     /// </summary>
     public RangeId Range { get; set; }
     public bool HasArrived => Range != default;

@@ -17,8 +17,8 @@ internal sealed class SessionTable(StateHasher hash)
     public const ulong BytesMaxDefault = 64UL << 20;
 
     /// <summary>
-    /// The deadline queue may contain sessions that have ended. It is rebuilt when it exceeds twice the number of live
-    /// sessions by more than this.
+    /// The deadline queue may contain sessions that have ended. It is rebuilt when its length exceeds twice the number
+    /// of live sessions plus this constant.
     /// </summary>
     private const int EndedDeadlinesMax = 1024;
 

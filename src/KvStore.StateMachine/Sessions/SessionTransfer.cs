@@ -30,8 +30,8 @@ internal sealed class SessionTransfer(SessionTable sessions)
     public void Forget(RangeId range) => sessions.EndArrived(range);
 
     /// <summary>
-    /// Assigns a range's results to the part that stays after a split. A result does not record its key, so both parts
-    /// keep all results.
+    /// After a split, assigns a range's stored command results to the half that stays in this group. A result does not
+    /// record its key, so both halves keep all results.
     /// </summary>
     public void Split(RangeId range, RangeId kept) => sessions.Rename(range, kept);
 

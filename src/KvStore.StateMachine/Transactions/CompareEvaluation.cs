@@ -60,8 +60,8 @@ internal sealed class CompareEvaluation(TransactionReads reads, VersionOverflow 
     };
 
     /// <summary>
-    /// Whether the key exists. While versions wrap, a key whose version has wrapped to 0 counts as missing, because
-    /// earlier releases treat it that way and all replicas must agree.
+    /// Whether the key exists. At cluster versions where a key's version wraps around on overflow, a key whose version
+    /// has wrapped to 0 counts as missing, because earlier releases treat it that way and all replicas must agree.
     /// </summary>
     private bool Exists(in KeyState state) =>
         overflow == VersionOverflow.Saturate ? state.Modified.Value != 0 : state.Version != 0;

@@ -16,7 +16,8 @@ namespace KvStore.StateMachine.Transactions;
 internal sealed class DuplicateWrites(TransactionDialect dialect)
 {
     /// <summary>
-    /// In etcd's dialect, all nested transactions of a branch share this owner, so their puts and deletes may overlap.
+    /// The owner value that etcd's dialect gives to all nested transactions of a branch. Puts and deletes with the same
+    /// owner are allowed to overlap.
     /// </summary>
     private const int AnyNested = -1;
 

@@ -26,8 +26,8 @@ internal sealed class FilteredGet(TransactionGet get, HostedRange range, Transac
         var order = get.Descending ? ScanOrder.Descending : ScanOrder.Ascending;
         var limit = get.Limit == 0 ? int.MaxValue : (int)Math.Min(get.Limit, int.MaxValue);
         var hasValues = !get.HasEnd || (_selection.SortBy == SortTarget.Value && !get.CountOnly);
-        // The page's size limit exceeds the size of any valid result. It therefore matters only if values are read for
-        // sorting but are not returned.
+        // Limit the page to twice the maximum response size. No valid response is that large, so this limit matters
+        // only if values are read for sorting but are not returned.
         var page = new SortedPage(_selection, order, limit, 2L * responseBytesMax);
         var result = new TransactionGetResult();
         foreach (var entry in Candidates(order, hasValues ? ScanContent.KeysAndValues : ScanContent.KeysOnly))

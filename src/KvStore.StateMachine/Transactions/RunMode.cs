@@ -7,12 +7,14 @@ internal enum RunMode
     Direct,
 
     /// <summary>
-    /// The run only computes the response of a share. The revision is not known yet, so written keys report revision 0.
+    /// Computes the response for one range of a cross-range transaction without writing. The revision is not known yet,
+    /// so written keys report revision 0.
     /// </summary>
     DryRun,
 
     /// <summary>
-    /// The run only writes a share. Its dry run has already checked the leases and executed the gets.
+    /// Performs only the writes to one range of a cross-range transaction. An earlier dry run has already checked the
+    /// leases and executed the gets.
     /// </summary>
     Finish,
 }

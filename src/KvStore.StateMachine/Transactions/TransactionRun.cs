@@ -26,7 +26,10 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
 
     public int ResponseBytesMax { get; init; } = TransactionLimits.ResponseBytesMax;
 
-    /// <summary>The bytes that the puts so far need in the lease table, including the puts of earlier shares.</summary>
+    /// <summary>
+    /// The bytes that the transaction's puts so far need in the lease table, including its puts in the group's earlier
+    /// ranges.
+    /// </summary>
     public long AttachedBytes { get; private set; } = attachedBytes;
 
     /// <summary>How many operations have begun, counting nested ones and placeholders.</summary>
