@@ -25,7 +25,10 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     /// <summary>Whether standard error is a terminal, on which a line can be redrawn.</summary>
     public bool IsErrorTerminal { get; private init; }
 
-    /// <summary>Set by a command that reports its own progress, so that it gets no notice for being slow.</summary>
+    /// <summary>
+    /// Whether the command reports its own progress. If so, kvctl does not print its notice that the command is still
+    /// working.
+    /// </summary>
     public bool ReportsProgress { get; set; }
 
     /// <summary>Asks the user for confirmation. Returns false if standard input is not a terminal.</summary>

@@ -6,8 +6,8 @@ internal sealed class Password(string text)
     public string Text => text;
 
     /// <summary>
-    /// The password that earlier releases set from the same file, if the file has a byte order mark. They read a new
-    /// password as plain UTF-8 and kept the mark in it.
+    /// If the password file has a byte order mark, the password with that mark included. Earlier releases did not strip
+    /// the mark when they set a password from such a file.
     /// </summary>
     public string? AsSetByEarlierReleases { get; init; }
 }

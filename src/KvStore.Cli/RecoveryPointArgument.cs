@@ -18,7 +18,7 @@ internal static partial class RecoveryPointArgument
             "yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var minute))
             throw Invalid();
         var offset = (Number("hours") * 60 + Number("minutes")) * (parts.Groups["sign"].Value == "-" ? -60 : 60);
-        // Unix time has no leap second.
+        // Treat a leap second (60) as second 59, because Unix time has no leap seconds.
         var seconds = minute.ToUnixTimeSeconds() + Math.Min(Number("second"), 59) - offset;
         return seconds >= DateTimeOffset.MinValue.ToUnixTimeSeconds()
             && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds() ? seconds : throw Invalid();

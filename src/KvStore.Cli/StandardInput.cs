@@ -10,7 +10,7 @@ internal static class StandardInput
     {
         using var content = new MemoryStream();
         var chunk = new byte[64 << 10];
-        // A read from a terminal or a pipe ignores the token, and an interrupt must not wait for it.
+        // WaitAsync lets an interrupt abandon the read, because a read from a terminal or a pipe ignores the token.
         while (await console.Input.ReadAsync(chunk, cancellationToken).AsTask()
             .WaitAsync(cancellationToken) is var count and > 0)
         {

@@ -34,7 +34,7 @@ internal static class RedactedViews
                     each.TornTransactions.Select(torn => new object?[] { Redaction.OfMessage(torn) })),
             }))));
 
-    /// <summary>The ranges of a keyspace are in key order.</summary>
+    /// <summary>Formats the cluster map without key names. Each keyspace's ranges are listed in key order.</summary>
     public static CommandOutput Of(KvClusterMap map) => CommandOutput.One(
         ("cluster", map.ClusterId), ("revision", map.Revision), ("cluster_version", map.ClusterVersion),
         ("replicas_per_group", map.ReplicasPerGroup),

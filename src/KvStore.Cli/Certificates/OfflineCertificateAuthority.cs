@@ -93,7 +93,8 @@ internal sealed partial class OfflineCertificateAuthority : IDisposable
         chain.ChainPolicy.CustomTrustStore.Add(_certificate);
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
-        // Only the first link matters: this CA may be an intermediate whose root is not here.
+        // Ignore the overall result and check only the certificate's direct issuer, because this CA may be an
+        // intermediate whose root certificate is not available here.
         _ = chain.Build(certificate);
         return chain.ChainElements is [var leaf, var issuer, ..] && issuer.Certificate.Equals(_certificate)
             && !leaf.ChainElementStatus.Any(status => status.Status.HasFlag(X509ChainStatusFlags.NotSignatureValid));

@@ -5,7 +5,10 @@ namespace KvStore.Cli.Certificates;
 /// <summary>Selects the certificates that <c>cert renew</c> replaces, before any file is written.</summary>
 internal sealed class Renewals(OfflineCertificateAuthority authority, string directory)
 {
-    /// <summary>The named certificates. They may come from another CA, but none may be a CA itself.</summary>
+    /// <summary>
+    /// Returns the certificates with these names. They may have been issued by another CA, but must not be CA
+    /// certificates themselves.
+    /// </summary>
     /// <exception cref="CommandException">A certificate is missing, unreadable or a CA.</exception>
     public List<CertificateFiles> Named(IEnumerable<string> names)
     {
@@ -47,7 +50,8 @@ internal sealed class Renewals(OfflineCertificateAuthority authority, string dir
             if (IsAuthority(certificate)) return "it is a CA certificate";
             if (!authority.HasIssued(certificate)) return "another CA issued it" + byName;
             if (files.CertificateContainsKey()) return "it also contains a private key" + byName;
-            // A key that does not match the certificate belongs to something else, and must not be overwritten.
+            // Verify that the key matches the certificate. A key that does not match has another use, and the renewal
+            // must not overwrite it.
             if (File.Exists(files.Key)) files.Read().Dispose();
             return null;
         }
@@ -57,7 +61,10 @@ internal sealed class Renewals(OfflineCertificateAuthority authority, string dir
         }
     }
 
-    /// <summary>Old root certificates have no basic constraints, and are recognized by being self-issued.</summary>
+    /// <summary>
+    /// Returns whether this is a CA certificate. Old root certificates lack the basic constraints extension, so they
+    /// are recognized by being self-issued.
+    /// </summary>
     private static bool IsAuthority(X509Certificate2 certificate) =>
         certificate.Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault()?.CertificateAuthority
             ?? certificate.Subject == certificate.Issuer;

@@ -54,7 +54,10 @@ internal static class BalanceCommand
         });
     }
 
-    /// <summary>Reports each change of the state and each new hand-off, but not every step of a countdown.</summary>
+    /// <summary>
+    /// Waits for the balancing to finish. It reports each change of state and each new range split, move or merge, but
+    /// not every step of a countdown.
+    /// </summary>
     private static async Task<KvBalance> WaitAsync(IKvCluster cluster, TextWriter progress,
         CancellationToken cancellationToken)
     {

@@ -26,7 +26,10 @@ internal static class BenchCommand
 
     private const string DefaultPrefix = "bench/";
     private const int KeyBytesMax = 4096;
-    /// <summary>A prime above the largest number of keys, so its multiples visit every key once.</summary>
+    /// <summary>
+    /// The distance between consecutive key numbers. It is a prime above the maximum key count, so stepping by it
+    /// modulo the key count visits every key once.
+    /// </summary>
     private const long Stride = 2_654_435_761;
 
     public static Command Build(CommandBuilder builder)

@@ -113,7 +113,8 @@ internal static class DeleteCommand
             return (await client.Transaction().Then(KvOperation.Delete(range)).CommitAsync(write, cancellationToken))
                 .Delete(0).Deleted;
         }
-        // An invalid interval remains an error. For a valid interval, the exception can mean that it has too many keys.
+        // Return null if one transaction cannot delete the interval. An invalid-argument error counts as such only if
+        // the interval itself is valid, because the error can then mean that it has too many keys.
         catch (KvException e) when (e is KvNotColocatedException
             or { Reason: KvErrorReason.MemoryFull, OutcomeUnknown: false } || (e is KvInvalidArgumentException
             && (range.End.Length == 0 || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)))

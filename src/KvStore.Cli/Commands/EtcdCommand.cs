@@ -14,7 +14,10 @@ internal static class EtcdCommand
         return command;
     }
 
-    /// <summary>These commands ignore the default keyspace of other commands, which is not an etcd keyspace.</summary>
+    /// <summary>
+    /// Returns the keyspace given with --keyspace, or else "etcd". The default keyspace of the other commands is not
+    /// used, because it is not an etcd keyspace.
+    /// </summary>
     public static string KeyspaceOf(ParseResult parsed, CommandContext context) =>
         parsed.GetResult("--keyspace") is OptionResult { Implicit: false } ? context.Keyspace : "etcd";
 }

@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>Lets an interrupted `user init` or `user add` be repeated.</summary>
+/// <summary>Creates users idempotently, so that an interrupted `user init` or `user add` can be repeated.</summary>
 internal static class ExistingUsers
 {
     /// <summary>Creates the user, or succeeds if one exists with exactly these roles and this password.</summary>

@@ -165,7 +165,8 @@ internal static class NodeCommand
         }
         catch (KvPreconditionFailedException)
         {
-            // A server of an earlier release refuses to repeat a replacement.
+            // A server of an earlier release rejects a repeated replacement request, so ignore the error if this
+            // replacement is already in progress.
             if (!await NodeReplacementWait.IsUnderWayAsync(client, node, cancellationToken)) throw;
         }
 
@@ -186,7 +187,8 @@ internal static class NodeCommand
         }
         catch (KvNotFoundException) when (node > 0)
         {
-            // Node ids are assigned in order, so a missing id below an existing one belonged to a removed node.
+            // Node ids are assigned in ascending order. If a node with a higher id exists, the missing node was already
+            // removed, so ignore the error.
             var map = await client.Cluster.MapAsync(cancellationToken);
             if (map.Nodes.All(each => each.Id <= node)) throw;
         }

@@ -5,7 +5,10 @@ namespace KvStore.Cli.Commands;
 /// <summary>Calculates, for each node, the total size of the keys and values in its replicas.</summary>
 internal static class NodeDataSizes
 {
-    /// <summary>A working node answers within a second, even if some groups have no leader.</summary>
+    /// <summary>
+    /// The timeout for reading the sizes. It is ample, because a working node answers within a second even if some
+    /// groups have no leader.
+    /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>

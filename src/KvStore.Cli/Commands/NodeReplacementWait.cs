@@ -32,7 +32,10 @@ internal static class NodeReplacementWait
         progress.WriteLine($"kvctl: node {node} is ready");
     }
 
-    /// <summary>Whether the node was admitted earlier, and the map still lists replicas of the lost node.</summary>
+    /// <summary>
+    /// Returns whether a replacement is in progress: the new node has been admitted, but the cluster map still lists
+    /// replicas of the lost node.
+    /// </summary>
     public static async Task<bool> IsUnderWayAsync(KvClient client, ulong node, CancellationToken cancellationToken)
     {
         var map = await client.Cluster.MapAsync(cancellationToken);

@@ -9,7 +9,10 @@ internal sealed record NodeState(KvNode Node, KvNodeStatus? Status)
 {
     public bool Serves => Status is { Ready: true };
 
-    /// <summary>Set if the node refused the caller, which is different from not answering.</summary>
+    /// <summary>
+    /// The permission error with which the node rejected the status request. Null if the node returned its status or
+    /// did not answer.
+    /// </summary>
     public KvPermissionDeniedException? Denial { get; init; }
 
     public object?[] Row => Status is null

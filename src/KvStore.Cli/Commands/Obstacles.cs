@@ -72,7 +72,8 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
         {
             var voters = group.Replicas.Where(replica => replica.Kind == KvReplicaKind.Voter).ToList();
             var faults = voters.Select(FaultOf).OfType<string>().ToList();
-            // A learner has no election timeout, so it keeps reporting a leader that no longer exists.
+            // Trust a reported leader only if the report comes from the leader itself or from a voter. A learner has no
+            // election timeout, so it keeps reporting a leader that no longer exists.
             var hasLeader = RunningReplicas(group).Any(replica => replica.Role == "leader"
                 || (replica.Leader != 0 && voters.Exists(voter => voter.Id == replica.Id)));
             if (hasLeader || voters.Count - faults.Count > voters.Count / 2) continue;

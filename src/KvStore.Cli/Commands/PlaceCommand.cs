@@ -62,8 +62,8 @@ internal static class PlaceCommand
             if (isGiven || parsed.GetValue(clear))
             {
                 var placed = await client.Keyspaces.PlaceAsync(keyspace, isGiven ? placement : null, token);
-                // Return without querying the placement state, which needs the metrics permission. Changing the policy
-                // does not.
+                // Without --wait, skip the query of the placement state. That query needs the metrics permission, which
+                // a user who may change the policy does not necessarily have.
                 if (!parsed.GetValue(wait)) return Print(context, placed, isGiven ? "accepted" : "none", null);
             }
             var status = parsed.GetValue(wait)

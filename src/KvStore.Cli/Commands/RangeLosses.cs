@@ -4,7 +4,7 @@ namespace KvStore.Cli.Commands;
 
 /// <summary>Finds the ranges that lose data in a recovery, based only on the reports of the surviving nodes.</summary>
 /// <param name="map">The newest map of any survivor.</param>
-/// <param name="plan">The replica with which each group continues.</param>
+/// <param name="plan">The recovery plan, which names the surviving replica that each group continues from.</param>
 /// <param name="held">The ranges that each node has applied. A node that cannot list them has no entry.</param>
 internal sealed class RangeLosses(KvClusterMap map, RecoveryPlan plan,
     IReadOnlyDictionary<ulong, IReadOnlyList<KvRangePlace>> held)
@@ -38,12 +38,14 @@ internal sealed class RangeLosses(KvClusterMap map, RecoveryPlan plan,
     {
         if (step.Replica is null) return true;
         if (!held.TryGetValue(step.Source, out var own)) return step.Node != 0 && range.Epoch != FirstEpoch;
-        // A replica that restarts without a checkpoint and without a quorum has applied nothing of its log yet.
+        // Do not count the range as lost in this case. A replica that restarts without a checkpoint and without a
+        // quorum has not applied its log yet, so it lists no ranges even though the log may contain them.
         if (range.Epoch == FirstEpoch && step.Replica?.AppliedIndex == 0) return false;
-        // The group may hold the keys in the ranges from before a split or merge. An earlier epoch of the same range
-        // does not count, because the range has left the group since then.
+        // Find the ranges of this group that may contain the keys, including ranges from before a split or merge.
+        // Exclude an earlier epoch of the same range, because the range has left the group since that epoch.
         var here = own.Where(each => each.Group == step.Group && (each.Id != range.Id || each.Epoch >= range.Epoch));
-        // The map may have missed a hand-off. In that case, it later adopts the ranges that the groups actually hold.
+        // Also look for newer ranges in all groups, because the cluster map may have missed a split, move or merge. In
+        // that case, the map is later updated to the ranges that the groups actually store.
         var elsewhere = plan.Steps.SelectMany(other => (held.GetValueOrDefault(other.Source) ?? [])
             .Where(each => each.Group == other.Group && each.Epoch > range.Epoch));
         return !Cover([.. here.Concat(elsewhere).Where(each => each.Keyspace == range.Keyspace)], range.Keys);

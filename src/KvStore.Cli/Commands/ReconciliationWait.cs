@@ -4,8 +4,8 @@ using KvStore.Client;
 namespace KvStore.Cli.Commands;
 
 /// <summary>
-/// Waits until every group has a leader, has reconciled its fences and leases, and has settled its open transactions.
-/// The nodes do the work themselves.
+/// Waits after a recovery until every group has a leader, has reconciled its lock fences and leases, and has resolved
+/// its open transactions. This class only polls, because the nodes do that work themselves.
 /// </summary>
 /// <param name="lost">The nodes that the recovery has declared lost.</param>
 /// <param name="time">Measures how long an obstacle has lasted.</param>
@@ -22,8 +22,8 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(5);
     /// <summary>
-    /// The timeout of a step while its group's log advances. Client writes also advance the log, and must not hide a
-    /// stuck step forever.
+    /// The timeout for a reconciliation step while its group keeps applying log entries. A limit is needed even then,
+    /// because those entries may be client writes while the step itself is stuck.
     /// </summary>
     private static readonly TimeSpan BusyStepTimeout = TimeSpan.FromHours(1);
 
@@ -61,7 +61,10 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
         }
     }
 
-    /// <summary>Returns the possibly torn transactions that no earlier call has returned.</summary>
+    /// <summary>
+    /// Returns the transactions that may have been applied only in part, except those that an earlier call has already
+    /// returned.
+    /// </summary>
     internal IReadOnlyList<string> TakeTornTransactions(IReadOnlyList<NodeState> states) =>
     [
         .. states.SelectMany(state => state.Status?.Replicas ?? []).SelectMany(replica => replica.TornTransactions)

@@ -111,7 +111,8 @@ internal static class RecoverCommand
         foreach (var step in plan.TakeOvers)
         {
             var address = map.Nodes.Single(node => node.Id == step.Node).ClientAddress;
-            // A replica follows a lost leader, or keeps leading without a quorum, until its election timeout expires.
+            // Wait until the replica reports no leader. Until its election timeout expires, it still follows a lost
+            // leader, or still acts as the leader without a quorum.
             if (step.Replica is not null)
                 await UntilAsync(client, address, step.Group, replica => replica.Leader == 0, TimeLimit,
                     cancellationToken);
@@ -159,7 +160,8 @@ internal static class RecoverCommand
 
         bool IsLedBySurvivor(KvReplicaStatus replica) => replica.Leader != 0 && !lost.Contains(replica.Leader);
 
-        // The node refuses while its replica of the meta group is catching up, or while it creates an empty replica.
+        // Requests the takeover, and retries if the node rejects it. The node rejects it while its meta group replica
+        // is catching up, or while it is creating an empty replica.
         async Task RequestAsync()
         {
             var began = TimeProvider.System.GetTimestamp();

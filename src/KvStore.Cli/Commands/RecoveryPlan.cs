@@ -47,10 +47,11 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
             same => $"{string.Join("; ", same.Select(step => $"group {step.Group} {step.Does}"))}: {same.Key}"));
 
     /// <summary>
-    /// Formats the plan with the expected data loss. No survivor knows which writes the lost nodes acknowledged without
-    /// it, so the number of lost writes has no upper bound. <c>whole_until</c> is the time until which the data is
-    /// certainly complete: the start of the last read that a quorum confirmed to the survivor. The two estimates are
-    /// based on the last heartbeat that the survivor processed and the highest write rate that it observed.
+    /// Formats the plan with the expected data loss. The number of lost writes has no upper bound, because a survivor
+    /// cannot know which writes the lost nodes acknowledged without replicating them to it. <c>whole_until</c> is the
+    /// time up to which the survivor certainly has all writes: the start of its last read that a quorum confirmed. The
+    /// two estimates are based on the last heartbeat that the survivor processed and the highest write rate that it
+    /// observed.
     /// </summary>
     /// <param name="askedAt">A time before the survivors were asked for their status.</param>
     public CommandOutput Describe(DateTimeOffset askedAt) => CommandOutput.List(
@@ -84,7 +85,8 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     /// <param name="lost">The nodes that are permanently lost.</param>
     /// <param name="survivors">The status of each surviving node.</param>
     /// <param name="abandoned">The keyspaces whose keys may be given up in groups that have no voter left.</param>
-    /// <exception cref="CommandException">A group with data that is not abandoned has no voter left.</exception>
+    /// <exception cref="CommandException">A group has lost all its voters, and stores a keyspace that the operator has
+    /// not agreed to abandon.</exception>
     public static RecoveryPlan Of(KvClusterMap map, IReadOnlyCollection<ulong> lost,
         IReadOnlyCollection<KvNodeStatus> survivors, params IReadOnlyCollection<string> abandoned)
     {

@@ -4,7 +4,7 @@ using KvStore.Shared.Versions;
 namespace KvStore.Cli.Commands;
 
 /// <summary>The status reports of the nodes that survived a loss of quorum.</summary>
-/// <param name="Map">The newest map among them. The map of a node that was down can be old.</param>
+/// <param name="Map">The newest cluster map that any survivor has. A node that was down may have an older one.</param>
 /// <param name="Statuses">The status of each node that responds.</param>
 /// <param name="HeldRanges">The ranges that each node has applied. A node that cannot list them has no entry.</param>
 internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeStatus> Statuses,
@@ -16,7 +16,7 @@ internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeSta
     {
         var map = await client.Cluster.MapAsync(cancellationToken);
         var (survivors, states) = await AskAsync(client, map, cancellationToken);
-        // A newer map may list other nodes.
+        // Query the nodes again if a survivor has a newer map, because that map may list different nodes.
         if (survivors.Map.Revision > map.Revision)
             (survivors, states) = await AskAsync(client, survivors.Map, cancellationToken);
         foreach (var node in lost)
@@ -50,7 +50,8 @@ internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeSta
             throw new CommandException(ExitCode.Error,
                 $"node {node.Id} runs an earlier release that does not support recovery; upgrade it first. Nothing "
                 + "has changed");
-        // A node that was wiped may be running while it waits to be replaced.
+        // Reject a node that was declared lost but still responds, unless it has no replicas. A node without replicas
+        // may have been wiped and be waiting for its replacement.
         if (lost.Contains(node.Id) && status is { Replicas.Count: > 0 })
             throw new CommandException(ExitCode.Error,
                 $"node {node.Id} is alive at {node.ClientAddress}; remove it from --lost. Nothing has changed");

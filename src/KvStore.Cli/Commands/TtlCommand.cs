@@ -53,7 +53,8 @@ internal static class TtlCommand
         await using var client = await context.ConnectAsync(cancellationToken);
         if (!await client.SetTimeToLiveAsync(key, timeToLive, cancellationToken))
             return ReportMissing(key, context);
-        // A new TTL replaces the key's lease, but clearing the TTL keeps it.
+        // When the TTL is cleared, report any lease of the key. Setting a TTL detaches the key from its lease, but
+        // clearing the TTL does not.
         if (timeToLive is null && await client.GetAsync(key, cancellationToken) is { } entry)
             ReportLease(entry, context);
         return Print(key, timeToLive, context);

@@ -134,7 +134,7 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
 
     private Metadata Headers()
     {
-        // A member without a leader would otherwise keep a watch open that receives nothing.
+        // Require the etcd member to have a leader. A member without one would keep a watch open but send no events.
         var headers = new Metadata { { "hasleader", "true" } };
         if (_token is { } token) headers.Add("token", token);
         return headers;

@@ -4,7 +4,7 @@ using KvStore.Etcd.V3;
 
 namespace KvStore.Cli.Etcd;
 
-/// <summary>Collects the writes that follow the keyspace's revision, and loads them in batches.</summary>
+/// <summary>Collects etcd's writes that are newer than the keyspace's revision, and loads them in batches.</summary>
 internal sealed class RecordLoader(KvMigrations migrations, KvMigrationStatus status)
 {
     /// <summary>
@@ -24,7 +24,10 @@ internal sealed class RecordLoader(KvMigrations migrations, KvMigrationStatus st
     /// <summary>The newest revision that was added, and the number of its entries so far.</summary>
     private (ulong Revision, ulong Entries) _newest;
 
-    /// <summary>The latest status from the cluster. It may be ahead if another process loads the same writes.</summary>
+    /// <summary>
+    /// The latest migration status that the cluster returned. It may be ahead of this loader if another process is
+    /// loading the same writes.
+    /// </summary>
     public KvMigrationStatus Status { get; private set; } = status;
 
     public static KvEntry ToEntry(KeyValue record) =>

@@ -16,9 +16,9 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
     private const int KeysPerPage = 10_000, ConcurrentReads = 64;
 
     /// <summary>
-    /// The longest history that is safe to read from a live etcd. For every 1,000 revisions that it sends to a watch,
-    /// etcd decodes all remaining revisions while blocking its writes. A client cannot shorten these stalls, because a
-    /// watch has no end revision.
+    /// The maximum number of revisions that can be read from a live etcd without harmful stalls. Each time etcd sends
+    /// 1,000 revisions to a watch, it blocks its writes while it decodes all remaining revisions. A client cannot
+    /// shorten these stalls by requesting fewer revisions, because a watch has no end revision.
     /// </summary>
     private const int HarmlessRevisionsMax = 20_000;
 

@@ -17,7 +17,7 @@ internal sealed class SourceHistory(EtcdSource source)
     public async Task<long> OldestRevisionAsync(CancellationToken cancellationToken)
     {
         if (await IsReadableAsync(1, cancellationToken)) return 1;
-        // Only a watch reports the compaction revision.
+        // Open a watch at revision 1, because etcd reports its compaction revision only in a watch response.
         var started = Stopwatch.GetTimestamp();
         await foreach (var response in WatchAsync(new() { StartRevision = 1 }, cancellationToken))
         {
@@ -53,8 +53,9 @@ internal sealed class SourceHistory(EtcdSource source)
     /// The sequence ends only with a response that has a compaction revision.
     /// </summary>
     /// <remarks>
-    /// Some releases of etcd omit the deletions of the compaction revision without an error. So the revision before the
-    /// first one must still be readable, and a skipped revision counts as a compaction.
+    /// Some etcd releases silently omit the deletions that occurred at the compaction revision. To detect this, the
+    /// method requires that the revision before the watch's start revision is still readable, and it treats a gap in
+    /// the received revisions as a compaction.
     /// </remarks>
     /// <exception cref="CommandException">The watch was interrupted or refused.</exception>
     public async IAsyncEnumerable<WatchResponse> ReadAsync(WatchCreateRequest request,
@@ -83,7 +84,10 @@ internal sealed class SourceHistory(EtcdSource source)
         return true;
     }
 
-    /// <summary>Returns an error after which a new watch may succeed, and selects another endpoint for it.</summary>
+    /// <summary>
+    /// Returns the exception for an interrupted watch, which may be retried, and switches to another endpoint for the
+    /// retry.
+    /// </summary>
     public CommandException Interrupted(string reason)
     {
         source.FailOver();

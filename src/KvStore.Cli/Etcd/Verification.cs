@@ -20,7 +20,8 @@ internal sealed class Verification(EtcdSource source, KvCluster cluster, Migrati
         {
             revision = part.Revision;
             if (part.Entries.Count == 0) continue;
-            // Each interval is bounded, because etcd visits all keys of an interval regardless of the limit.
+            // End the interval just after the last key of this page, because etcd visits all keys of the requested
+            // interval regardless of the request's limit.
             var end = EtcdSource.KeyAfter(part.Entries[^1].Key.Span);
             await CompareAsync(part.Entries, start, end, revision, cancellationToken);
             (start, compared) = (end, compared + part.Entries.Count);

@@ -19,9 +19,9 @@ internal static class ConsulExport
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty("flags"u8, out _);
 
     /// <summary>
-    /// Reads an entry from a JSON line, and requires its value to decode to UTF-8. The script that split the export
-    /// into lines may already have decoded the values. A text such as "true" is also valid base64, but rarely decodes
-    /// to UTF-8.
+    /// Reads an entry from a JSON line, and rejects it unless its base64 value decodes to UTF-8. The check detects
+    /// values that were already decoded by the script that split the export into lines: plain text such as "true" can
+    /// be valid base64, but rarely decodes to valid UTF-8.
     /// </summary>
     /// <exception cref="FormatException">The line is not an entry of a Consul export with a text value.</exception>
     public static EntryLine ReadLine(JsonElement json, long line) =>

@@ -8,7 +8,10 @@ namespace KvStore.Cli.Exchange;
 /// <summary>Reads the keys of an export, from one snapshot if the cluster version permits it.</summary>
 internal sealed class ExportReader(IKvClient client, TextWriter warnings)
 {
-    /// <summary>The time for which the cluster retains history for an export that was killed.</summary>
+    /// <summary>
+    /// The TTL of the export's retention hold, which keeps the snapshot from being compacted. If the export is killed,
+    /// the hold expires after this time.
+    /// </summary>
     private static readonly TimeSpan HoldTimeToLive = TimeSpan.FromMinutes(1);
 
     /// <summary>Asks the nodes of a map for the cluster version.</summary>

@@ -57,7 +57,10 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
                 + "without --limit, or import the remaining keys separately");
     }
 
-    /// <summary>Whether a dump starts here, judged by its first members. Null if more input is needed.</summary>
+    /// <summary>
+    /// Returns whether the input continues with an etcd or Consul dump instead of a JSON line, judging by its first
+    /// JSON members. Returns null if more input is needed.
+    /// </summary>
     private bool? IsDump()
     {
         // Blank lines are consumed one by one, so that errors name the right line.
@@ -70,7 +73,7 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
             while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
             {
                 if (reader.ValueSpan.SequenceEqual("header"u8) || reader.ValueSpan.SequenceEqual("kvs"u8)) return true;
-                // Sorted output, as from jq -S, has "count" first.
+                // Skip a leading "count" field. It comes first if the dump's fields were sorted, for example by jq -S.
                 if (!reader.ValueSpan.SequenceEqual("count"u8)) return false;
                 if (!reader.TrySkip()) break;
             }
@@ -78,7 +81,7 @@ internal sealed class ImportReader(Stream input, KeyEncoding keys)
         }
         catch (JsonException)
         {
-            // Parsing the line reports the error.
+            // Treat invalid JSON as a line. The error is reported when that line is parsed.
             return false;
         }
     }

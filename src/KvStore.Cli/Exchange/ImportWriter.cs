@@ -3,9 +3,9 @@ using KvStore.Client;
 namespace KvStore.Cli.Exchange;
 
 /// <summary>
-/// Writes entries in batches of concurrent puts. If a key appears twice, the later entry wins, so batches cannot
-/// overlap. It does not use <see cref="KvKeyspace.LoadAsync"/>, whose failure identifies neither the entry nor the keys
-/// that were written.
+/// Writes entries in batches of concurrent puts. Batches run one after another, so that the later entry wins if a key
+/// appears twice. <see cref="KvKeyspace.LoadAsync"/> is not used, because its errors do not say which entry failed or
+/// which keys were written.
 /// </summary>
 /// <param name="putOne">Writes a single entry.</param>
 internal sealed class ImportWriter(Func<EntryLine, CancellationToken, Task> putOne)

@@ -2,7 +2,7 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Kubernetes;
 
-/// <summary>A client of a release's cluster, with the certificate of its administrator.</summary>
+/// <summary>A client of a Helm release's cluster that authenticates with the administrator's certificate.</summary>
 internal sealed class AdminConnection : IAsyncDisposable
 {
     private readonly ScratchDirectory _scratch;

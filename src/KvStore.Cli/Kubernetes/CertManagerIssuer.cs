@@ -3,9 +3,10 @@ using System.Text.Json.Nodes;
 namespace KvStore.Cli.Kubernetes;
 
 /// <summary>
-/// Requests certificates from cert-manager, which also renews them. The chart cannot template these objects, because a
-/// node's certificate contains the id that the cluster assigns. No pod mounts the secrets that cert-manager writes,
-/// because it renews them one by one, each with only the CA that has signed it.
+/// Requests certificates from cert-manager, which also renews them. The Helm chart cannot create the Certificate
+/// objects itself, because a node's certificate contains the id that the cluster assigns. Pods do not mount
+/// cert-manager's secrets directly: cert-manager renews them one at a time, and each contains only its own signing CA,
+/// so pods would not trust each other after a change of the CA.
 /// </summary>
 /// <param name="issuer">The <c>issuerRef</c> of the certificates.</param>
 internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
@@ -26,8 +27,9 @@ internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
                 ?? release.NewObject("cert-manager.io/v1", "Certificate", certificate.Secret);
             var (previous, spec) = (stored["spec"], SpecOf(certificate));
             if (JsonNode.DeepEquals(previous, spec)) continue;
-            // Under the chart of 0.4.0, this read is denied before the Certificate is changed. cert-manager therefore
-            // continues to own and renew the secrets that the pods of that chart mount.
+            // Read the secret before changing the Certificate. With the permissions of the 0.4.0 chart, this read
+            // fails, so the Certificate stays unchanged and cert-manager keeps renewing the secrets that the pods of
+            // that chart mount.
             var isOutdated = previous is not null
                 && (await Secret.ReadAsync(api, release, SecretOf(certificate), cancellationToken)).Exists;
             stored["spec"] = spec;
@@ -37,7 +39,8 @@ internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
 
         var issued = await AwaitAsync(certificates, cancellationToken);
         if (HaveOneAuthority(issued) && !issued[0].EachAuthority.Any(ExpiresSoon)) return issued;
-        // When its CA is renewed, cert-manager does not reissue the certificates, even if they outlive the old CA.
+        // Force all certificates to be reissued. cert-manager does not do that itself when it renews its CA, even if
+        // the certificates outlive the old CA.
         foreach (var certificate in certificates) await DiscardAsync(certificate, cancellationToken);
         issued = await AwaitAsync(certificates, cancellationToken);
         return HaveOneAuthority(issued) ? issued : throw new CommandException(ExitCode.Error,

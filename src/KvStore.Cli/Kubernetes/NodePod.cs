@@ -19,7 +19,8 @@ internal sealed record NodePod(string Name, string Uid, NodePodState State, bool
         var set = await api.GetAsync($"{release.StatefulSets}/{release.Node(ordinal)}", cancellationToken);
         var name = release.Pod(ordinal);
         var pod = await api.FindAsync($"{release.Pods}/{name}", cancellationToken);
-        // The StatefulSet's status names the previous revision until the controller has observed the new template.
+        // Treat the pod as changing until the controller has observed the StatefulSet's new template, because until
+        // then the StatefulSet's status still names the previous revision.
         if (pod?["metadata"] is not { } metadata || metadata["deletionTimestamp"] is not null
             || (long?)set["status"]?["observedGeneration"] != (long?)set["metadata"]!["generation"])
             return new NodePod(name, "", NodePodState.Changing, IsOutdated: false);

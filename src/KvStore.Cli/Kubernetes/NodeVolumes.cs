@@ -3,7 +3,9 @@ using System.Text.Json.Nodes;
 
 namespace KvStore.Cli.Kubernetes;
 
-/// <summary>Keeps the volume claims of a release's nodes at its current size. A claim never shrinks.</summary>
+/// <summary>
+/// Grows the volume claims of a Helm release's nodes to the release's current volume size. Claims are never shrunk.
+/// </summary>
 internal sealed class NodeVolumes(KubernetesApi api, HelmRelease release, TextWriter log)
 {
     /// <summary>How long a starting node waits for the API server, which a network policy can block.</summary>
@@ -31,8 +33,9 @@ internal sealed class NodeVolumes(KubernetesApi api, HelmRelease release, TextWr
     }
 
     /// <summary>
-    /// Grows the claims. The claim template of a StatefulSet is immutable, so a set with another size is deleted
-    /// without its pod. Helm then creates it again, and it adopts the pod.
+    /// Grows the volume claims. A StatefulSet's claim template is immutable, so a StatefulSet whose template has a
+    /// different size is deleted while its pod keeps running. Helm then recreates the StatefulSet, which adopts the
+    /// pod.
     /// </summary>
     public async Task ResizeAsync(IEnumerable<int> ordinals, string size, CancellationToken cancellationToken)
     {

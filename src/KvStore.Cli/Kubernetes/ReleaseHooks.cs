@@ -19,7 +19,7 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
             throw new CommandException(ExitCode.Error, $"the certificates of this cluster come from '{record.Issuer}', "
                 + $"which cannot be changed to '{issuer.Name}'; restore the value tls.certManager");
         await publisher.PublishAsync(CertificatesOf(record, clients), cancellationToken);
-        // An upgrade that keeps the number of nodes needs no running cluster, so it can repair one that is down.
+        // Contact the cluster only if scaling is needed, so that any other upgrade can repair a cluster that is down.
         if (Scaling.IsNeeded(record, replicas))
         {
             await using var admin =
@@ -33,7 +33,9 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
                 .ResizeAsync(record.Ordinals, storageSize, cancellationToken);
     }
 
-    /// <summary>Runs after Helm has applied the templates, and returns when the cluster runs with them.</summary>
+    /// <summary>
+    /// Runs after Helm has applied the templates, and returns when all nodes are running with the new templates.
+    /// </summary>
     public async Task RollAsync(CancellationToken cancellationToken)
     {
         var record = await ReleaseRecord.ReadAsync(api, release, cancellationToken);
@@ -57,8 +59,8 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
     ];
 
     /// <summary>
-    /// Returns the reason why a group cannot tolerate a node restart, or null if it can. All nodes can be ready while
-    /// a group with two voters waits for the map to assign its third.
+    /// Returns the reason why a group cannot tolerate a node restart, or null if it can. Checking that all nodes are
+    /// ready is not enough, because a group may still have only two voters while it waits for a third to be assigned.
     /// </summary>
     public static string? ProblemOf(KvGroup group, IReadOnlySet<(ulong Group, ulong Id)> healthy)
     {

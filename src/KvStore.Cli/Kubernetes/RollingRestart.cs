@@ -22,8 +22,9 @@ internal sealed class RollingRestart(KubernetesApi api, HelmRelease release, IRe
         var pods = await Task.WhenAll(
             ordinals.Select(ordinal => NodePod.ReadAsync(api, release, ordinal, cancellationToken)));
         List<NodePod> down = [.. pods.Where(pod => pod.State != NodePodState.Ready)];
-        // The new template may be the repair for the pods that are down. A running node that is not ready can still be
-        // part of a quorum, so it is restarted only while all other pods are ready.
+        // Restart outdated pods that are down first, because the new template may fix them. If such a pod's node is
+        // running but not ready, it can still be part of a quorum, so it is restarted only while all other pods are
+        // ready.
         foreach (var pod in down.Where(pod => pod.IsOutdated && (down.Count == 1 || !pod.IsRunning)))
             await RestartAsync(pod, cancellationToken);
         if (down.Find(pod => pod is { State: NodePodState.Crashing, IsOutdated: false }) is { } crashing)
@@ -42,7 +43,8 @@ internal sealed class RollingRestart(KubernetesApi api, HelmRelease release, IRe
 
     private async Task<bool> RestartAsync(NodePod pod, CancellationToken cancellationToken)
     {
-        // The disruption budget would refuse the eviction of several stopped pods, although none of them votes.
+        // Evict a running pod, but delete a stopped pod directly. The disruption budget would forbid evicting several
+        // stopped pods, although none of them contributes to a quorum.
         var isRestarted = pod.IsRunning ? await api.TryEvictAsync(release.Pods, pod.Name, pod.Uid, cancellationToken)
             : await api.TryDeleteAsync(release.Pods, pod.Name, pod.Uid, cancellationToken);
         if (isRestarted) log.WriteLine($"kvctl: restarting {pod.Name}");

@@ -12,7 +12,9 @@ internal static class NodePorts
     /// large process.
     /// </summary>
     private static readonly TimeSpan EndingMax = TimeSpan.FromSeconds(10);
-    /// <summary>How long to wait for any other process, which may be about to receive a kill signal.</summary>
+    /// <summary>
+    /// How long to wait for a port whose owner is not exiting yet, because that process may be about to be killed.
+    /// </summary>
     private static readonly TimeSpan SignalMax = TimeSpan.FromSeconds(1);
 
     /// <exception cref="CommandException">Another process keeps one of the ports in use.</exception>

@@ -15,9 +15,9 @@ internal sealed class CrashWatchdog : IDisposable
     private const string Dismissal = "dismissed";
 
     /// <summary>
-    /// The shell forks, so that the watchdog is not kvctl's child. After kvctl has died, orphans are no longer its
-    /// descendants, so the script finds them by an inherited environment variable. Several passes catch processes that
-    /// fork in the meantime.
+    /// The watchdog's shell script. It forks first, so that the watchdog is not kvctl's child. After kvctl has died,
+    /// the command's processes can no longer be found as its descendants, so the script finds them by an environment
+    /// variable that they inherit. It searches several times, to catch processes that fork in the meantime.
     /// </summary>
     private const string Script = $$"""
         exec 3<&0 >/dev/null 2>&1

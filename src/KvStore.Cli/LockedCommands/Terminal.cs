@@ -72,7 +72,8 @@ internal sealed class Terminal : IDisposable
         var foreground = LibcProcess.ForegroundGroup(_handle);
         var hadNoneYet = signal is BackgroundRead or BackgroundWrite
             && (foreground == group || foreground == LibcProcess.OwnGroup());
-        // If the terminal is gone, no shell would resume this process. It must keep running to terminate the command.
+        // Suspend this process only if the terminal still exists. Otherwise no shell would resume it, and it could not
+        // terminate the command.
         if (!hadNoneYet && foreground > 0)
         {
             TakeBack(group);

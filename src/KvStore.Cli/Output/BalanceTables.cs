@@ -6,7 +6,10 @@ namespace KvStore.Cli.Output;
 /// <summary>The result of <c>kvctl cluster balance</c>.</summary>
 internal static class BalanceTables
 {
-    /// <summary>Returns one object for JSON output, and otherwise the summary, the groups and the hand-offs.</summary>
+    /// <summary>
+    /// Returns one object for JSON output. For other formats, it returns the summary, the groups, and the range splits,
+    /// moves and merges.
+    /// </summary>
     public static IEnumerable<CommandOutput> Of(KvBalance balance, OutputFormat format)
     {
         var (mode, state) = (Name(balance.Mode), Name(balance.State));

@@ -9,14 +9,19 @@ internal readonly struct TerminalText(CliConsole console)
 {
     private readonly bool _isTerminal = console.Output is IOutputDevice { IsTerminal: true };
 
-    /// <summary>One field of a row. Line feeds and tabs are escaped too, because they would forge rows.</summary>
+    /// <summary>
+    /// Escapes one field of a row. Line feeds and tabs are escaped too, because they would look like additional rows or
+    /// columns.
+    /// </summary>
     public ReadOnlySpan<byte> Field(ReadOnlySpan<byte> bytes) =>
         _isTerminal ? Encoding.UTF8.GetBytes(ControlCharacters.Escape(Decode(bytes))) : bytes;
 
     /// <inheritdoc cref="Field(ReadOnlySpan{byte})"/>
     public string Field(string text) => _isTerminal ? ControlCharacters.Escape(text) : text;
 
-    /// <summary>The whole output of a command, such as one value, which keeps its line feeds and tabs.</summary>
+    /// <summary>
+    /// Escapes text that is a command's whole output, such as one value. Line feeds and tabs are kept.
+    /// </summary>
     public ReadOnlySpan<byte> Block(ReadOnlySpan<byte> bytes) =>
         _isTerminal ? Encoding.UTF8.GetBytes(ControlCharacters.EscapeKeepingLayout(Decode(bytes))) : bytes;
 

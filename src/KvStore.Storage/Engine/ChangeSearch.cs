@@ -8,8 +8,9 @@ namespace KvStore.Storage.Engine;
 /// alternate, so the cost is about twice that of the shorter one.
 /// </summary>
 /// <remarks>
-/// All replicas must count the same number of steps, because a transaction is refused after too many. A tombstone at or
-/// before the compaction revision is therefore not counted, since its presence in the index depends on local readers.
+/// All replicas must count the same number of search steps, because a transaction that takes too many is rejected. A
+/// tombstone at or before the compaction revision is therefore not counted: whether it is still in the index depends on
+/// the readers of each replica.
 /// </remarks>
 /// <param name="index">The range's index. The caller prevents it from dropping any write after <c>since</c>.</param>
 /// <param name="start">The first key of the interval.</param>
@@ -20,7 +21,8 @@ internal sealed class ChangeSearch(RangeIndex index, ReadOnlyMemory<byte> start,
     Revision since, Revision through)
 {
     /// <summary>
-    /// This many keys are searched first, so that a short interval needs no seek to the revision in the journal.
+    /// The number of keys that are examined before the search over the writes starts. A short interval is therefore
+    /// answered without seeking to the revision in the journal.
     /// </summary>
     private const int KeysBeforeFirstWrite = 64;
 

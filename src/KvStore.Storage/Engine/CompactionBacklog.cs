@@ -18,7 +18,8 @@ public sealed class CompactionBacklog
     public bool IsEmpty => _ranges.Count + _sweeping.Count == 0;
 
     /// <summary>
-    /// Runs one step of the longest-waiting compaction and one step of the longest-waiting index sweep.
+    /// Runs one step of the longest-waiting compaction, and one step of the longest-waiting index sweep, which moves
+    /// keys from memory to index pages.
     /// </summary>
     public void FreeStep()
     {

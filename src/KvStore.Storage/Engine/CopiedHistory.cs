@@ -1,9 +1,9 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Tracks which history the steps of a <see cref="LogSweep"/> may have copied. While a deletion is not compacted, a
-/// step can copy the deleted value to a later log position than its tombstone. If the tombstone were then reclaimed
-/// before that copy, the key would reappear at the next startup.
+/// Tracks which old versions the steps of a <see cref="LogSweep"/> may have copied to the end of the record log. Until
+/// a deletion is compacted, the deleted value is still readable, so a step can copy it to a position after its
+/// tombstone. That tombstone must then be kept as long as the copy, or the key would reappear at the next startup.
 /// </summary>
 internal sealed class CopiedHistory
 {

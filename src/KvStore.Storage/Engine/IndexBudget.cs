@@ -5,8 +5,8 @@ namespace KvStore.Storage.Engine;
 
 /// <summary>
 /// The memory budget for the indexes of all stores of a node (docs/internals/decisions/paged-index.md). History may use
-/// a quarter of it. The page cache gets the remainder after the memory that cannot be evicted, but at least a
-/// sixteenth. Thread-safe.
+/// a quarter of the budget. The cache of index pages gets whatever the non-evictable memory leaves free, but at least a
+/// sixteenth of the budget. Thread-safe.
 /// </summary>
 public sealed class IndexBudget(long limitBytes)
 {
@@ -26,7 +26,10 @@ public sealed class IndexBudget(long limitBytes)
     /// <summary>The page files do not grow unless this much disk space stays free.</summary>
     public long DiskReserveBytes { get; init; }
 
-    /// <summary>Whether gets read missing pages on other threads. The simulator has only one thread.</summary>
+    /// <summary>
+    /// Whether gets read uncached index pages on background threads. It is false in the simulator, which has only one
+    /// thread.
+    /// </summary>
     public bool ReadsInBackground { get; init; }
 
     /// <summary>The memory that the indexes take now, including the hash tables of the record stores.</summary>
@@ -80,8 +83,9 @@ public sealed class IndexBudget(long limitBytes)
     }
 
     /// <summary>
-    /// The memory that one more operation that copies a range may use to sort its record ids. All such operations share
-    /// a quarter of the budget, and each leaves half of the remainder to later ones.
+    /// The memory that a new operation that copies a range may use to sort its record ids. All such operations together
+    /// may use a quarter of the budget. Each new one gets half of what is still free in that quarter, subject to a
+    /// minimum.
     /// </summary>
     internal long SortBytesMax => Math.Max(limitBytes / SortShareMin, (limitBytes / SortShare - ReservedBytes) / 2);
 
@@ -100,7 +104,10 @@ public sealed class IndexBudget(long limitBytes)
         Rebalance();
     }
 
-    /// <summary>Divides the budget again. A writer calls it whenever its memory has changed noticeably.</summary>
+    /// <summary>
+    /// Recalculates the per-range limits and the cache size. A writer calls it whenever its memory use has changed
+    /// noticeably.
+    /// </summary>
     internal void Rebalance()
     {
         lock (_users)

@@ -12,8 +12,8 @@ public static class KeyHistogram
     private const int Samples = 256;
 
     /// <summary>
-    /// The maximum number of partitions for which index pages are sampled if some pages are not cached. With more
-    /// partitions, the partition sizes are accurate enough, and sampling would have to wait for the disk.
+    /// If some index pages are not cached, pages are sampled only for a range with at most this many partitions. With
+    /// more partitions, their known sizes are accurate enough, which avoids waiting for the disk.
     /// </summary>
     private const int SampledPartitionsMax = 16;
 
@@ -41,7 +41,8 @@ public static class KeyHistogram
             {
                 bytes += weight * (page.Key(i).Length + page[i].ValueLength);
                 if (bytes < bucketBytes && i + 1 < page.Count) continue;
-                // The writer may have rebuilt the tree, so that two of the sampled keys lead to the same leaf.
+                // Skip a bucket that overlaps the previous one. Two sampled keys can lead to the same leaf if the
+                // writer has rebuilt the tree.
                 if (buckets.Count == 0 || page.Key(first).SequenceCompareTo(buckets[^1].Last) > 0)
                     buckets.Add(new KeyBucket(page.Key(first).ToArray(), page.Key(i).ToArray(), (long)bytes));
                 (first, bytes) = (i + 1, 0);

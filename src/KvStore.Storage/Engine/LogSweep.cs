@@ -3,8 +3,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Reclaims the space of a store's log in short steps, from its oldest record to where it ended when the sweep began
-/// (docs/internals/decisions/record-store.md). Only the background worker may use the public members.
+/// Compacts a store's record log in short steps. One pass (a sweep) runs from the oldest record to where the log ended
+/// when the pass began (docs/internals/decisions/record-store.md). Only the background worker may use the public
+/// members.
 /// </summary>
 public sealed class LogSweep
 {
@@ -21,9 +22,9 @@ public sealed class LogSweep
     private long _checkpointedEnd;
 
     /// <summary>
-    /// The part of <see cref="SlackBytes"/> that the latest sweep has not yet found to be garbage. Whatever remains
-    /// when the sweep finishes is unused space in log pages. If that space counted as garbage, sweeps would repeat
-    /// forever.
+    /// The part of <see cref="SlackBytes"/> that the latest sweep has not yet found to be garbage. Any amount that
+    /// remains when the sweep finishes is padding in log pages, which cannot be freed. It is not counted as garbage,
+    /// because it would otherwise trigger new sweeps forever.
     /// </summary>
     private long _slackLeft;
 
@@ -32,7 +33,8 @@ public sealed class LogSweep
         ILogger logger)
     {
         (_records, _ranges, _logger, _checkpointedEnd) = (records, ranges, logger, records.LogEnd);
-        // An earlier process may have copied any record.
+        // Assume that the existing log contains copies of any old version, because an earlier process may have
+        // compacted it.
         _copies.Add(records.LogEnd, ranges().Values.Select(range => (range, Revision.Zero)));
     }
 
@@ -45,7 +47,7 @@ public sealed class LogSweep
     /// <summary>Whether a sweep would free enough space to justify its I/O on a nearly full disk.</summary>
     public bool IsWorthwhile => WouldFree(_records.LogBytes / 16);
 
-    /// <summary>Whether the log has grown beyond its oldest file, which a sweep can therefore empty.</summary>
+    /// <summary>Whether the log extends beyond its oldest file, so that compaction can empty that file.</summary>
     public bool HasCompleteFile => _records.LogStart < RoundDown(_records.LogEnd, _records.FileBytes);
 
     /// <summary>The part of the log that readable records do not occupy.</summary>
@@ -57,8 +59,8 @@ public sealed class LogSweep
     public SweepOutcome Step() => Step(unitBytes: 1);
 
     /// <summary>
-    /// Like <see cref="Step()"/>, but the sweep ends only at the end of a file. Copying a part of a file would take
-    /// space without freeing any.
+    /// Like <see cref="Step()"/>, but for low disk space: the compaction ends only at the end of a log file, because
+    /// copying part of a file would use space without freeing any.
     /// </summary>
     public SweepOutcome StepOnScarceDisk() => HasCompleteFile ? Step(_records.FileBytes) : SweepOutcome.Blocked;
 
@@ -88,15 +90,16 @@ public sealed class LogSweep
 
     private ReclaimStep? Reclaim(long until)
     {
-        // Each range's dropped revision is read only once. Records that a later compaction drops therefore stay live
-        // for this step, so the revisions that the step records for its copies are accurate.
+        // Read each range's dropped revision once, and use that value for the whole step. Records that a concurrent
+        // compaction drops then still count as live, so the revisions that this step stores in _copies match what it
+        // copied.
         var ranges = _ranges();
         var owners = ranges.Values.Select(range => (Range: range, Dropped: range.DroppedThrough)).ToArray();
         var droppable = _copies.DroppableTombstones(_records.LogStart);
         var (hasCopied, keptBytes, kept) = (false, 0L, new HashSet<RecordId>());
         try
         {
-            // The next sweep drops the kept tombstones, so they count as garbage.
+            // Count the tombstones that had to be kept as garbage too, because the next sweep will drop them.
             return _records.Reclaim(until, IsLive) is { } step
                 ? step with { DroppedBytes = step.DroppedBytes + keptBytes } : null;
         }
@@ -111,11 +114,12 @@ public sealed class LogSweep
 
         bool IsLive(in RecordId id, ReadOnlySpan<byte> record)
         {
-            // The records of a range incarnation may belong to the original range and to those split off it.
+            // Check all ranges, because a record may be needed by the range that wrote it or by any range split off
+            // from that range.
             foreach (var (range, dropped) in owners)
                 if (range.MayReach(id, record, dropped)) return hasCopied = true;
-            // A range that was created during the step may need the record. The log's start has not moved yet, so the
-            // step can be aborted.
+            // Abort the step if the set of ranges has changed, because a new range may need this record. Aborting is
+            // safe, because the log's start has not moved yet.
             if (!ReferenceEquals(ranges, _ranges())) throw new RangesChangedException();
             if (!droppable.TryGetValue(id.Incarnation, out var through) || id.Revision <= through
                 || !StoredRecord.Parse(record, id).IsTombstone)

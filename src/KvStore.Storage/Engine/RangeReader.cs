@@ -23,8 +23,8 @@ public abstract class RangeReader
     private protected ulong _compacted;
     /// <summary>
     /// The revision up to which the index has actually dropped history. It is at most <see cref="_compacted"/>, and
-    /// pins can keep it lower. It is written after the drop, which reclaim steps rely on (rule 2 of
-    /// docs/internals/decisions/record-store.md).
+    /// lower while open snapshots pin older history. Compaction of the record log relies on this field being updated
+    /// only after the history was dropped (rule 2 of docs/internals/decisions/record-store.md).
     /// </summary>
     private protected ulong _dropped;
     /// <summary>
@@ -68,8 +68,9 @@ public abstract class RangeReader
     public RangeDescription Description => _description with { Revision = Revision, CompactRevision = CompactRevision };
 
     /// <summary>
-    /// The compaction revision that would bring the history within the range's quota of the <see cref="IndexBudget"/>,
-    /// with an eighth to spare. Null if the history fits, or if such a compaction has just been applied.
+    /// The revision at which the range should be compacted so that its history fits into its quota of the
+    /// <see cref="IndexBudget"/>, with an eighth of the quota to spare. Null if the history already fits, or if such a
+    /// compaction has just been applied.
     /// </summary>
     public Revision? CompactionForMemory
     {
@@ -183,7 +184,8 @@ public abstract class RangeReader
     }
 
     /// <summary>
-    /// Throws unless a missing record was reclaimed after the index lookup, in which case the reader retries.
+    /// Handles a record that the index listed but the record store lacks. Returns normally if the record was reclaimed
+    /// after the index lookup, so that the caller can retry. Otherwise it throws.
     /// </summary>
     private void RequireReclaimed(ReadOnlySpan<byte> key, in FoundVersion found)
     {
@@ -297,8 +299,8 @@ public abstract class RangeReader
         {
             var place = found.Places[i];
             var key = keys[place].Span;
-            // A missing record was reclaimed after the lookup, because the key has a newer version or the range was
-            // dropped.
+            // If a record is missing, look the key up again. The record was reclaimed after the first lookup, because
+            // the key has a newer version or the range was dropped.
             values[place] = found.Records[i] is { } record ? Read(record, found.Ids[i], key)
                 : TryGet(key, found.At, out var newer) ? newer : null;
         }
@@ -393,7 +395,8 @@ public abstract class RangeReader
         var pin = _pins.Take(() => since);
         try
         {
-            // A compaction that preceded the pin is visible now, and a later one drops nothing after the pin.
+            // Check the compaction revision after taking the pin. Any earlier compaction is then visible, and a later
+            // compaction cannot drop the pinned history.
             var compacted = CompactRevision;
             return since >= compacted
                 && !new ChangeSearch(Index, start, end, since, through).FindsChange(compacted, visit) && !pin.HasEnded

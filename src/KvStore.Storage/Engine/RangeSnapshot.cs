@@ -228,7 +228,8 @@ public sealed class RangeSnapshot : IDisposable
         foreach (var ids in batches)
         {
             var records = new byte[]?[ids.Length];
-            // A closed store must not be read. It releases its snapshots before it closes, so this check detects that.
+            // Fail instead of reading from a closed store. A store releases its snapshots before it closes, so checking
+            // the snapshot is sufficient.
             ThrowIfEnded();
             _records.ReadManySmall(ids, records);
             ThrowIfEnded();
@@ -298,7 +299,8 @@ public sealed class RangeSnapshot : IDisposable
             more = _index.Resident.ReadJournal(ref place, after, Revision, page);
             int count = 0;
             for (int i = 0; i < page.Count; i++) if (wanted.Holds(page.Key(i))) writes[count++] = i;
-            // A closed store must not be read. It releases its snapshots before it closes, so this check detects that.
+            // Fail instead of reading from a closed store. A store releases its snapshots before it closes, so checking
+            // the snapshot is sufficient.
             ThrowIfEnded();
             var records = JournalRecords.Read(_records, Description, page, writes.AsSpan(0, count));
             ThrowIfEnded();

@@ -248,8 +248,8 @@ public sealed class RangeStore : RangeReader
         Invariant.That(revision >= Revision && revision >= _written);
         _written = revision;
         Volatile.Write(ref _published, revision.Value);
-        // A range in the compaction backlog is left to the backlog. One entry can publish many revisions, and would
-        // otherwise run a compaction step for each.
+        // Drop the history that released snapshots no longer pin, unless the range is in the compaction backlog, which
+        // will do that itself. One log entry can publish many revisions, and must not run a compaction step for each.
         if (_dropped < _compacted && !_isInBacklog && _endedPinsSeen != _pins.Ended) DropStep(CompactRevision);
     }
 
@@ -370,8 +370,8 @@ public sealed class RangeStore : RangeReader
         var record = isSmall ? stackalloc byte[length] : _buffer.AsSpan(0, length);
         if (!isSmall && _buffer.Length > KeptBufferBytesMax) _buffer = [];
         StoredRecord.Write(record, id, state, kind, key, value, leaseDeadline);
-        // Each write also stores one pending tombstone. Every deleted key was written first, so the backlog cannot grow
-        // without bound.
+        // Each write also stores one pending tombstone. This bounds the tombstone backlog, because a key must be
+        // written before it can be deleted.
         if (!_tombstones.IsEmpty) _tombstones.Write(recordsMax: 1);
         _records.Append(id, record);
         _index.Add(key, place, new VersionSlot

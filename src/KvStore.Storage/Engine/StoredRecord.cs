@@ -36,9 +36,9 @@ public readonly ref struct StoredRecord
     /// <summary>The group time, in microseconds, at which the key's TTL elapses; 0 if the key has no TTL.</summary>
     public ulong Deadline => HasDeadline ? LeaseOrDeadline : 0;
     /// <summary>
-    /// If the key's lease is one that is deleted together with its keys, the lease's deadline when the record was
-    /// written, and otherwise 0. Only backups use it, because such a lease can be gone by the time they read the
-    /// record. It never expires the key.
+    /// The deadline that the key's lease had when the record was written, if that lease is of the kind that is deleted
+    /// together with its keys. Otherwise 0. This value never expires the key. It is stored for backups, because the
+    /// lease may no longer exist when a backup reads the record.
     /// </summary>
     public ulong LeaseDeadline =>
         TrailerLength == 0 ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(_bytes[^TrailerLength..]);

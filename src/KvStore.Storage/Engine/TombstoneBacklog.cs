@@ -4,9 +4,10 @@ namespace KvStore.Storage.Engine;
 
 /// <summary>
 /// The tombstones of deleted intervals that are in the index but not yet in the record store. Readers do not notice the
-/// delay, because they build tombstones from the index (<see cref="JournalRecords"/>). A checkpoint includes all of
-/// them, and after a crash the Raft log deletes the interval again. The backlog has its own copy of the keys, so it is
-/// independent of compactions and splits. Only the thread that writes the store may use it.
+/// delay, because they build tombstones from the index (<see cref="JournalRecords"/>). A checkpoint includes all
+/// pending tombstones. If a crash loses them before that, replaying the Raft log deletes the interval again. The
+/// backlog has its own copy of the keys, so compactions and splits do not affect it. Only the thread that writes the
+/// store may use it.
 /// </summary>
 public sealed class TombstoneBacklog
 {

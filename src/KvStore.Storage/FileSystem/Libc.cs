@@ -51,7 +51,8 @@ internal static partial class Libc
     private static partial int OpenDescriptor(string path, int flags, int mode);
 
     /// <summary>
-    /// The descriptor is marshalled as a C int, because the failure value would not be -1 in a pointer-sized handle.
+    /// Opens a file. The result of open(2) is marshalled as a C int and then wrapped, because the failure value -1
+    /// would not be preserved if it were marshalled directly into a pointer-sized handle.
     /// </summary>
     public static LibcHandle Open(string path, int flags, int mode) => new(OpenDescriptor(path, flags, mode));
 

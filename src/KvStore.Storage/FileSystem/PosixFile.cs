@@ -11,8 +11,9 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
     /// </summary>
     private const int ZeroChunkBytes = 128 << 10;
     /// <summary>
-    /// Zero-filling would double the I/O of a bulk load to save a small part of each sync. A write of at least this
-    /// size therefore suspends it for <see cref="WritesWithoutZeros"/> writes.
+    /// A write of at least this size counts as a bulk load, and suspends the zero-filling of preallocated space for
+    /// <see cref="WritesWithoutZeros"/> writes. During a bulk load, zero-filling would double the I/O to save only a
+    /// small part of each sync.
     /// </summary>
     private const int BulkWriteBytes = ZeroChunkBytes / 2;
     private const int WritesWithoutZeros = 32;
@@ -102,7 +103,7 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
         try
         {
             nint done = 0;
-            // Only the end of the file leaves a partial block.
+            // Stop after a read that ends within a block, which happens only at the end of the file.
             while (done < length && done % DirectBlockBytes == 0)
             {
                 nint count = Libc.ReadAt(handle, blocks + done, length - done, offset - lead + done);

@@ -69,7 +69,8 @@ public sealed class PosixFileSystem : IFileSystem
 
     public void DeleteFile(string path)
     {
-        // The descriptor keeps the file's space allocated. A file that cannot be opened is freed by the unlink.
+        // Open the file before unlinking it, so that its space stays allocated and can be freed gradually. If it cannot
+        // be opened, the unlink frees all of its space at once.
         LibcHandle file = Libc.Open(path, Libc.OpenReadWrite | Libc.OpenNoFollow | Libc.OpenCloseOnExec, 0);
         if (Libc.Unlink(path) != 0)
             using (file) throw LibcError.Last("unlink", path);

@@ -5,6 +5,6 @@ namespace KvStore.Storage.Scrubbing;
 /// <param name="Bytes">The number of bytes that were read.</param>
 public readonly record struct ScrubStep(long Next, long Bytes)
 {
-    /// <summary>The target has nothing left to verify.</summary>
+    /// <summary>Returns the result of a final step, after which the target has nothing left to verify.</summary>
     public static ScrubStep Last(long bytes) => new(long.MaxValue, bytes);
 }

@@ -13,7 +13,8 @@ internal readonly record struct BatchHeader(ulong WalId, ulong Segment, ulong Se
     public int TotalBytes => WalFormat.Align(WalFormat.BatchHeaderBytes + (long)BodyBytes);
 
     /// <summary>
-    /// Whether the batch contains only a Seal record. The size identifies it, because no other record is as short.
+    /// Whether the batch contains only a Seal record, which proves that the preceding batch was synced. The body's size
+    /// identifies it, because no other record is as short.
     /// </summary>
     public bool IsSeal => Records == 1 && BodyBytes == WalFormat.RecordHeaderBytes;
 

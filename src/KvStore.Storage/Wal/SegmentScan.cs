@@ -28,8 +28,8 @@ internal sealed class SegmentScan
     public ulong FirstSequence => Batches[0].Header.Sequence;
     public ulong LastSequence => Batches[^1].Header.Sequence;
     /// <summary>
-    /// The highest sequence number in a valid header after <see cref="End"/>, or 0 if there is none. The body of that
-    /// batch may be torn.
+    /// The highest sequence number of any valid batch header after <see cref="End"/>, or 0 if there is none. Such a
+    /// header proves that all earlier batches were synced, even if its own batch is torn.
     /// </summary>
     public ulong EvidenceSequence { get; private set; }
     public long EvidenceOffset { get; private set; }

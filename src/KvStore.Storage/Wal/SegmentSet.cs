@@ -32,7 +32,7 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     private SegmentFile Oldest => _live[0];
     public bool IsEmpty => _live.Count == 0;
     public long LiveBytes { get; private set; }
-    /// <summary>The first segment of the newer half.</summary>
+    /// <summary>The id of the first segment in the newer half of the live segments.</summary>
     private uint Middle => _live[_live.Count / 2].Segment;
 
     /// <summary>
@@ -42,7 +42,10 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     public uint ForgetBelow => Math.Max(IsNearTarget ? Middle : 0,
         Math.Max(_retireBelow, _reuseBelow) is var below && Oldest.Segment < below ? below : 0);
 
-    /// <summary>No more batches may be written to the current segment.</summary>
+    /// <summary>
+    /// Whether the current segment is being made obsolete because of corruption, so that no more batches may be written
+    /// to it.
+    /// </summary>
     public bool IsCurrentRetired => Current.Segment < _retireBelow;
 
     /// <summary>
@@ -109,8 +112,8 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     }
 
     /// <summary>
-    /// Removes and returns the oldest segments that lie below the durable floor and have no readers. Returns null if
-    /// there are none.
+    /// Removes and returns the oldest segments that have no readers and are older than the oldest needed segment (the
+    /// floor) recorded in a synced batch. Returns null if there are none.
     /// </summary>
     public List<SegmentFile>? Release(uint durableFloor)
     {
@@ -209,8 +212,8 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     }
 
     /// <summary>
-    /// Deletes a segment file. The deletion is not synced, because a file that reappears after a crash holds a segment
-    /// below the floor and is deleted again.
+    /// Deletes a segment file. The deletion is not synced: if the file reappears after a crash, its segment is older
+    /// than the oldest needed segment, so the file is deleted again.
     /// </summary>
     private void Delete(SegmentFile file)
     {

@@ -13,7 +13,8 @@ namespace KvStore.Storage.Wal;
 public sealed class Wal : IDisposable
 {
     /// <summary>
-    /// The delay after which a seal is written after the newest batch. With the timer's inaccuracy, it is at most 5 ms.
+    /// The delay between the newest batch and the seal record, which proves to recovery that this batch was synced.
+    /// Including the timer's inaccuracy, the delay is at most 5 ms.
     /// </summary>
     private static readonly TimeSpan SealDelay = TimeSpan.FromMilliseconds(4);
     /// <summary>The interval at which the free space is checked while it is low and nothing is being written.</summary>
@@ -50,7 +51,9 @@ public sealed class Wal : IDisposable
     private ulong _sequence;
     /// <summary>The offset of the next batch in the current segment.</summary>
     private long _end;
-    /// <summary>No group needs an entry in a segment below this.</summary>
+    /// <summary>
+    /// The id of the oldest segment that is still needed. No group needs an entry in an earlier segment.
+    /// </summary>
     private uint _floor = 1;
     private bool _isSealed = true;
     private MonotonicTime? _sealDue;
@@ -165,7 +168,7 @@ public sealed class Wal : IDisposable
     public TimeSpan? Idle(MonotonicTime now)
     {
         ThrowIfFailed();
-        // Writing a seal forces the switch to the next segment.
+        // If the current segment must be left, request a seal record, because writing it starts the next segment.
         if (MustLeaveSegment) _isSealed = false;
         if (!_isSealed)
         {
@@ -229,8 +232,8 @@ public sealed class Wal : IDisposable
     public ILogSource LogOf(GroupId group) => new LogReader(this, group, _seed);
 
     /// <summary>
-    /// The group that should checkpoint because it still needs the oldest segment, while the WAL is near its target
-    /// size or is retiring segments. Otherwise null.
+    /// The group that should checkpoint because it still needs the oldest segment. Null unless the WAL is near its
+    /// target size or is making its existing segments obsolete.
     /// </summary>
     public GroupId? GroupToCheckpoint
     {

@@ -3,8 +3,9 @@ using KvStore.Raft;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// Validates a batch before any of it is written. It also collects the index updates for the part that is being
-/// encoded, and applies them once that part is synced.
+/// Validates a batch before any of it is written. A large batch is written in several parts, each with its own sync.
+/// This class collects the updates to the entry locations for the part that is being encoded, and applies them once
+/// that part is synced.
 /// </summary>
 internal sealed class WalBatchPlan
 {

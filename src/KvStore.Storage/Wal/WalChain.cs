@@ -15,7 +15,9 @@ internal sealed class WalChain
         Stale = stale;
     }
 
-    /// <summary>The segments from the floor to the newest, in order; empty for a WAL that was never written.</summary>
+    /// <summary>
+    /// The segments from the oldest needed one to the newest, in order. Empty for a WAL that was never written.
+    /// </summary>
     public List<SegmentScan> Live { get; }
     /// <summary>Files whose content is not needed.</summary>
     public List<SegmentScan> Stale { get; }

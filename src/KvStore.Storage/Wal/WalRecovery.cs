@@ -22,8 +22,8 @@ internal sealed class WalRecovery(IFileSystem fileSystem, WalOptions options, ul
     public void Run()
     {
         fileSystem.CreateDirectory(options.Directory);
-        // An earlier process may have created files and failed to sync the directory. Data written to those files from
-        // now on must survive a power failure.
+        // Sync the directory, because an earlier process may have created files without doing so. Otherwise a power
+        // failure could lose those files together with the data that this process writes to them.
         fileSystem.SyncDirectory(options.Directory);
         ReadSegments();
         _votes = OpenVotes();
@@ -60,7 +60,8 @@ internal sealed class WalRecovery(IFileSystem fileSystem, WalOptions options, ul
     {
         string path = VoteFile.PathIn(options.Directory);
         if (fileSystem.FileExists(path)) return VoteFile.Open(fileSystem, options.Directory, walId, logger);
-        // The votes file is made durable before the first segment is created.
+        // A missing votes file indicates corruption if any batch exists, because that file is made durable before the
+        // first segment is created.
         if (_scans.Exists(scan => scan.Batches.Count > 0 || scan.EvidenceSequence > 0))
             throw new WalCorruptionException(
                 $"The votes file '{path}' is missing, although the WAL exists. This replica might vote twice in a "

@@ -32,7 +32,8 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
     public void Begin(Action refreshWriter, Action<Exception?> completed)
     {
         (_isRunning, pages.IsDeferralDisabled) = (true, true);
-        // The thread that ended the previous checkpoint may not have released FASTER's state machine yet.
+        // Retry until the checkpoint starts, because the previous checkpoint's thread may not have released FASTER's
+        // state machine yet.
         var isStarted =
             SpinWait.SpinUntil(() => store.TryInitiateHybridLogCheckpoint(out _, CheckpointType.FoldOver), timeout);
         Invariant.That(isStarted, "one checkpoint at a time");
@@ -54,7 +55,8 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
             SpinWait.SpinUntil(() =>
             {
                 session.Refresh();
-                // FASTER does not wait for the flush if the whole log was already read-only.
+                // Check explicitly that the log is flushed, because FASTER does not wait for that if the whole log was
+                // already read-only.
                 return Failure is not null
                     || (store.SystemState.Phase is Phase.REST
                         && checkpoints.EndsBy(FasterPages.FlushedAddressOf(store)));

@@ -9,10 +9,9 @@ namespace KvStore.Storage.Engine.Faster;
 /// it is durable. It replaces FASTER's built-in device, which goes through the page cache and .NET file streams
 /// (docs/internals/decisions/record-store.md).
 /// </summary>
-/// <param name="cachedBytesMax">
-/// The size up to which the log is likely to fit into the page cache. In a larger log, reading whole blocks would only
-/// use up the disk's bandwidth.
-/// </param>
+/// <param name="cachedBytesMax">The log size up to which a record read also loads the surrounding block into the page
+/// cache. A larger log is unlikely to fit into the cache, so loading whole blocks would only waste disk
+/// bandwidth.</param>
 internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWriteScheduler pages, long cachedBytesMax)
     : StorageDeviceBase(path, SectorBytes, Devices.CAPACITY_UNSPECIFIED)
 {
@@ -27,8 +26,8 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWrit
     private const int RecordBytesMax = 128 << 10;
     private const uint Failed = uint.MaxValue;
     /// <summary>
-    /// The number of attempts per read. It is small, because the kernel has already retried a failed read at length.
-    /// Only a new request may still succeed.
+    /// The number of attempts per read. A new request may succeed where an earlier one failed, but few attempts are
+    /// made, because the kernel has already retried each failed request many times.
     /// </summary>
     private const int ReadAttempts = 3;
     /// <summary>
@@ -179,7 +178,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWrit
                 if (!isReclaimed)
                     _readFailure ??=
                         $"{e.Message}, at offset {at}, after {ReadAttempts} attempts; the replica must be rebuilt";
-                // FASTER finds no record in a buffer of zeros.
+                // Return zeros, in which FASTER finds no record.
                 buffer.Clear();
                 return length;
             }

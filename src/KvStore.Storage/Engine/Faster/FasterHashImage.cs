@@ -15,7 +15,10 @@ internal sealed unsafe class FasterHashImage : StorageDeviceBase
     public const int BucketBytes = 64;
     private const int BucketWords = 8, OverflowWord = 7;
     private const int HashTagShift = 50, EntryTagShift = 48;
-    /// <summary>FASTER never uses its first overflow buckets, so that 0 can mean none.</summary>
+    /// <summary>
+    /// The number of initial overflow buckets that FASTER never uses, so that bucket number 0 can mean "no overflow
+    /// bucket".
+    /// </summary>
     private const int ReservedOverflowBuckets = 16;
     private const int MetadataVersion = 1;
     private const int CopyStepBytes = 4 << 20;
@@ -60,7 +63,7 @@ internal sealed unsafe class FasterHashImage : StorageDeviceBase
             var next = words[OverflowWord];
             if (next == 0)
             {
-                // The allocation can move the table.
+                // Allocate before indexing into the table, because the allocation can move the table.
                 next = AllocateOverflowBucket();
                 _words[bucket * BucketWords + OverflowWord] = next;
             }

@@ -168,7 +168,8 @@ internal sealed class FasterLogMemory
                 faster.Add(place, made, AlignUp(AddressOf(made)));
             }
 
-            // A new array is resident too if the garbage collector has reused and cleared the memory of an earlier one.
+            // Release the physical memory of the page's unused part. Even a new array can occupy physical memory, if
+            // the garbage collector has reused and cleared the memory of an earlier array.
             GiveBack(faster.Starts[place] + used, faster.Starts[place] + _pageBytes);
             if (OperatingSystem.IsLinux())
                 _ = Libc.AdviseMemory((nint)faster.Starts[place], _pageBytes, Libc.AdviseHugePage);

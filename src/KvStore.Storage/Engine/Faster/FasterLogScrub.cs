@@ -30,7 +30,7 @@ internal sealed class FasterLogScrub(FasterRecordStore store, LogAccessor<Record
         }
         catch (IOException) when (log.BeginAddress > from)
         {
-            // A reclaim step has freed the page.
+            // Log compaction has freed the page during the read, so the error does not indicate corruption.
             return new ScrubStep(position, 0);
         }
         catch (RecordCorruptException unreadable)

@@ -26,6 +26,6 @@ public sealed record FasterOptions
     public IndexBudget? Index { get; init; }
     /// <summary>The time after which an unfinished checkpoint counts as failed.</summary>
     public TimeSpan CheckpointTimeout { get; init; } = TimeSpan.FromMinutes(2);
-    /// <summary>The pause that a reclaim step makes between two batches of records.</summary>
+    /// <summary>Pauses a step of log compaction between two batches of records. The default sleeps for 1 ms.</summary>
     internal Action Rest { get; init; } = static () => Thread.Sleep(1);
 }

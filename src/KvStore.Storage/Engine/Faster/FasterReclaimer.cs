@@ -37,7 +37,8 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
         var fileEnd = (store.Log.BeginAddress / options.SegmentBytes + 1) * options.SegmentBytes;
         if (FindEnd(Math.Min(until, fileEnd), isLive) is not { } end) return null;
         var droppedBytes = Compact(end, isLive);
-        // The compaction ends after the last record, which may lie before the end of its page.
+        // Move the log's start to the end of the step explicitly, because FASTER's compaction stops after the last
+        // record, which may lie before the end of its page.
         store.Log.ShiftBeginAddress(end, truncateLog: false);
         return new ReclaimStep(droppedBytes, HasEmptiedFile: end == fileEnd);
     }
@@ -45,7 +46,7 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
     /// <summary>Returns the address at which the step ends, or null if the disk has no room for its copies.</summary>
     private long? FindEnd(long until, IsLive isLive)
     {
-        // FASTER hangs on a full disk. The next checkpoint also needs a little space.
+        // Leave the reserve free, because FASTER hangs on a full disk, and leave one more page for the next checkpoint.
         var room = fileSystem.AvailableBytes(directory) - options.ReserveBytes - options.PageBytes;
         var mayNotFit = room < options.SegmentBytes;
         // Space is freed only when a whole file is emptied. A step may therefore stop in the middle of a file only if
@@ -77,8 +78,8 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
 
         bool Keeps(in RecordId id, ReadOnlySpan<byte> record)
         {
-            // Half of the log is live, so a sweep must be twice as fast as the writer to keep up. It pauses only while
-            // it is faster than that.
+            // Pause only while this step visits records more than twice as fast as the writer appends them. Half of the
+            // log is live and must be copied, so a slower compaction could not keep up with the writer.
             if (++visited % RecordsPerPause == 0 && visited > 2 * (appendedRecords() - appendedBefore)) options.Rest();
             requireUsable();
             if (!isLive(id, record))
@@ -89,7 +90,8 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
             }
 
             if ((copiedBytes += record.Length) < options.PageBytes) return true;
-            // If the step copied faster than the disk writes, it would fill the log's memory and block appends.
+            // Wait for the copied pages to be written. Copying faster than the disk writes would fill the log's memory
+            // and block appends.
             pages.WaitForEarlierPages();
             copiedBytes -= options.PageBytes;
             return true;

@@ -14,8 +14,9 @@ internal static class FasterSizes
     /// </summary>
     private const int RecordsPerBucket = 4;
     /// <summary>
-    /// A table of more than 16 MiB holds this many records per bucket chain instead. Chains of up to four buckets take
-    /// about 11 bytes per record, whereas single buckets would take 16 to 32.
+    /// A table of up to 16 MiB (SparseBucketsMax buckets) is sized for one bucket per chain. A larger table is sized
+    /// for RecordsPerChain records per chain of up to four buckets, which takes about 11 bytes per record instead of 16
+    /// to 32.
     /// </summary>
     private const int RecordsPerChain = 28, SparseBucketsMax = 256 << 10;
     /// <summary>The number of pages reserved for appends while the deferred pages are being written.</summary>
@@ -23,9 +24,9 @@ internal static class FasterSizes
     private const long HeldBytesMax = 32 << 20;
 
     /// <summary>
-    /// Returns the number of buckets, which is never lower than when the records were written. Each record points to
-    /// the previous record in its bucket, so the chains of a rebuilt table are complete only if each new bucket is a
-    /// subset of an old one.
+    /// Returns the number of hash buckets with which to open a store. It is never lower than when the records were
+    /// written. Each record points to the previous record in its bucket, so a smaller table, which would merge buckets,
+    /// could not reach all records through one chain.
     /// </summary>
     public static long BucketsFor(FasterOptions options, FasterManifest? last)
     {

@@ -10,8 +10,8 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     FasterLogFiles files, ILogger logger)
 {
     /// <summary>
-    /// The node's whole disk reserve, as a multiple of the space that checkpoints leave free. Checkpoints may use three
-    /// quarters of the reserve, but the stored index uses none of it.
+    /// The factor that converts the space that checkpoints must leave free into the node's whole disk reserve.
+    /// Checkpoints may use three quarters of the reserve, whereas the stored index must leave all of it free.
     /// </summary>
     private const int ReserveFactor = 4;
 
@@ -22,7 +22,7 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     /// </summary>
     private FasterCheckpointExtent _recovered;
     private Guid _recoveredToken;
-    /// <summary>A summary of the log pages before the tail. It is kept only during startup.</summary>
+    /// <summary>A summary of the log pages before <see cref="TailStart"/>. It is kept only during startup.</summary>
     private readonly BlockSummaries _outline = new();
 
     public bool HasRebuiltBlocks => _index.HasRebuiltBlocks;
@@ -38,8 +38,8 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     {
         (_recoveredToken, _recovered) = (checkpoint, extent);
         _index.Load(NameOf(checkpoint));
-        // The tail fills the record memory, as it did before the restart, and includes every record that recovery may
-        // undo.
+        // Choose the tail (the end of the log that startup reads directly) so that it fills the record memory, as it
+        // did before the restart, and includes every record that recovery may undo.
         var tailPage = Math.Min(PageOf(extent.Cut), PageOf(extent.End) - FasterLogMemory.FullPagesOf(options));
         TailStart = Math.Max(extent.Begin, tailPage * options.PageBytes);
         if (TailStart == extent.Begin) return null;
@@ -111,7 +111,8 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
         }
         catch (CorruptFileException corruption)
         {
-            // Part of this page was read from the disk at startup, so the scrubber will find the corruption there.
+            // Only log the corruption and leave the page unindexed. Part of this page was read from the disk at
+            // startup, so the scrubber will find the same corruption there.
             StoreLogMessages.PageNotIndexed(logger, corruption.Message);
             return;
         }
@@ -120,8 +121,8 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     }
 
     /// <summary>
-    /// Stores the catalog of a checkpoint. It omits the pages from the checkpoint's cut on, because recovery may still
-    /// change them.
+    /// Stores the catalog of index blocks for a checkpoint. It omits the page on which the log ended when the
+    /// checkpoint began, and all later pages, because recovery may still change them.
     /// </summary>
     public void Commit(Guid checkpoint, FasterCheckpointExtent extent) =>
         _index.Commit(NameOf(checkpoint), PageOf(extent.Begin), PageOf(extent.Cut));

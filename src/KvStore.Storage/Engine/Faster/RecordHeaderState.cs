@@ -4,7 +4,10 @@ namespace KvStore.Storage.Engine.Faster;
 internal enum RecordHeaderState
 {
     Current,
-    /// <summary>An identical copy follows. FASTER's scans ignore the record, but its recovery does not.</summary>
+    /// <summary>
+    /// The record was replaced by an identical copy later in the log. FASTER's scans ignore the record, but its
+    /// recovery does not.
+    /// </summary>
     Replaced,
     /// <summary>The write was aborted, or a recovery has undone it.</summary>
     Abandoned,

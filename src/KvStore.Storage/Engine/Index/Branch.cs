@@ -1,8 +1,8 @@
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// An inner node of the B+tree. Its content is replaced as a whole, so readers need no version check. A reader with
-/// outdated content arrives slightly too far left and follows the links to the right.
+/// An inner node of the B+tree. Its content is replaced as a whole, so readers need no version check. A reader that
+/// uses outdated content may reach a leaf to the left of its key, and then follows the right-sibling links.
 /// </summary>
 internal sealed class Branch(BranchContent content)
 {

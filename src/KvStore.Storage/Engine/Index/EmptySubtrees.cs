@@ -5,11 +5,11 @@ namespace KvStore.Storage.Engine.Index;
 /// deleted (<see cref="BranchContent.EmptyFrom"/>), and a scan at that revision or a later one skips the child.
 /// </summary>
 /// <remarks>
-/// Readers need no lock. A reader chooses a published revision before it enters the tree, and the writer refreshes the
-/// branches before it publishes a revision. Every value that the reader finds, also in replaced content, therefore
-/// accounts for all writes that the reader may see. A value describes the child's key interval as that content defines
-/// it. During a split, a branch can end earlier than its parent claims, so a reader takes the bounds of what it skips
-/// from the content that it has examined, never from the parent.
+/// Readers need no lock. A reader chooses a published revision before it enters the tree, and the writer updates the
+/// branches before it publishes a revision. Every EmptyFrom value that the reader finds therefore accounts for all
+/// writes visible to that reader, even if the branch's content has since been replaced. Each value applies to the
+/// child's key interval as defined by the same content. During a split, a branch can end earlier than its parent says,
+/// so a reader must take the bounds of a skipped interval from the content that it examined, never from the parent.
 /// </remarks>
 internal static class EmptySubtrees
 {

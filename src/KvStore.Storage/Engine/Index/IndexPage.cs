@@ -5,7 +5,10 @@ namespace KvStore.Storage.Engine.Index;
 /// </summary>
 internal sealed class IndexPage
 {
-    /// <summary>Only the long keys of etcd keyspaces make the buffer grow beyond <see cref="KeptBytesMax"/>.</summary>
+    /// <summary>
+    /// The initial size of the key buffer, and the largest size that is kept for reuse. Only the long keys of etcd
+    /// keyspaces make the buffer grow beyond <see cref="KeptBytesMax"/>.
+    /// </summary>
     private const int FirstBytes = Leaf.Capacity * 16, KeptBytesMax = 1 << 20;
 
     private readonly VersionSlot[] _versions = new VersionSlot[Leaf.Capacity];
@@ -25,7 +28,9 @@ internal sealed class IndexPage
     /// <summary>Whether a read in key order returns this version.</summary>
     public bool Takes(in VersionSlot version) => !version.IsTombstone || version.Modified > TombstonesAfter;
 
-    /// <summary>Also releases a large buffer, because threads and watches keep their pages indefinitely.</summary>
+    /// <summary>
+    /// Removes all entries. An oversized buffer is released, because threads and watches keep their pages indefinitely.
+    /// </summary>
     public void Clear()
     {
         Count = 0;

@@ -7,7 +7,8 @@ namespace KvStore.Storage.Engine.Index;
 /// Builds an index from records that arrive in any order and may be duplicated, because reclaim steps leave copies. Of
 /// the records at or before the compaction revision, only each key's newest is kept, so that garbage takes no memory.
 /// </summary>
-/// <param name="saved">The pages of the checkpoint. The records that they reflect are ignored.</param>
+/// <param name="saved">The index pages that the checkpoint saved. Records that these pages already account for are
+/// ignored.</param>
 /// <param name="spill">Writes the kept versions to index pages when they exceed their memory budget. If it is null,
 /// they all stay in memory.</param>
 internal sealed class IndexRecovery(IndexResources space, RangeDescription range, PagedKeys? saved, PageRebuild? spill)

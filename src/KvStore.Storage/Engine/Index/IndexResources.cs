@@ -108,7 +108,7 @@ internal sealed class IndexResources(IFileSystem fileSystem, string directory, I
         foreach (var pages in replaced) FileOf(pages.File).Discard();
     }
 
-    /// <summary>Lists the current runs for a checkpoint.</summary>
+    /// <summary>Lists the current runs (immutable sequences of sorted index pages) for a checkpoint.</summary>
     /// <returns>
     /// The catalog, an action to call before the checkpoint is committed, and one to call when it is durable.
     /// </returns>
@@ -117,7 +117,8 @@ internal sealed class IndexResources(IFileSystem fileSystem, string directory, I
         long number = ++_checkpoints.Begun;
         foreach (var paged in _paged) paged.File.Shrink();
         List<(RangeIncarnation Incarnation, PagedKeys Paged)> saved = [];
-        // A range that has not finished its first sweep is not saved, because rebuilding its pages is just as fast.
+        // Skip a range that is still moving keys to index pages for the first time, because rebuilding its pages at
+        // startup is as fast as loading them.
         foreach (var range in ranges)
             if (range.Index.Paged is { Settled.Value: > 0, File.IsDiscarded: false } paged)
                 saved.Add((range.Incarnation, paged));
@@ -127,7 +128,9 @@ internal sealed class IndexResources(IFileSystem fileSystem, string directory, I
             () => Complete(number, unlisted));
     }
 
-    /// <summary>Verifies the pages of the ranges that exist at each step.</summary>
+    /// <summary>
+    /// Returns a scrub target that verifies the index pages. It fetches the current ranges at each step.
+    /// </summary>
     public IScrubTarget Scrub(Func<IEnumerable<RangeStore>> ranges) =>
         new PageScrub(fileSystem, () => ranges().Select(range => range.Index.Paged).OfType<PagedKeys>());
 

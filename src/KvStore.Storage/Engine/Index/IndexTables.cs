@@ -12,8 +12,8 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
 {
     private const uint VersionsPerMilestone = 16;
     /// <summary>
-    /// The size of a version includes its slot in the journal, and the size of an entry includes its slot in the hash
-    /// map.
+    /// The estimated memory per version, per key entry and per tree leaf. A version's size includes its slot in the
+    /// journal, and an entry's size includes its slot in the hash map.
     /// </summary>
     private const int BytesPerVersion = 68, BytesPerEntry = 40, BytesPerLeaf = 700;
     /// <summary>The memory of a key with one version, without the key's bytes.</summary>
@@ -39,7 +39,7 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     public long EntryBytes => (long)Entries.Count * BytesPerKey + _keyBytes;
 
     /// <summary>
-    /// The part of <see cref="EntryBytes"/> used by keys without history, which a sweep would move to index pages.
+    /// The part of <see cref="EntryBytes"/> that is used by keys without history, which can be moved to index pages.
     /// </summary>
     public long SettledBytes { get; private set; }
 
@@ -163,10 +163,11 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     }
 
     /// <summary>
-    /// Returns the jump target of a new version. Every sixteenth version is a milestone, and the other versions jump to
-    /// the previous milestone. Milestones form a skew-binary list (Myers), in which two consecutive jumps of equal
-    /// length are combined into one. The length of a jump depends only on the version's depth, so most versions are
-    /// linked without reading older versions, which would cause cache misses.
+    /// Returns the target of a new version's skip link (jump) to an older version. Every sixteenth version is a
+    /// milestone, and the other versions link to the previous milestone. Milestones form a skew-binary list (Myers), in
+    /// which two consecutive jumps of equal length are combined into one. A jump's length depends only on the version's
+    /// position in the key's history, so most versions are linked without reading older versions, which would cause
+    /// cache misses.
     /// </summary>
     private int JumpPast(int older, in VersionSlot previous)
     {

@@ -7,7 +7,7 @@ namespace KvStore.Storage.Engine.Index;
 /// </summary>
 internal sealed class Journal
 {
-    /// <summary>The distance that <see cref="Chunk.Far"/> covers.</summary>
+    /// <summary>The number of chunks that a <see cref="Chunk.Far"/> link skips.</summary>
     private const int ChunksPerJump = 32;
 
     private Chunk _head = new();

@@ -44,8 +44,8 @@ internal sealed class KeyIndex
     public Revision DroppedThrough { get; private set; }
 
     /// <summary>
-    /// Set once the range has index pages. A tombstone is then kept, to hide the paged key, until a sweep has written
-    /// the tombstone to the pages.
+    /// Whether compaction keeps tombstones in memory. It is set once the range has index pages, because a tombstone
+    /// must then hide the key's older version in those pages until the deletion has been written to them.
     /// </summary>
     public bool KeepsTombstones { get; set; }
 
@@ -56,7 +56,10 @@ internal sealed class KeyIndex
 
     public IndexTables Tables => _tables;
 
-    /// <summary>Returns the successor of this empty index, which takes over the counts of the paged keys.</summary>
+    /// <summary>
+    /// Returns a new index on the given tables to replace this empty one. The totals for the keys in index pages are
+    /// carried over.
+    /// </summary>
     public KeyIndex ContinueIn(IndexTables tables)
     {
         Invariant.That(_tables.Entries.Count == 0 && _tables.Journal.Count == 0, "only an empty index is replaced");
@@ -86,8 +89,8 @@ internal sealed class KeyIndex
     public void FreeHiddenKeys(int keysMax)
     {
         if (!_hasHiddenKeys) return;
-        // The loop below uses the revision to tell which versions are in the journal, so no revision may be partly
-        // dropped.
+        // Finish dropping a partly dropped revision first, because the loop below decides by revision alone whether a
+        // version is still in the journal.
         Drop(_lastPopped);
         int head = _tables.Journal.Peek();
         var entries = EntriesOutside(_bounds!.Value, default).Take(keysMax).ToList();
@@ -341,9 +344,9 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// Whether the index holds exactly this record. <paramref name="dropped"/> is the revision up to which history was
-    /// dropped. Up to that revision, a key has at most its oldest version, which is read directly, because a search
-    /// would follow jumps into freed slots.
+    /// Looks up whether the index contains exactly this record. <paramref name="dropped"/> is the revision up to which
+    /// history has been dropped. A record at or before that revision can only be the key's oldest version, so that
+    /// version is compared directly. Searching for it would follow skip links into freed slots.
     /// </summary>
     public KeyPresence FindRecord(ReadOnlySpan<byte> key, Revision revision, uint sub, int lineage, Revision dropped)
     {
@@ -438,8 +441,8 @@ internal sealed class KeyIndex
     /// <returns>True if the page is full, so more writes may follow.</returns>
     public bool ReadJournal(ref JournalPosition place, Revision after, Revision through, IndexPage page)
     {
-        // The journal of a replaced index was dropped completely, so any position in it precedes the start of this
-        // journal.
+        // If the position belongs to the journal of a replaced index, continue at the start of this journal. No write
+        // is missed, because the old journal had been emptied before it was replaced.
         if (place.Journal != _tables.Journal) place = JournalStart;
         while (true)
         {

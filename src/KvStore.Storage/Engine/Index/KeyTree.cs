@@ -130,7 +130,10 @@ internal sealed class KeyTree(IKeySource keys)
         ];
     }
 
-    /// <summary>Keys are often deleted in order, so the previous leaf is tried before the tree is searched.</summary>
+    /// <summary>
+    /// Returns the leaf and position of an entry. It tries the most recently found leaf before searching the tree,
+    /// because keys are often deleted in order.
+    /// </summary>
     private (Leaf Leaf, int Position) Locate(ReadOnlySpan<byte> key, int entry)
     {
         int position = _recent?.PositionOf(entry) ?? -1;

@@ -10,8 +10,9 @@ namespace KvStore.Storage.Engine.Index;
 /// <see cref="RecordCorruptException"/>.
 /// </summary>
 /// <remarks>
-/// A key is stored in the pages before it leaves memory, so a reader looks in memory first. If the pages then have a
-/// version that is newer than its revision, that revision has been compacted meanwhile, which the caller checks.
+/// A reader looks in memory first and in the pages second. It cannot miss a key, because a key is written to the pages
+/// before it is removed from memory. If the pages return a version newer than the reader's revision, that revision was
+/// compacted during the read, which the caller must check for.
 /// </remarks>
 internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyIndex resident, PagedKeys? loaded)
 {
@@ -19,8 +20,8 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     public static readonly Revision Newest = new(EmptySubtrees.Never - 1);
 
     /// <summary>
-    /// A sweep is due when a tenth of the keys in memory could move to the pages. The sweep then visits twenty keys per
-    /// write, so it finishes before the next sweep is due.
+    /// Moving keys to index pages (a sweep) starts when one in this many in-memory keys can be moved. The sweep then
+    /// visits twenty keys per write, so it finishes before the next sweep is due.
     /// </summary>
     private const int SettledShare = 10;
     private const int WritesPerRebalance = 4096;
@@ -34,7 +35,9 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     /// </summary>
     private volatile KeyIndex _resident = resident;
     private KeyBounds _bounds = bounds;
-    /// <summary>Null until the first sweep, so small ranges pay nothing for paging.</summary>
+    /// <summary>
+    /// The index pages. Null until keys are first moved out of memory, so small ranges pay nothing for paging.
+    /// </summary>
     private volatile PagedKeys? _paged = loaded;
     private IndexSweep? _sweep;
     private long _writes, _writesAtStep;
@@ -66,7 +69,7 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     private bool IsIdleAndOversized => Tables.Journal.Count == 0 && Tables.SettledBytes == Tables.EntryBytes
         && Tables.ResidentBytes > Math.Max(2 * Budget.SettledBytesMax, OversizedBytesMin);
 
-    /// <summary>Takes the next step of a sweep that is due.</summary>
+    /// <summary>Runs the next step of moving keys without history from memory to index pages.</summary>
     /// <returns>Whether another step should follow. False also if the pages cannot be written at the moment.</returns>
     public bool Sweep()
     {
@@ -195,7 +198,7 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     /// <inheritdoc cref="KeyIndex.ReadAscending"/>
     public byte[]? ReadAscending(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, Revision at, IndexPage page)
     {
-        // The first sweep may create the pages during the read, so the field is checked again afterwards.
+        // Check _paged again after the read, because the writer may create the first index pages during it.
         byte[]? next = _paged is null ? _resident.ReadAscending(from, end, at, page) : null;
         if (_paged is not { } paged) return next;
         var scan = ThreadLocalCache<MergedScan>.Take();

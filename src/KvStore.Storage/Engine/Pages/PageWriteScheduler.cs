@@ -89,8 +89,9 @@ internal sealed class PageWriteScheduler
         {
             _underWay++;
             _held.Enqueue(() => Run(write, refuse));
-            // The rest of a page that a checkpoint has split can arrive after later pages. Deferring it would keep all
-            // of those pages in memory, and the log could fill up before further pages force it to be written.
+            // Do not defer a write that arrives out of order, as the remainder of a page that a checkpoint has partly
+            // written can. Deferring it would keep all later pages in memory too, and the log's memory could fill up
+            // before further pages force the write.
             _highestAddress = Math.Max(_highestAddress, address);
             Release(mayWait && !_isHurrying && address == _highestAddress ? _heldMax : 0);
         }

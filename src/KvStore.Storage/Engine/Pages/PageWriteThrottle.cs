@@ -57,7 +57,8 @@ internal sealed class PageWriteThrottle(TimeProvider time, Action<TimeSpan> slee
         if (Volatile.Read(ref _urgentStores) > 0 || now.Ticks >= Volatile.Read(ref _logIdleFromTicks)) return;
         double filling;
         lock (_lock) filling = DecayTo(Now) / AveragedOver.TotalSeconds;
-        // A late write may catch up by at most the inaccuracy of a sleep, so idle time does not allow a burst.
+        // Limit the credit for unused time to the inaccuracy of one sleep, so that an idle period does not permit a
+        // burst of writes.
         var due = _next > now - SleepMin ? _next : now - SleepMin;
         _next = due + TimeSpan.FromSeconds(bytes / Math.Max(BytesPerSecondMin, Headroom * filling));
         if (due - now >= SleepMin) sleep(due - now);

@@ -8,7 +8,9 @@ internal sealed class HeadAssembler
 {
     private readonly Dictionary<RecordId, SortedList<int, byte[]>> _incomplete = [];
 
-    /// <summary>Returns the header and the key of the piece's record if this piece completes them.</summary>
+    /// <summary>
+    /// Adds a piece. Returns the header and key of the piece's record if they are now complete, and otherwise null.
+    /// </summary>
     public byte[]? Add(in RecordId piece, ReadOnlySpan<byte> key)
     {
         if (key.IsEmpty) return null;

@@ -12,8 +12,8 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     private readonly List<(RecordId, byte[])> _skipped = [];
 
     /// <summary>
-    /// The record that is being appended. A reclaim step can encounter its first pieces before its whole key is in the
-    /// log.
+    /// The large record that is being appended. Its header and key are kept here, because log compaction can reach its
+    /// first pieces before the whole key is in the log.
     /// </summary>
     private volatile PendingAppend? _appending;
 
@@ -33,7 +33,9 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     public void ScanRecovered(RecordScan onRecord) => ScanRecovered(onRecord, static (_, _, _) => false);
 
     /// <summary>
-    /// No piece is skipped, because the ids of pieces have modified range incarnations that the caller does not know.
+    /// Scans the recovered records, and reports each split record as one record. The caller's skip check never causes a
+    /// piece to be skipped, because the id of a piece contains a modified range incarnation that the caller does not
+    /// know.
     /// </summary>
     public void ScanRecovered(RecordScan onRecord, CanSkip canSkip)
     {

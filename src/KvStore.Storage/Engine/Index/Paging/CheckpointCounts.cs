@@ -1,7 +1,8 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// Numbers a store's checkpoints, so that its page files can determine which runs a recovery could still need.
+/// Numbers a store's checkpoints, so that its page files can determine which replaced index pages a recovery could
+/// still need.
 /// </summary>
 internal sealed class CheckpointCounts
 {

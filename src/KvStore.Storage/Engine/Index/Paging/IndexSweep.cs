@@ -59,7 +59,10 @@ internal sealed class IndexSweep(KeyIndex resident, PagedKeys paged)
         return true;
     }
 
-    /// <summary>Finds the entries of [from, end) whose oldest version has no history before it.</summary>
+    /// <summary>
+    /// Finds the entries of [from, end) whose oldest version can move to the index pages, because all history before
+    /// that version has been dropped.
+    /// </summary>
     /// <returns>Where to continue, or null if the whole interval has been read.</returns>
     private byte[]? Collect(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end)
     {
@@ -85,7 +88,8 @@ internal sealed class IndexSweep(KeyIndex resident, PagedKeys paged)
                 keyBytes += tables.KeyLengthOf(entry);
             }
             (visited, _visited, _work) = (visited + count + 1, _visited + count, _work + count + 1);
-            // Removing a key from memory costs several times as much as looking at it.
+            // A step may examine eight times as many keys as it moves, because removing a key from memory costs several
+            // times as much as examining it.
             if (next is null || _settled.Count >= budget.StepKeys || visited >= 8L * budget.StepKeys
                 || keyBytes >= budget.PartitionPages / 2 * budget.PageBytes)
                 return next;

@@ -2,7 +2,10 @@ namespace KvStore.Storage.Engine.Index.Paging;
 
 internal enum MergeKind
 {
-    /// <summary>Merges the smaller runs. If that includes the oldest run, tombstones are dropped.</summary>
+    /// <summary>
+    /// Merges a partition's smaller runs (sorted sequences of index pages). If the merge includes the oldest run,
+    /// tombstones are dropped.
+    /// </summary>
     Tiered,
     /// <summary>
     /// Like <see cref="Tiered"/>, but keeps all tombstones, because a later batch may contain older versions.

@@ -6,8 +6,9 @@ namespace KvStore.Storage.Engine.Index.Paging;
 /// entry takes precedence.
 /// </summary>
 /// <remarks>
-/// A key that is loaded into memory during the read is found either there or among the candidates, with the same
-/// version. A key leaves memory only after its partition's runs have been replaced, which makes the read start again.
+/// Concurrent writes cannot hide a key. If a key is loaded into memory during the read, it is found with the same
+/// version either in memory or among the candidates. If a key is moved out of memory, its partition's pages are
+/// replaced first, which the read detects and then starts again.
 /// </remarks>
 internal sealed class MergedScan
 {
@@ -60,8 +61,8 @@ internal sealed class MergedScan
         while (true)
         {
             var view = paged.ViewBelow(before);
-            // Pages can be read only forwards, so the read starts at the greatest lower bound of the runs' last pages
-            // in the interval. It then covers at most one page of each run.
+            // A page can be read only forwards. So take each run's last page in the interval, and start at the highest
+            // lower bound among those pages. The read then covers at most one page of each run.
             var from = Later(view.Partition.Low, start);
             bool hasKeys = view.Partition.Keys > 0;
             if (hasKeys) foreach (var run in view.Runs) from = Later(from, run.LowOf(run.PageBelow(before)));

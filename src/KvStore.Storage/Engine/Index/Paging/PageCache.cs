@@ -5,12 +5,13 @@ namespace KvStore.Storage.Engine.Index.Paging;
 /// eviction writes nothing. Frames are reused, so a miss creates no garbage. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A hit takes no lock. The reader pins the frame and then checks that the run still refers to it. The cache clears
-/// that reference and then claims the frame only if it has no pin. One of the two therefore notices the other.
+/// A cache hit takes no lock. The reader first pins the frame and then checks that the page's run still refers to it.
+/// An eviction first clears that reference and then claims the frame only if it is not pinned. In a race, either the
+/// reader sees the cleared reference or the eviction sees the pin.
 /// </remarks>
 internal sealed class PageCache
 {
-    /// <summary>The free frames that are kept for the runs of the next merges.</summary>
+    /// <summary>The number of free frames that are kept for the pages that later merges write.</summary>
     private const int SpareFrames = 512;
     private const int FrameOverheadBytes = 96, RunOverheadBytes = 160;
 
@@ -23,7 +24,9 @@ internal sealed class PageCache
     /// <summary>The memory of all frames.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <summary>The memory of all runs without their pages. It cannot be evicted.</summary>
+    /// <summary>
+    /// The memory of the summaries (Bloom filters, page bounds and checksums) of all runs. It cannot be evicted.
+    /// </summary>
     public long SummaryBytes => Volatile.Read(ref _summaryBytes);
 
     /// <summary>The number of pages that are only on disk.</summary>

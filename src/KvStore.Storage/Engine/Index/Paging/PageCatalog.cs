@@ -1,8 +1,8 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// The list of runs that belongs to one checkpoint (docs/internals/formats/engine.md). It follows the checkpoint's
-/// state, where releases up to 0.3.0 ignore it and do not carry it over to their own checkpoints.
+/// Encodes the list of index pages that belong to one checkpoint (docs/internals/formats/engine.md). The list is stored
+/// after the checkpoint's state. Releases up to 0.3.0 ignore it there, and do not copy it into their own checkpoints.
 /// </summary>
 internal static class PageCatalog
 {

@@ -5,8 +5,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// The file with the runs of one range. The range's writer adds and releases runs, any thread reads them, and a
-/// checkpoint syncs the file. A run that a checkpoint lists keeps its space until a later checkpoint has completed.
+/// The file that stores the runs (immutable sequences of sorted index pages) of one range. The range's writer adds and
+/// releases runs, any thread reads them, and a checkpoint syncs the file. If a checkpoint lists a run, that run's space
+/// is not reused until a later checkpoint has completed.
 /// </summary>
 internal sealed class PageFile(IFileSystem fileSystem, string directory, long number, IndexBudget budget,
     CheckpointCounts checkpoints, ILogger logger) : IDisposable
@@ -108,7 +109,8 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
     }
 
     /// <summary>Reads and verifies consecutive pages of a run.</summary>
-    /// <returns>False if the run was released, or if the access does not allow the read.</returns>
+    /// <returns>False if the run was released, or if only cached data may be read and the pages are not
+    /// cached.</returns>
     /// <exception cref="RecordCorruptException">A page is corrupt or unreadable.</exception>
     public bool TryRead(Run run, int firstPage, Span<byte> pages, DiskAccess access)
     {
@@ -129,7 +131,8 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
         {
             (problem, cause) = (failure.Message, failure);
         }
-        // Another run may have taken the space of a released one during the read.
+        // Discard the result if the run was released during the read, because another run may have overwritten its
+        // space.
         if (run.IsReleased) return false;
         if (problem is null) return true;
         Discard();

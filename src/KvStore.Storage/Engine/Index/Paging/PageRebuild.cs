@@ -10,7 +10,8 @@ namespace KvStore.Storage.Engine.Index.Paging;
 internal sealed class PageRebuild(IndexResources space, RangeDescription range)
 {
     /// <summary>
-    /// The batches are this many times as large as those of a sweep, so that each key is rewritten less often.
+    /// A rebuild collects this many times more keys per batch than an <see cref="IndexSweep"/> does, so that each key
+    /// is rewritten less often.
     /// </summary>
     private const int SweepsPerBatch = 4;
 
@@ -39,8 +40,8 @@ internal sealed class PageRebuild(IndexResources space, RangeDescription range)
         Write(tables);
         var merge = ThreadLocalCache<PartitionMerge>.Take();
         merge.Batch.Clear(space.Budget.PageBytes);
-        // Merge each partition into one run. Lookups use the first run that has a key, but the versions have arrived in
-        // any order.
+        // Merge each partition into one run. A lookup takes the version from the first run that has the key, which
+        // could be an outdated version, because the versions arrived in arbitrary order.
         foreach (var partition in paged.Partitions) Merge(merge, paged.ViewAt(partition.Low), MergeKind.Whole);
         foreach (var partition in paged.Partitions) merge.Recount(partition, paged.Bounds, tables);
         ThreadLocalCache<PartitionMerge>.Return(merge);

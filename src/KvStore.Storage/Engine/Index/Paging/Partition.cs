@@ -1,8 +1,8 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// The paged keys from <see cref="Low"/> up to the next partition, in a few runs. A partition is small enough to be
-/// rewritten in one step of the writer.
+/// The keys in index pages from <see cref="Low"/> up to the next partition. They are stored in a few runs (immutable
+/// sequences of sorted pages). A partition is small enough for the writer to rewrite it in one step.
 /// </summary>
 internal sealed class Partition(byte[] low, Run[] runs)
 {
@@ -18,11 +18,12 @@ internal sealed class Partition(byte[] low, Run[] runs)
     public Run[]? Runs { get => _runs; set => _runs = value; }
 
     /// <summary>
-    /// The number of existing keys that are only in this partition, and not in the <see cref="KeyIndex"/>. A scan skips
-    /// the runs if it is 0, so it is raised before a key leaves that index, and lowered after a key has entered it.
+    /// The number of live keys that are stored only in this partition, and not in the <see cref="KeyIndex"/>. A scan
+    /// skips the partition if the number is 0. The number must therefore be incremented before a key leaves the
+    /// in-memory index, and decremented only after a key has entered it.
     /// </summary>
     public long Keys { get => Volatile.Read(ref _keys); set => Volatile.Write(ref _keys, value); }
 
-    /// <summary>The size of those keys and their values.</summary>
+    /// <summary>The total size of the keys that <see cref="Keys"/> counts, including their values.</summary>
     public long Bytes { get; set; }
 }

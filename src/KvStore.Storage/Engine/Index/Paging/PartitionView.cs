@@ -4,7 +4,10 @@ namespace KvStore.Storage.Engine.Index.Paging;
 /// <param name="High">The exclusive end of its keys, or null if it is the last one.</param>
 internal readonly record struct PartitionView(Partition Partition, Run[] Runs, byte[]? High)
 {
-    /// <summary>Whether the runs are unchanged, and so no key of the partition has left memory meanwhile.</summary>
+    /// <summary>
+    /// Whether the partition's runs are unchanged since this snapshot was taken. If so, none of its keys has been moved
+    /// out of memory in the meantime.
+    /// </summary>
     public bool IsCurrent
     {
         get

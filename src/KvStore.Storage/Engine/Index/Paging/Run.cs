@@ -47,7 +47,10 @@ internal sealed class Run(PageFile file, RunLocation location, byte[] summary)
     /// <summary>The last page whose lower bound is below this end, which is unbounded if it is empty.</summary>
     public int PageBelow(ReadOnlySpan<byte> end) => end.IsEmpty ? Pages - 1 : LastPage(end, orderMax: -1);
 
-    /// <summary>Returns a pinned page, or null if the run was released or the access does not allow the read.</summary>
+    /// <summary>
+    /// Returns a pinned page. Returns null if the run was released, or if only cached data may be read and the page is
+    /// not cached.
+    /// </summary>
     /// <exception cref="RecordCorruptException">The page is corrupt or unreadable.</exception>
     public PageFrame? Pin(int page, DiskAccess access)
     {

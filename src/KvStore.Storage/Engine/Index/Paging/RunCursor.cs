@@ -8,7 +8,9 @@ internal sealed class RunCursor
 {
     private readonly byte[] _key = new byte[IndexBudget.PagedKeyBytesMax];
     private byte[] _bytes = [];
-    /// <summary>The run whose pages are copied one by one. Null if <see cref="_bytes"/> has them all.</summary>
+    /// <summary>
+    /// The run from which pages are read on demand. Null if <see cref="_bytes"/> already contains all of its pages.
+    /// </summary>
     private Run? _run;
     private int _pageBytes, _page, _pages, _at, _end, _keyLength, _stateBytes;
 

@@ -109,8 +109,8 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
     }
 
     /// <summary>
-    /// Makes the blocks of the pages [first, end) durable, and writes their catalog. These pages must never change
-    /// again once the checkpoint is the current one.
+    /// Makes the blocks of the log pages [first, end) durable, and writes their catalog. These log pages must not
+    /// change after this checkpoint has become the current one.
     /// </summary>
     public void Commit(string checkpoint, long first, long end)
     {
