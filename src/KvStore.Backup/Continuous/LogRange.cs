@@ -8,7 +8,8 @@ namespace KvStore.Backup.Continuous;
 /// <param name="Keyspace">The name of the range's keyspace.</param>
 /// <param name="After">The segment has every write after this revision.</param>
 /// <param name="Through">The last revision in the segment.</param>
-/// <param name="Second">All writes before this second are stored. 0 if unknown.</param>
+/// <param name="Second">The time, in Unix seconds, before which the backup contains every write to this range, or 0 if
+/// it is unknown.</param>
 internal sealed record LogRange(ulong Range, string Keyspace, ulong After, ulong Through, long Second) : IStoredRange
 {
     public RangeBounds? Keys { get; init; }

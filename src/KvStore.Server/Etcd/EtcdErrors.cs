@@ -9,8 +9,8 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Etcd;
 
 /// <summary>
-/// Translates native errors to etcd's codes and texts. The native error stays in its trailer, where a relaying node
-/// reads whether it may retry.
+/// Translates native errors to etcd's codes and texts. The translated exception keeps the native error in a gRPC
+/// trailer, so that a node that forwarded the call can decide whether to retry.
 /// </summary>
 internal static class EtcdErrors
 {

@@ -38,7 +38,10 @@ internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITi
     /// <summary><see cref="ResponseBytesMax"/>, reduced according to the node's current memory level.</summary>
     public long ResponseBytesMaxNow => _large.BytesMaxNow;
 
-    /// <summary>Whether responses that could not wait, such as the results of writes, exceed the budget.</summary>
+    /// <summary>
+    /// Whether the responses use more memory than the budget allows. This can happen because some responses, such as
+    /// the results of writes, reserve memory without waiting for it to be free.
+    /// </summary>
     public bool IsOverdrawn => _large.IsOverdrawn || _small.IsOverdrawn;
 
     /// <summary>
