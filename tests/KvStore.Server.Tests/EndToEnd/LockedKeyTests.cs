@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -62,13 +61,10 @@ public sealed class LockedKeyTests(SingleNode node) : IClassFixture<SingleNode>
         }
     }
 
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_node")]
-    private static extern ref Node.KvNode? NodeOf(KvStoreServer server);
-
     /// <summary>Prepares a write in the name of a coordinator group that does not exist.</summary>
     private async Task LockAsync()
     {
-        var server = NodeOf(node.Server)!;
+        var server = node.Server.Node!;
         var write = new Log.Transaction { Success = { new Log.TransactionOperation { Put = new() { Key = Locked } } } };
         var plan = TransactionPlan.Cut(write, KeyspaceId.Default, server.Map!.Ranges);
         var prepare = new TransactionAttempt(plan, new AttemptId(new GroupId(99), 1, 1)).Prepare(0, unixSecond: 1);

@@ -43,8 +43,9 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
         InvalidAsync("duplicate key given in txn request", _etcd.TxnAsync(Put("a"), Put("a")));
 
     [Fact]
-    public Task Nested_too_deep() => InvalidAsync("transaction.transactions nest more than 48 deep", _etcd.TxnAsync(
-        Enumerable.Range(0, 48).Aggregate(Put("a"), (op, _) => new() { RequestTxn = new() { Success = { op } } })));
+    public Task Nested_too_deep() => InvalidAsync(
+        "transaction.transactions can be nested at most 48 levels deep", _etcd.TxnAsync(
+            Enumerable.Range(0, 48).Aggregate(Put("a"), (op, _) => new() { RequestTxn = new() { Success = { op } } })));
 
     [Fact]
     public Task Invalid_sort_option() => InvalidAsync("invalid sort option",
