@@ -29,10 +29,7 @@ internal sealed class BackgroundWorker : NodeWorker
 
     protected override MonotonicTime? Turn()
     {
-        var posted = _inbox.Drain();
-        foreach (var work in posted) work();
-        // The next turn may never come, and the work can refer to the whole state of a replica.
-        posted.Clear();
+        foreach (var work in _inbox.Drain()) work();
         MonotonicTime? again = null;
         foreach (var timer in _timers)
             if (timer(_time.Now) is { } at && (again is null || at < again)) again = at;
