@@ -30,6 +30,9 @@ internal sealed record MemoryPlan
     /// </summary>
     public bool IsPartOfProcess { get; init; }
 
+    /// <summary>The memory for reading and sending the largest record, which even a full node must keep free.</summary>
+    public long RecordCopyBytes { get; init; }
+
     /// <summary>The budget for the recent records of all groups.</summary>
     public required long RecordBytes { get; init; }
 

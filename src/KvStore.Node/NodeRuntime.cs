@@ -166,7 +166,7 @@ internal sealed class NodeRuntime
                 Time = time, Measures = services.Measures, MapApplied = MapApplied, Events = services.Events,
                 Checkpointed = checkpoints.Completed, Observer = services.Observer, LockWaits = LockWaits,
                 LongApply = longApply, Budgets = Budgets, Admission = Admission, Park = Transactions.Park,
-                TryRepeat = moving.TryRepeat, HandOffChanged = HandOffWaits.Wake,
+                TryRepeat = moving.TryRepeat, HandOffChanged = HandOffWaits.Wake, HasRoomToCopy = Memory.HasRoomToCopy,
             });
     }
 

@@ -38,7 +38,8 @@ internal sealed class LimitRound(ProcessCluster cluster, LimitClients clients, L
     {
         var keys = await operations.CountKeysAsync();
         await StepAsync("  copy", operations.CopyAsync);
-        await StepAsync("  move", operations.MoveThereAndBackAsync);
+        // A move stores a second copy of the range, so a full node refuses it like any other write.
+        await StepAsync("  move", () => HasMemoryForAsync(operations.MoveThereAndBackAsync));
         await StepAsync("  backup", operations.BackUpAsync);
         await StepAsync("  restart", () => RestartAsync([cluster.Nodes[LimitOperations.CopyNode - 1]]));
         await StepAsync("  check", () => CheckAsync(keys));

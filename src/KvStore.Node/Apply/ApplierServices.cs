@@ -42,6 +42,9 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
     /// <summary>Called on the apply worker when a hand-off step has changed the ranges that the group serves.</summary>
     public Action HandOffChanged { get; init; } = static () => { };
 
+    /// <inheritdoc cref="Memory.MemoryPressure.HasRoomToCopy"/>
+    public Func<long, bool> HasRoomToCopy { get; init; } = static _ => true;
+
     /// <summary>The callers on this node that are waiting for locks.</summary>
     public required ILockListener LockWaits { get; init; }
 

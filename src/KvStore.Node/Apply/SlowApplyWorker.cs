@@ -28,12 +28,15 @@ internal sealed class SlowApplyWorker : NodeWorker
 
     protected override MonotonicTime? Turn()
     {
-        foreach (var (applier, entries) in _inbox.Drain())
+        var jobs = _inbox.Drain();
+        foreach (var (applier, entries) in jobs)
         {
             applier.ApplyOnSlowWorker(entries);
             Interlocked.Decrement(ref _pending);
             applier.Replica.ApplyWorker.Post(ApplyJob.Return(applier));
         }
+        // The next turn may never come, and a job keeps the state of a removed replica in memory.
+        jobs.Clear();
         return null;
     }
 

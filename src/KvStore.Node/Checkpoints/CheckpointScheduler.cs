@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node.Apply;
 using KvStore.Raft;
+using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Checkpoints;
@@ -11,12 +12,15 @@ namespace KvStore.Node.Checkpoints;
 internal sealed class CheckpointScheduler(GroupStore recovered, ApplierServices services)
 {
     private const int CutStepGrowth = 8;
+    /// <summary>An attempt that finds no memory costs a garbage collection, so it is not repeated at once.</summary>
+    private static readonly TimeSpan PauseWithoutMemory = TimeSpan.FromSeconds(5);
 
-    private CheckpointTrigger _trigger = new(recovered.WrittenRecords, recovered.RecoveredState?.Length ?? 0);
+    private CheckpointTrigger _trigger = new(recovered.WrittenRecords, recovered.RecoveredStateBytes);
     private Requested _requested;
     private volatile bool _mustTruncateLog;
     /// <summary>The number of steps spent on emptying the tombstone backlog for the requested checkpoint.</summary>
     private long _cutSteps;
+    private MonotonicTime? _pausedUntil;
 
     private enum Requested
     {
@@ -76,9 +80,37 @@ internal sealed class CheckpointScheduler(GroupStore recovered, ApplierServices 
             services.Maintenance.Finished(applier);
             return;
         }
-        var state = applier.CaptureState().ToByteArray();
-        _trigger = new CheckpointTrigger(store.WrittenRecords, state.Length) { LogBytes = keptBytes };
-        var begun = store.BeginCheckpoint(state, failure => services.Checkpointed(applier, truncatesUpTo, failure));
+        var (state, bytes) = TryCapture(applier);
+        _trigger = new CheckpointTrigger(store.WrittenRecords, bytes) { LogBytes = keptBytes };
+        if (state is null)
+        {
+            services.Checkpointed(applier, LogIndex.None, new InsufficientMemoryException());
+            return;
+        }
+        var begun = store.BeginCheckpoint(bytes, to => state.WriteTo(to),
+            failure => services.Checkpointed(applier, truncatesUpTo, failure));
         Invariant.That(begun, "one checkpoint of a store runs at a time");
+    }
+
+    /// <summary>Returns no state if there is no memory for it, or for its serialized form.</summary>
+    private (GroupState? State, int Bytes) TryCapture(ReplicaApplier applier)
+    {
+        if (_pausedUntil is { } until && services.Time.Now < until) return default;
+        try
+        {
+            var state = applier.CaptureState();
+            var bytes = state.CalculateSize();
+            return services.HasRoomToCopy(bytes) ? (state, bytes) : Pause();
+        }
+        catch (OutOfMemoryException)
+        {
+            return Pause();
+        }
+
+        (GroupState?, int) Pause()
+        {
+            _pausedUntil = services.Time.Now + PauseWithoutMemory;
+            return default;
+        }
     }
 }

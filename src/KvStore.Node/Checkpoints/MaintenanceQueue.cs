@@ -30,7 +30,7 @@ internal sealed class MaintenanceQueue
     private readonly Func<bool> _isDiskScarce;
     private readonly List<Job> _waiting = [];
     private readonly HashSet<ReplicaApplier> _running = [];
-    /// <summary>The replicas whose checkpoint failed for lack of disk space.</summary>
+    /// <summary>The replicas whose checkpoint failed for lack of disk space or memory.</summary>
     private readonly HashSet<ReplicaApplier> _refused = [];
     /// <summary>The job that was started last, until it has ended or run for <see cref="ExclusiveTime"/>.</summary>
     private (Job Job, MonotonicTime Began)? _exclusive;
@@ -82,7 +82,7 @@ internal sealed class MaintenanceQueue
     }
 
     /// <summary>
-    /// Like <see cref="Checkpointed"/>, for a checkpoint that failed for lack of disk space. It is retried later.
+    /// Like <see cref="Checkpointed"/>, for a checkpoint that found no disk space or memory. It is retried later.
     /// </summary>
     public void Refused(ReplicaApplier applier)
     {

@@ -1,5 +1,6 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
+using KvStore.Node.Memory;
 using KvStore.Node.Replicas;
 using KvStore.Node.Startup;
 using KvStore.Node.Workers;
@@ -50,6 +51,10 @@ internal sealed class ReplicaCheckpoints(
             case DiskFullException:
                 // Nothing was written. The log is kept, and the next checkpoint may find enough space.
                 NodeLogMessages.CheckpointRefused(logger, replica.Group, failure.Message);
+                maintenance.Refused(applier);
+                break;
+            case InsufficientMemoryException:
+                MemoryLogMessages.CheckpointPostponed(logger, replica.Group);
                 maintenance.Refused(applier);
                 break;
             case RecordCorruptException corruption:

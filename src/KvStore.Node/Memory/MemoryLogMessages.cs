@@ -1,3 +1,4 @@
+using KvStore.Raft;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Memory;
@@ -11,4 +12,9 @@ internal static partial class MemoryLogMessages
 
     [LoggerMessage(171, LogLevel.Information, "The node has enough memory again, and uses {Used} of {Limit} MiB")]
     public static partial void Recovered(ILogger logger, long used, long limit);
+
+    [LoggerMessage(173, LogLevel.Warning,
+        "Group {Group}: a checkpoint was postponed for lack of memory, so the log keeps growing. Raise the node's "
+        + "memory limit")]
+    public static partial void CheckpointPostponed(ILogger logger, GroupId group);
 }

@@ -36,6 +36,14 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     private MonotonicTime _reclaimAtTime;
     private double _retrySeconds;
 
+    /// <summary>
+    /// If the margin above <see cref="Full"/> is too small for the largest record, the missing part counts as used. It
+    /// takes at most as much as that margin, so that a small node still has room for data.
+    /// </summary>
+    private double Fill => Math.Min((double)plan.RecordCopyBytes / gauge.LimitBytes - (1 - Full), 1 - Full)
+        is > 0 and var missing
+        ? Math.Max(gauge.Fill, (double)gauge.ResidentBytes / gauge.LimitBytes + missing) : gauge.Fill;
+
     /// <summary>Thread-safe.</summary>
     public MemoryReport Report()
     {
@@ -57,7 +65,7 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
             ? LevelOf((double)(estimate().Sum(use => use.Bytes) - spareBytes()) / plan.LimitBytes)
             : MemoryLevel.Normal;
         Publish(own > _level ? own : _level);
-        pressure.FreeBytes = (long)((Full - gauge.Fill) * gauge.LimitBytes);
+        pressure.FreeBytes = (long)((Full - Fill) * gauge.LimitBytes);
         var seconds = (_reclaimAtFill - fill) * plan.LimitBytes / BytesPerSecondMax;
         return time.Now + TimeSpan.FromSeconds(Math.Clamp(seconds, IntervalSecondsMin, IntervalSecondsMax));
     }
@@ -74,7 +82,7 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     /// </summary>
     private double Measure()
     {
-        var fill = gauge.Fill;
+        var fill = Fill;
         return fill is < Tight or >= SpareUsableBelow
             ? fill : fill - Math.Min((double)spareBytes() / gauge.LimitBytes, SpareUsableBelow - fill);
     }

@@ -7,6 +7,8 @@ internal sealed class MemoryPressure(NodeId node)
 {
     /// <summary>The margins of the levels leave room for an allocation of this size.</summary>
     private const long SmallBytes = 1 << 20;
+    /// <summary>The fraction of the limit that the process may reach with a short-lived copy.</summary>
+    private const double CopyFillMax = 0.96;
 
     private volatile MemoryLevel _level;
     private long _freeBytes = long.MaxValue, _callBytes, _unsentBytes;
@@ -37,6 +39,25 @@ internal sealed class MemoryPressure(NodeId node)
         gauge.Reclaim();
         return bytes <= free + (before - gauge.Fill) * gauge.LimitBytes;
     }
+
+    /// <summary>
+    /// Whether a short-lived copy of a group's state fits. It may use most of the margin above
+    /// <see cref="MemoryLevel.Full"/>, because a full node still needs checkpoints. The call may pause the process.
+    /// </summary>
+    public bool HasRoomToCopy(long bytes)
+    {
+        MakeRoomFor(bytes);
+        return Fits(bytes);
+    }
+
+    /// <summary>Collects garbage if a short-lived allocation would not fit otherwise.</summary>
+    public void MakeRoomFor(long bytes)
+    {
+        if (!Fits(bytes)) Gauge!.Reclaim();
+    }
+
+    private bool Fits(long bytes) =>
+        bytes <= SmallBytes || Gauge is not { } gauge || gauge.ResidentBytes + bytes <= CopyFillMax * gauge.LimitBytes;
 
     /// <param name="node">The node that is short of memory.</param>
     /// <param name="consequence">What is refused, and what the caller can do.</param>

@@ -107,6 +107,7 @@ internal static class Recovery
         if (store.RecoveredState is { } bytes)
         {
             var state = GroupState.Parser.ParseFrom(bytes.Span);
+            store.ReleaseRecoveredState();
             if (!directory.Removed.Has(new ReplicaId(state.ReplicaId))) return Check(path, store, state, log);
             store.Dispose();
             return new RecoveredReplica(log.Group, null, null, log, null) { IsRemoved = true };

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using Google.Protobuf;
 using KvStore.Node.Peer;
@@ -12,11 +13,7 @@ namespace KvStore.Node.Snapshots;
 /// <summary>A Raft snapshot that is being received. Its chunks are written in order into a new store.</summary>
 internal sealed class IncomingSnapshot : IDisposable
 {
-    /// <summary>
-    /// The memory that the group state needs, as a multiple of its serialized size. It covers the parsed state and the
-    /// copies that its checkpoint makes.
-    /// </summary>
-    private const int StateCopies = 4;
+    private const int LargeStateBytes = 8 << 20;
     /// <summary>The memory of a key in the expiry index, in addition to its length.</summary>
     private const int ExpiringKeyBytes = 96;
 
@@ -96,9 +93,17 @@ internal sealed class IncomingSnapshot : IDisposable
         var expiring = State.Ranges.Sum(range => (double)range.ExpiringKeys) - (replaced?.Expiries.Count ?? 0);
         // The records include history, so they can outnumber the keys.
         var leased = Math.Min(_leasedKeys, _install.Store.Ranges.Sum(range => range.Keys));
-        return (long)(StateCopies * _stateBytes + Math.Max(0, expiring) * (ExpiringKeyBytes + keyBytes)
+        return (long)((_pieces is null ? 0 : _stateBytes) + Math.Max(0, expiring) * (ExpiringKeyBytes + keyBytes)
             + State.Leases.Count * LeaseLimits.LeaseBytes + leased * (LeaseLimits.KeyBytes + keyBytes));
     }
+
+    /// <summary>
+    /// The memory that the state needs briefly: one serialized copy, in pieces or for the checkpoint, and the parsed
+    /// form if the state has not arrived yet.
+    /// </summary>
+    public long CopyBytes => (_pieces is null ? 1 : 2) * _stateBytes;
+
+    public bool HasLargeState => _stateBytes >= LargeStateBytes;
 
     /// <summary>A description of the progress, for operators.</summary>
     public string Progress => _bytesExpected == 0 || _bytes >= _bytesExpected
@@ -129,7 +134,7 @@ internal sealed class IncomingSnapshot : IDisposable
             store.Publish(new Revision(range.Revision));
             store.Compact(new Revision(range.CompactRevision));
         }
-        return _install.Commit(State.ToByteArray());
+        return _install.Commit(State.CalculateSize(), to => State.WriteTo(to));
     }
 
     private void AddState(SnapshotChunk chunk)
@@ -150,12 +155,11 @@ internal sealed class IncomingSnapshot : IDisposable
 
     private GroupState Join(List<ByteString> pieces)
     {
-        var bytes = new MemoryStream((int)_stateBytes);
-        foreach (var piece in pieces) piece.WriteTo(bytes);
-        pieces.Clear();
+        var first = new Segment(default, previous: null);
+        var last = pieces.Aggregate(first, (previous, piece) => new Segment(piece.Memory, previous));
         try
         {
-            var state = GroupState.Parser.ParseFrom(bytes.GetBuffer(), 0, (int)bytes.Length);
+            var state = GroupState.Parser.ParseFrom(new ReadOnlySequence<byte>(first, 0, last, last.Memory.Length));
             return state.AppliedIndex == State.AppliedIndex ? state : throw InvalidPieces();
         }
         catch (InvalidProtocolBufferException)
@@ -219,4 +223,14 @@ internal sealed class IncomingSnapshot : IDisposable
     }
 
     public void Dispose() => _install.Dispose();
+
+    private sealed class Segment : ReadOnlySequenceSegment<byte>
+    {
+        public Segment(ReadOnlyMemory<byte> bytes, Segment? previous)
+        {
+            Memory = bytes;
+            if (previous is not null)
+                (RunningIndex, previous.Next) = (previous.RunningIndex + previous.Memory.Length, this);
+        }
+    }
 }

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Node.Memory;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Transport;
@@ -19,6 +20,10 @@ internal sealed class OutgoingSnapshot : IDisposable
 {
     private const int ChunkBytes = 256 << 10;
     private const int ChunksUnderWayMin = 4;
+    /// <summary>A record or state of this size is acknowledged and released before more is read.</summary>
+    private const int LargeBytes = 8 << 20;
+    /// <summary>Reading the largest record takes twice its size.</summary>
+    private const int ReadBytesMax = 40 << 20;
     /// <summary>
     /// If a part took less than this time, no further part follows, and the follower catches up from the log.
     /// </summary>
@@ -43,6 +48,8 @@ internal sealed class OutgoingSnapshot : IDisposable
     /// The size of the current part's records, minus the size of its group state if that fills at least one chunk.
     /// </summary>
     private long _surplusBytes;
+    /// <summary>Whether a large record or state was read last.</summary>
+    private bool _hasReadLarge;
     private ulong _next;
     private bool _done;
     private int _parts = 1;
@@ -68,6 +75,8 @@ internal sealed class OutgoingSnapshot : IDisposable
     /// <summary>Whether the follower accepts a state in pieces, which releases before 0.5.0 do not.</summary>
     public required bool FollowerTakesPieces { get; init; }
 
+    public required MemoryPressure Memory { get; init; }
+
     /// <summary>Whether the follower accepts further parts. It reports this in every acknowledgement.</summary>
     public bool FollowerTakesMore { get; set; }
 
@@ -83,7 +92,10 @@ internal sealed class OutgoingSnapshot : IDisposable
     public IReadOnlyList<RangeSnapshot> Ranges => _ranges;
 
     /// <summary>Whether another chunk is available and the window has room for it.</summary>
-    public bool HasMoreToSend => _window.HasRoom && (_presumedLost.Count > 0 || (!_done && !WantsMore));
+    public bool HasMoreToSend =>
+        _window.HasRoom && (_presumedLost.Count > 0 || (!_done && !WantsMore && !AwaitsLargeChunk));
+
+    private bool AwaitsLargeChunk => _hasReadLarge && _statePieces.IsEmpty && _underWay.Count > 0;
 
     /// <summary>The size of the oldest chunk in flight. One large record can make it several mebibytes.</summary>
     public long AwaitedBytes => _underWay.TryPeek(out var oldest) ? oldest.Flight.Bytes : 0;
@@ -111,6 +123,7 @@ internal sealed class OutgoingSnapshot : IDisposable
 
     /// <exception cref="SnapshotEndedException">The pin on the ranges' history has ended.</exception>
     /// <exception cref="NotSupportedException">The state is too large for the follower's release.</exception>
+    /// <exception cref="OutOfMemoryException">The serialized state does not fit into memory.</exception>
     public void SendMore(ITransport transport, CopyRateLimiter pace, MonotonicTime now)
     {
         while (HasMoreToSend)
@@ -123,6 +136,7 @@ internal sealed class OutgoingSnapshot : IDisposable
                 pace.Sent(BytesOf(chunk), now);
             }
             _underWay.Enqueue((chunk, _window.Send(BytesOf(chunk)) with { IsRepeated = isRepeated }, now));
+            if (BytesOf(chunk) >= LargeBytes) Memory.MakeRoomFor(BytesOf(chunk));
             transport.Send(Node, new PeerFrame { Chunks = { chunk } });
             LastSent = now;
         }
@@ -166,6 +180,11 @@ internal sealed class OutgoingSnapshot : IDisposable
             GroupId = _replica.Group.Value, From = _replica.Id.Value, To = To.Value, StreamId = StreamId,
             Number = _next++, Term = Term.Value,
         };
+        if (_hasReadLarge && _statePieces.IsEmpty)
+        {
+            _hasReadLarge = false;
+            Memory.MakeRoomFor(ReadBytesMax);
+        }
         if (_state is not null) BeginState(chunk, _state);
         if (!_statePieces.IsEmpty)
         {
@@ -174,6 +193,7 @@ internal sealed class OutgoingSnapshot : IDisposable
         }
         // A large group state is sent without records, because adding a large record could exceed the frame size limit.
         else if (BytesOf(chunk) < ChunkBytes) AddRecords(chunk, bytesMax, now);
+        if (chunk.StateBytes >= LargeBytes || BytesOf(chunk) >= LargeBytes) _hasReadLarge = true;
         chunk.Crc = ChunkChecksum.Of(chunk);
         return chunk;
     }
@@ -188,6 +208,9 @@ internal sealed class OutgoingSnapshot : IDisposable
                 $"the group's state has {bytes >> 20} MiB, which is too large for the release of node {Node}; upgrade "
                 + "that node");
         if (!FollowerTakesPieces || bytes < ChunkBytes) return;
+        if (!Memory.HasRoomToCopy(bytes))
+            throw new InsufficientMemoryException(
+                $"the node has no memory for a copy of the group's state of {bytes >> 20} MiB; raise its memory limit");
         chunk.State = new GroupState { GroupId = state.GroupId, AppliedIndex = state.AppliedIndex };
         (chunk.StateBytes, _statePieces) = ((ulong)bytes, state.ToByteArray());
     }

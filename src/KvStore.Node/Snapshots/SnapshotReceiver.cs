@@ -126,7 +126,7 @@ internal sealed class SnapshotReceiver
             Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Held);
             return;
         }
-        if (!HasRoom(applier.Replica, stream.BytesLeft))
+        if (!HasRoom(applier.Replica, stream, stream.BytesLeft))
         {
             Drop(stream, applier.Replica);
             Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Refused);
@@ -139,7 +139,7 @@ internal sealed class SnapshotReceiver
             if (stream.IsLogDue(_time.Now))
                 NodeLogMessages.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
             if ((isWhole || chunk.State is not null)
-                && !HasMemory(applier.Replica, stream.InstallBytes(applier.Replica.Machine)))
+                && !HasMemory(applier.Replica, stream, stream.InstallBytes(applier.Replica.Machine), stream.CopyBytes))
             {
                 Drop(stream, applier.Replica);
                 Acknowledge(chunk, from, stream.Expected, ChunkOutcome.Refused);
@@ -160,7 +160,7 @@ internal sealed class SnapshotReceiver
         var group = applier.Replica.Group;
         if (chunk.Number != 0 || chunk.State is null || IsHeld(chunk, applier)) return null;
         if (_streams.TryGetValue(group, out var before)) Drop(before.Stream, before.Replica);
-        if (!HasRoom(applier.Replica, (long)chunk.RecordBytes)) return null;
+        if (!HasRoom(applier.Replica, stream: null, (long)chunk.RecordBytes)) return null;
         var stream = new IncomingSnapshot(chunk, from, _beginInstall(applier), _time.Now);
         _streams.Add(group, (stream, applier.Replica));
         NodeLogMessages.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
@@ -184,19 +184,23 @@ internal sealed class SnapshotReceiver
     }
 
     /// <summary>Checks memory and disk space. The new store exists beside the old store until it is complete.</summary>
-    private bool HasRoom(GroupReplica replica, long bytes)
+    private bool HasRoom(GroupReplica replica, IncomingSnapshot? stream, long bytes)
     {
-        if (!HasMemory(replica, bytes: 0)) return false;
+        if (!HasMemory(replica, stream, bytes: 0, copyBytes: 0)) return false;
         if (_room.TryFit(bytes)) return true;
         NodeLogMessages.SnapshotRefused(_logger, replica.Group,
             $"the snapshot needs {(bytes >> 20) + 1} MiB of free disk space in addition to DiskReserveMebibytes");
         return false;
     }
 
-    private bool HasMemory(GroupReplica replica, long bytes)
+    private bool HasMemory(GroupReplica replica, IncomingSnapshot? stream, long bytes, long copyBytes)
     {
         var group = replica.Group;
-        if (group == GroupId.Meta || (Memory.Level < MemoryLevel.NearlyFull && Memory.HasRoomFor(bytes))) return true;
+        // A leader accepts locks and leases until it is full, so a follower does the same with a state full of them.
+        var refusedFrom = stream is { HasLargeState: true } ? MemoryLevel.Full : MemoryLevel.NearlyFull;
+        if (group == GroupId.Meta
+            || (Memory.Level < refusedFrom && Memory.HasRoomFor(bytes) && Memory.HasRoomToCopy(copyBytes)))
+            return true;
         NodeLogMessages.SnapshotRefused(_logger, group, "the node is short of memory; raise its memory limit");
         var pause = TimeSpan.FromTicks(
             Math.Clamp(2 * _pauses.GetValueOrDefault(group).Length.Ticks, PauseMin.Ticks, PauseMax.Ticks));

@@ -141,7 +141,8 @@ internal sealed class SnapshotSender
         _background.Post(
             () => Begin(pinned,
                 new OutgoingSnapshot(pinned.Replica, request.To, request.Node, request.Term, _random.Next(), state,
-                    ranges, bytes, _time.Now) { FollowerTakesPieces = _takesPieces.GetValueOrDefault(request.To) }));
+                    ranges, bytes, _time.Now)
+                { FollowerTakesPieces = _takesPieces.GetValueOrDefault(request.To), Memory = Memory }));
     }
 
     private void Begin(ReplicaApplier applier, OutgoingSnapshot stream)

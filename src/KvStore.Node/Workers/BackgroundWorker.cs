@@ -29,7 +29,10 @@ internal sealed class BackgroundWorker : NodeWorker
 
     protected override MonotonicTime? Turn()
     {
-        foreach (var work in _inbox.Drain()) work();
+        var posted = _inbox.Drain();
+        foreach (var work in posted) work();
+        // The next turn may never come, and the work can refer to the whole state of a replica.
+        posted.Clear();
         MonotonicTime? again = null;
         foreach (var timer in _timers)
             if (timer(_time.Now) is { } at && (again is null || at < again)) again = at;

@@ -9,10 +9,8 @@ namespace KvStore.Server.Grpc;
 internal sealed class LargeBufferWriter(IBufferWriter<byte> response, int messageBytes) : IBufferWriter<byte>
 {
     private const int BlockBytes = 4 << 10;
-    /// <summary>
-    /// The size limit of one buffer. The buffers come from the shared array pool, which retains many of each size.
-    /// </summary>
-    private const int BufferBytesMax = 2 << 20;
+    /// <summary>The buffers come from the shared array pool, which keeps 32 of each size per core afterwards.</summary>
+    private const int BufferBytesMax = 256 << 10;
 
     private int _left = messageBytes;
 

@@ -1,4 +1,3 @@
-using System.Buffers;
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Protocol.V1;
@@ -6,6 +5,7 @@ using KvStore.Protocol.Wire;
 using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.StateMachine.Commands;
+using KvStore.Storage;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Server.Session;
@@ -20,14 +20,14 @@ internal sealed class ResultBuffer
     private byte[] _bytes;
     private int _length;
 
-    public ResultBuffer(int capacity) => _bytes = ArrayPool<byte>.Shared.Rent(capacity);
+    public ResultBuffer(int capacity) => _bytes = BufferPool.Rent(capacity);
 
     public ReadOnlySpan<byte> Written => _bytes.AsSpan(0, _length);
     public int Length => _length;
 
     public void Release()
     {
-        ArrayPool<byte>.Shared.Return(_bytes);
+        BufferPool.Return(_bytes);
         _bytes = [];
     }
 
@@ -114,9 +114,9 @@ internal sealed class ResultBuffer
     private void Reserve(int count)
     {
         if (_bytes.Length - _length >= count) return;
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(_bytes.Length * 2, _length + count));
+        var larger = BufferPool.Rent(Math.Max(_bytes.Length * 2, _length + count));
         _bytes.AsSpan(0, _length).CopyTo(larger);
-        ArrayPool<byte>.Shared.Return(_bytes);
+        BufferPool.Return(_bytes);
         _bytes = larger;
     }
 }

@@ -95,7 +95,8 @@ internal sealed class NodeStage : IDisposable
             ? Math.Min((long)_options.MemoryMebibytesMax << 20, processBytes) : processBytes;
         var plan = MemoryPlan.For(limit, (long)_options.RecordMemoryMebibytes << 20);
         ServerLogMessages.MemoryLimit(_environment.Logger, limit >> 20, plan.RecordBytes >> 20);
-        return plan with { IsPartOfProcess = limit < processBytes };
+        // An etcd key can be as long as a value, and a transfer has up to six copies of their record at once.
+        return plan with { IsPartOfProcess = limit < processBytes, RecordCopyBytes = 6L * 2 * _options.ValueBytesMax };
     }
 
     private FasterOptions StoreOptions(MemoryPlan memory)

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using Google.Protobuf;
 using KvStore.Node.Transport;
@@ -24,7 +23,7 @@ internal static class PeerFraming
         var size = message.CalculateSize();
         if (size > BodyBytesMax)
             throw new InvalidOperationException($"A peer frame of {size} bytes is over the limit of {BodyBytesMax}.");
-        var buffer = ArrayPool<byte>.Shared.Rent(HeaderBytes + size);
+        var buffer = BufferPool.Rent(HeaderBytes + size);
         message.WriteTo(buffer.AsSpan(HeaderBytes, size));
         BinaryPrimitives.WriteInt32LittleEndian(buffer, size);
         BinaryPrimitives.WriteUInt32LittleEndian(buffer.AsSpan(4), Crc32C.Of(buffer.AsSpan(HeaderBytes, size)));

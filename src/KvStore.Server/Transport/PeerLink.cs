@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -8,6 +7,7 @@ using KvStore.Protocol;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
 using KvStore.Server.Tls;
+using KvStore.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Transport;
@@ -245,7 +245,7 @@ internal sealed class PeerLink
             _queue.Dequeue();
             CountQueued(-first.Array!.Length);
             _sentOfFirst = 0;
-            ArrayPool<byte>.Shared.Return(first.Array);
+            BufferPool.Return(first.Array);
         }
 
         return true;
@@ -339,7 +339,7 @@ internal sealed class PeerLink
             _socket?.Dispose();
             _tls?.Dispose();
             (_socket, _tls) = (null, null);
-            while (_queue.TryDequeue(out var frame)) ArrayPool<byte>.Shared.Return(frame.Array!);
+            while (_queue.TryDequeue(out var frame)) BufferPool.Return(frame.Array!);
             CountQueued(-_queuedBytes);
             _sentOfFirst = 0;
         }

@@ -1,10 +1,10 @@
-using System.Buffers;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Raft;
 using KvStore.Server.Tls;
+using KvStore.Storage;
 
 namespace KvStore.Server.Transport;
 
@@ -87,7 +87,7 @@ internal sealed class PeerTls : IDisposable
     {
         _records.Keep(frame.Count + (frame.Count / RecordBytes + 1) * RecordOverhead);
         _stream.Write(frame);
-        ArrayPool<byte>.Shared.Return(frame.Array!);
+        BufferPool.Return(frame.Array!);
         return _records.Take();
     }
 

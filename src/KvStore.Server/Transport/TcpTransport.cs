@@ -10,6 +10,7 @@ using KvStore.Server.Hosting.Workers;
 using KvStore.Server.Identity;
 using KvStore.Server.Tls;
 using KvStore.StateMachine.Placement;
+using KvStore.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Transport;
@@ -426,7 +427,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         var frame = PeerFraming.Encode(hello);
         if (tls is null) socket.Send(frame);
         else tls.Stream.Write(frame);
-        System.Buffers.ArrayPool<byte>.Shared.Return(frame.Array!);
+        BufferPool.Return(frame.Array!);
     }
 
     /// <summary>

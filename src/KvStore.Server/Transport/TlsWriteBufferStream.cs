@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Net.Sockets;
+using KvStore.Storage;
 
 namespace KvStore.Server.Transport;
 
@@ -28,7 +28,7 @@ internal sealed class TlsWriteBufferStream(Socket socket, ReadOnlyMemory<byte> a
     /// <summary>Buffers all writes until <see cref="Take"/> is called.</summary>
     public void Keep(int bytesExpected)
     {
-        _kept = ArrayPool<byte>.Shared.Rent(bytesExpected);
+        _kept = BufferPool.Rent(bytesExpected);
         _keptBytes = 0;
     }
 
@@ -59,9 +59,9 @@ internal sealed class TlsWriteBufferStream(Socket socket, ReadOnlyMemory<byte> a
 
         if (_kept.Length - _keptBytes < buffer.Length)
         {
-            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(2 * _kept.Length, _keptBytes + buffer.Length));
+            var larger = BufferPool.Rent(Math.Max(2 * _kept.Length, _keptBytes + buffer.Length));
             _kept.AsSpan(0, _keptBytes).CopyTo(larger);
-            ArrayPool<byte>.Shared.Return(_kept);
+            BufferPool.Return(_kept);
             _kept = larger;
         }
 

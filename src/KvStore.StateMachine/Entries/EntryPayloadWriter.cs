@@ -13,7 +13,9 @@ namespace KvStore.StateMachine.Entries;
 public sealed class EntryPayloadWriter
 {
     private const int VarintBytesMax = 10;
-    private readonly ArrayBufferWriter<byte> _buffer = new(4096);
+    /// <summary>A buffer that a rare large entry has grown beyond the kept size is released afterwards.</summary>
+    private const int FirstBytes = 4096, KeptBytesMax = 8 << 20;
+    private ArrayBufferWriter<byte> _buffer = new(FirstBytes);
 
     /// <summary>Bytes written since Begin.</summary>
     public int Length => _buffer.WrittenCount;
@@ -22,6 +24,7 @@ public sealed class EntryPayloadWriter
     /// proposer's monotonic clock since it appended or received that entry.</param>
     public void Begin(ulong groupTimeMicroseconds)
     {
+        if (_buffer.Capacity > KeptBytesMax) _buffer = new(FirstBytes);
         _buffer.ResetWrittenCount();
         WriteVarint(EntryPayloadView.GroupTimeTag);
         WriteVarint(groupTimeMicroseconds);

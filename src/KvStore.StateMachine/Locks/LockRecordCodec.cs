@@ -29,7 +29,7 @@ internal static class LockRecordCodec
     }
 
     private static LockClaimState ToRecord(LockClaim claim) =>
-        new() { Lease = claim.Lease, Value = ByteString.CopyFrom(claim.Value.Span) };
+        new() { Lease = claim.Lease, Value = UnsafeByteOperations.UnsafeWrap(claim.Value) };
 
     private static LockClaim FromRecord(LockClaimState state) => new(state.Lease, state.Value.Memory);
 }

@@ -13,10 +13,7 @@ internal static class ChecksummedFile
 {
     private const ulong Magic = 0x31304C41_4553564BUL; // "KVSEAL01" read as little-endian
     private const int HeaderBytes = 16, TrailerBytes = 4;
-    /// <summary>
-    /// Content up to this size is joined with its header and trailer into one write. Larger content is written
-    /// separately, to avoid copying it.
-    /// </summary>
+    /// <summary>Larger content is not copied merely to save two writes, and it is verified in pieces.</summary>
     private const int JoinedBytesMax = 1 << 20;
 
     public static void Write(IFileSystem fileSystem, string directory, string name, ReadOnlySpan<byte> content)
@@ -73,16 +70,56 @@ internal static class ChecksummedFile
         return problem is null ? bytes[HeaderBytes..^TrailerBytes] : throw new CorruptFileException(path, problem);
     }
 
+    /// <summary>Whether the file is intact and has this content.</summary>
+    /// <exception cref="StoreCorruptException">A small file is corrupt.</exception>
+    public static bool Holds(IFileSystem fileSystem, string directory, string name, ReadOnlySpan<byte> content)
+    {
+        if (content.Length <= JoinedBytesMax) return Read(fileSystem, directory, name).AsSpan().SequenceEqual(content);
+        using var file = fileSystem.Open($"{directory}/{name}", FileOpen.ReadOnly);
+        Span<byte> header = stackalloc byte[HeaderBytes], trailer = stackalloc byte[TrailerBytes];
+        var buffer = new byte[JoinedBytesMax];
+        for (var at = 0; at < content.Length; at += buffer.Length)
+        {
+            var piece = buffer.AsSpan(0, Math.Min(buffer.Length, content.Length - at));
+            if (file.ReadAt(piece, HeaderBytes + at) < piece.Length || !content[at..].StartsWith(piece)) return false;
+        }
+        return file.ReadAt(header, 0) + content.Length + file.ReadAt(trailer, HeaderBytes + content.Length)
+            == file.Length && ProblemOf(header, content, trailer) is null;
+    }
+
+    /// <summary>Like <see cref="Verify"/>, but returns only the length of the content.</summary>
+    public static long VerifyInPieces(IFileSystem fileSystem, string path)
+    {
+        using var file = UncachedReads.Open(fileSystem, path);
+        var contentBytes = file.Length - HeaderBytes - TrailerBytes;
+        if (contentBytes <= JoinedBytesMax) return Verify(fileSystem, path).Length;
+        Span<byte> header = stackalloc byte[HeaderBytes], trailer = stackalloc byte[TrailerBytes];
+        UncachedReads.Fill(file, header, 0);
+        var (buffer, checksum) = (new byte[JoinedBytesMax], Crc32C.Of(header));
+        for (long at = 0; at < contentBytes; at += buffer.Length)
+        {
+            var piece = buffer.AsSpan(0, (int)Math.Min(buffer.Length, contentBytes - at));
+            UncachedReads.Fill(file, piece, HeaderBytes + at);
+            checksum = Crc32C.Append(checksum, piece);
+        }
+        UncachedReads.Fill(file, trailer, HeaderBytes + contentBytes);
+        return ProblemOf(header, contentBytes, checksum, trailer) is { } problem
+            ? throw new CorruptFileException(path, problem) : contentBytes;
+    }
+
     private static string? LengthProblemOf(long bytes) =>
         bytes < HeaderBytes + TrailerBytes ? $"the file is only {bytes} bytes long" : null;
 
     private static string? ProblemOf(ReadOnlySpan<byte> header, ReadOnlySpan<byte> content, ReadOnlySpan<byte> trailer)
+        => ProblemOf(header, content.Length, Crc32C.Append(Crc32C.Of(header), content), trailer);
+
+    private static string? ProblemOf(ReadOnlySpan<byte> header, long contentBytes, uint checksum,
+        ReadOnlySpan<byte> trailer)
     {
         if (BinaryPrimitives.ReadUInt64LittleEndian(header) != Magic)
             return "the file does not begin with the magic number";
-        if (BinaryPrimitives.ReadInt64LittleEndian(header[8..]) != content.Length)
+        if (BinaryPrimitives.ReadInt64LittleEndian(header[8..]) != contentBytes)
             return "the length of the file does not match its header";
-        return BinaryPrimitives.ReadUInt32LittleEndian(trailer) == Crc32C.Append(Crc32C.Of(header), content)
-            ? null : "the checksum does not match";
+        return BinaryPrimitives.ReadUInt32LittleEndian(trailer) == checksum ? null : "the checksum does not match";
     }
 }

@@ -23,7 +23,8 @@ public sealed class GroupStore : IDisposable
         IEnumerable<(RangeDescription, RangeIndex)> ranges, ReadOnlyMemory<byte>? state, ILogger logger,
         Func<long> verifyCurrent)
     {
-        (_records, _space, _ranges, RecoveredState) = (records, space, [], state);
+        (_records, _space, _ranges) = (records, space, []);
+        (RecoveredState, RecoveredStateBytes) = (state, state?.Length ?? 0);
         (CompactionBacklog, TombstoneBacklog) = (new CompactionBacklog(), new TombstoneBacklog(records));
         foreach (var (range, index) in ranges)
             _ranges.Add(range.Incarnation, new RangeStore(records, range, index, CompactionBacklog, TombstoneBacklog));
@@ -72,8 +73,15 @@ public sealed class GroupStore : IDisposable
         return OpenAt($"{directory}/{current}", fileSystem, factory, logger);
     }
 
-    /// <summary>The caller's opaque state that was stored with the last checkpoint, or null for a new store.</summary>
-    public ReadOnlyMemory<byte>? RecoveredState { get; }
+    /// <summary>
+    /// The caller's opaque state that was stored with the last checkpoint. It is null for a new store, and after
+    /// <see cref="ReleaseRecoveredState"/>.
+    /// </summary>
+    public ReadOnlyMemory<byte>? RecoveredState { get; private set; }
+
+    public int RecoveredStateBytes { get; }
+
+    public void ReleaseRecoveredState() => RecoveredState = null;
 
     /// <summary>The number of records written since the store was opened. Only the apply thread may read it.</summary>
     public long WrittenRecords => _records.Appended;
@@ -129,7 +137,14 @@ public sealed class GroupStore : IDisposable
     /// apply thread may call it. The result and the callback have the same meaning as for the record store's
     /// checkpoint.
     /// </summary>
-    public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)
+    public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed) =>
+        BeginCheckpoint(state.Length, to => state.Span.CopyTo(to), completed);
+
+    /// <summary>
+    /// Starts a checkpoint whose state is serialized directly into the checkpoint's buffer. If there is no memory for
+    /// that buffer, the callback receives an <see cref="InsufficientMemoryException"/>, and the caller may retry.
+    /// </summary>
+    public bool BeginCheckpoint(int stateBytes, Action<Span<byte>> writeState, Action<Exception?> completed)
     {
         foreach (var range in _ranges.Values)
             Invariant.That(range.Written == range.Revision,
@@ -138,7 +153,16 @@ public sealed class GroupStore : IDisposable
         var logEnd = _records.LogEnd;
         var ranges = _ranges.Values.Select(r => new StoredRange(r.Description, r.Keys, r.Bytes));
         var (catalog, syncPages, pagesSaved) = _space.BeginCheckpoint(_ranges.Values);
-        var encoded = new GroupStoreState([.. ranges], state) { Catalog = catalog }.Encode();
+        byte[] encoded;
+        try
+        {
+            encoded = new GroupStoreState([.. ranges], default) { Catalog = catalog }.Encode(stateBytes, writeState);
+        }
+        catch (OutOfMemoryException failure)
+        {
+            completed(new InsufficientMemoryException($"no memory is left for {stateBytes} bytes of state", failure));
+            return true;
+        }
         return _records.BeginCheckpoint(encoded, syncPages, failure =>
         {
             if (failure is null)
@@ -157,7 +181,7 @@ public sealed class GroupStore : IDisposable
 
     /// <summary>
     /// Creates an empty store in a new directory next to the current store, to be filled from a Raft snapshot.
-    /// <see cref="SnapshotInstall.Commit"/> switches CURRENT to the new store.
+    /// Committing the installation switches CURRENT to the new store.
     /// </summary>
     public static SnapshotInstall BeginInstall(IFileSystem fileSystem, string directory, IRecordStoreFactory factory,
         ILogger logger)

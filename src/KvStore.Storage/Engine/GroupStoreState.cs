@@ -11,7 +11,10 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
     /// <summary>The <see cref="Index.Paging.PageCatalog"/>. Releases up to 0.3.0 ignore it.</summary>
     public ReadOnlyMemory<byte> Catalog { get; init; }
 
-    public byte[] Encode()
+    public byte[] Encode() => Encode(NodeState.Length, to => NodeState.Span.CopyTo(to));
+
+    /// <summary>Lets the node write its state in place, because that can have hundreds of mebibytes.</summary>
+    public byte[] Encode(int stateBytes, Action<Span<byte>> writeState)
     {
         var stream = new MemoryStream();
         using var writer = new BinaryWriter(stream);
@@ -34,9 +37,13 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
             }
         }
 
-        // The node's state can have hundreds of mebibytes, so it is copied only once.
-        writer.Write(NodeState.Length);
-        return [.. stream.GetBuffer().AsSpan(0, (int)stream.Length), .. NodeState.Span, .. Catalog.Span];
+        writer.Write(stateBytes);
+        var stateAt = (int)stream.Length;
+        var encoded = new byte[stateAt + stateBytes + Catalog.Length];
+        stream.GetBuffer().AsSpan(0, stateAt).CopyTo(encoded);
+        writeState(encoded.AsSpan(stateAt, stateBytes));
+        Catalog.Span.CopyTo(encoded.AsSpan(stateAt + stateBytes));
+        return encoded;
     }
 
     /// <exception cref="InvalidDataException">The format is unknown although the checksum was correct, so a newer

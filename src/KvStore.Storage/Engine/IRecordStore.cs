@@ -10,7 +10,10 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 public interface IRecordStore : IDisposable
 {
-    /// <summary>The state that was stored with the recovered checkpoint, or null for a new store.</summary>
+    /// <summary>
+    /// The state that was stored with the recovered checkpoint, or null for a new store. The store may release it in
+    /// <see cref="CompleteRecovery"/>.
+    /// </summary>
     byte[]? RecoveredState { get; }
 
     /// <summary>

@@ -29,11 +29,14 @@ public sealed class SnapshotInstall : IDisposable
     /// </summary>
     /// <exception cref="IOException">The new store could not be made durable. The next open finds the old store, or
     /// possibly the new store if only the last sync failed. Either store is complete.</exception>
-    public GroupStore Commit(ReadOnlyMemory<byte> state)
+    public GroupStore Commit(ReadOnlyMemory<byte> state) => Commit(state.Length, to => state.Span.CopyTo(to));
+
+    /// <inheritdoc cref="Commit(ReadOnlyMemory{byte})"/>
+    public GroupStore Commit(int stateBytes, Action<Span<byte>> writeState)
     {
         using var done = new ManualResetEventSlim();
         Exception? failure = null;
-        var begun = Store.BeginCheckpoint(state, e =>
+        var begun = Store.BeginCheckpoint(stateBytes, writeState, e =>
         {
             failure = e;
             done.Set();

@@ -49,7 +49,7 @@ internal sealed class LogReader(Wal wal, GroupId group, uint seed) : ILogSource
             int together = Together(locations[done..], bytesMax - bytes);
             uint start = locations[done].Offset;
             int length = (int)(locations[done + together - 1].Offset - start) + locations[done + together - 1].Bytes;
-            byte[] buffer = ArrayPool<byte>.Shared.Rent(length);
+            byte[] buffer = BufferPool.Rent(length);
             try
             {
                 int count = file.File.ReadAt(buffer.AsSpan(0, length), start);
@@ -65,7 +65,7 @@ internal sealed class LogReader(Wal wal, GroupId group, uint seed) : ILogSource
             }
             finally
             {
-                ArrayPool<byte>.Shared.Return(buffer);
+                BufferPool.Return(buffer);
             }
         }
         return true;

@@ -107,6 +107,21 @@ public sealed class MaintenanceTests : IDisposable
         _cluster.WaitUntilConverged(Slow);
     }
 
+    [Fact]
+    public void A_checkpoint_that_finds_no_memory_is_repeated_later()
+    {
+        var store = StoreOf(Slow);
+        store.HasMemory = false;
+        var before = store.Checkpoints;
+        _cluster.Put("a", new string('x', (int)WalBytes / 8));
+        _cluster.RunUntil(() => store.Checkpoints > before, TimeSpan.FromSeconds(5));
+
+        (store.HasMemory, before) = (true, store.Checkpoints);
+
+        _cluster.RunUntil(() => store.Checkpoints > before, TimeSpan.FromSeconds(15));
+        _cluster.WaitUntilConverged(Slow);
+    }
+
     private void StallLoadOfSnapshot()
     {
         Victim.Kill();
@@ -126,6 +141,8 @@ public sealed class MaintenanceTests : IDisposable
         public int Checkpoints { get; private set; }
 
         public bool IsClosed { get; private set; }
+
+        public bool HasMemory { get; set; } = true;
 
         public int StepsPerFile { get; set; } = int.MaxValue;
 
@@ -149,7 +166,9 @@ public sealed class MaintenanceTests : IDisposable
         public override bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)
         {
             Checkpoints++;
-            return base.BeginCheckpoint(state, completed);
+            if (HasMemory) return base.BeginCheckpoint(state, completed);
+            completed(new InsufficientMemoryException());
+            return true;
         }
     }
 }

@@ -37,6 +37,15 @@ public sealed class MemoryMonitorTests : ITimeSource
         Assert.Equal(keys, DeletionAdmission.KeysFor(_pressure.FreeBytes));
     }
 
+    [Theory, InlineData(100, 1), InlineData(200, 2), InlineData(2000, 2)]
+    public void The_levels_leave_room_for_the_largest_record(long copyMebibytes, int level)
+    {
+        _monitor = MonitorOf(MemoryPlan.For(_gauge.LimitBytes) with { RecordCopyBytes = copyMebibytes << 20 });
+        _gauge.Live = 0.75;
+        RunFor(1);
+        Assert.Equal((MemoryLevel)level, _pressure.Level);
+    }
+
     [Fact]
     public void Garbage_is_collected_and_raises_no_level()
     {

@@ -1,6 +1,9 @@
 using Google.Protobuf;
+using KvStore.Node.Memory;
 using KvStore.Node.Tests.Cluster;
 using KvStore.Node.Tests.HandOffs;
+using KvStore.Raft;
+using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -45,6 +48,33 @@ public sealed class TransferMemoryTests
 
         Assert.Equal(takeTurns, acknowledged.Zip(acknowledged.Skip(1)).Count(pair => pair.First != pair.Second) == 1);
         Assert.Equal(0, refusals);
+    }
+
+    [Theory]
+    [InlineData(0.5, 0.3, true, 0)]
+    [InlineData(0.89, 0.05, true, 1)]
+    [InlineData(0.92, 0, false, 1)]
+    public void A_copy_of_the_state_may_use_the_margin_of_a_full_node(double live, double garbage, bool fits,
+        int collections)
+    {
+        var gauge = new DrivenGauge { Live = live, Garbage = garbage };
+        var memory = new MemoryPressure(new NodeId(1)) { Gauge = gauge };
+
+        Assert.Equal(fits, memory.HasRoomToCopy(gauge.LimitBytes / 16));
+        Assert.Equal(collections, gauge.Collections);
+    }
+
+    [Fact]
+    public void The_buffer_of_a_huge_entry_is_not_kept()
+    {
+        var (writer, commands) = (new EntryPayloadWriter(), new byte[9 << 20]);
+        writer.Add(commands);
+        writer.Begin(0);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+
+        writer.Add(commands);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, commands.Length, long.MaxValue);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Node.Tests.StateMachine;
 using KvStore.Node.Tests.StateMachine.Transactions;
+using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine.Protos.Commands;
@@ -18,6 +19,8 @@ public sealed class ReplicaApplierTests : IDisposable
     private readonly GroupHarness _group = GroupHarness.WithRange(out _);
     private readonly ReplicaApplier _applier;
     private readonly List<Exception?> _checkpoints = [];
+    private readonly StoppedTime _time = new();
+    private Func<bool> _hasRoom = () => true;
 
     public ReplicaApplierTests()
     {
@@ -30,10 +33,10 @@ public sealed class ReplicaApplierTests : IDisposable
         _applier = new ReplicaApplier(replica, _group.GroupStore, _group.Machine,
             new ApplierServices(options, null!, null!, null!, NullLogger.Instance)
             {
-                Time = null!, MapApplied = null!, LockWaits = new Node.Locks.LockWaits(), Admission = new(),
+                Time = _time, MapApplied = null!, LockWaits = new Node.Locks.LockWaits(), Admission = new(),
                 Checkpointed = (_, _, outcome) => _checkpoints.Add(outcome),
                 LongApply = new SlowApplyPool(new IdleHost(), failure),
-                Budgets = new NodeBudgets(options),
+                Budgets = new NodeBudgets(options), HasRoomToCopy = _ => _hasRoom(),
             });
     }
 
@@ -89,8 +92,27 @@ public sealed class ReplicaApplierTests : IDisposable
         Assert.Equal([null], _checkpoints);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_checkpoint_without_memory_is_postponed_for_some_seconds(bool allocationFails)
+    {
+        _applier.Replica.Durable = _group.Machine.Applied;
+        _hasRoom = () => allocationFails ? throw new InsufficientMemoryException() : false;
+        _applier.Do(ApplyJob.Cut(_applier));
+        _hasRoom = () => true;
+        _applier.Do(ApplyJob.Cut(_applier));
+        _time.Now += TimeSpan.FromSeconds(5);
+        _applier.Do(ApplyJob.Cut(_applier));
+
+        Assert.Equal([true, true, false], _checkpoints.Select(outcome => outcome is InsufficientMemoryException));
+    }
+
     private void Apply(Entry entry, Configuration? members = null) =>
         _applier.Do(ApplyJob.Apply(_applier, new ApplyJob.Committed([entry], [], members)));
+
+    private sealed class StoppedTime : ITimeSource
+    {
+        public MonotonicTime Now { get; set; }
+    }
 
     /// <summary>Never runs a worker, so that a long entry stays unfinished.</summary>
     private sealed class IdleHost : IWorkerHost, IWakeup

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Node.Memory;
 using KvStore.Node.Tests.Cluster;
 using KvStore.Node.Tests.HandOffs;
 using KvStore.Raft;
@@ -80,6 +81,29 @@ public sealed class LargeStateTests : IDisposable
         Assert.InRange(largest, 1, 300 << 10);
         var repeated = World.Run(_cluster.SendAsync("a", Mismatch(), (session, sessionGroup)));
         Assert.True(repeated.Current!.Value.Value.Span.SequenceEqual(stored.Current!.Value.Value.Span));
+    }
+
+    [Fact]
+    public void A_large_state_is_received_beyond_the_nearly_full_level_and_released_before_records_are_read()
+    {
+        var follower = FillWithoutFollower(mebibytes: 9);
+        var (lastPiece, acknowledged, refusals) = (0UL, 0UL, 0);
+        World.Network.Sent = (_, _, frame) =>
+        {
+            foreach (var each in frame.Acknowledgements.Where(each => each.GroupId == Group.Value))
+            {
+                (acknowledged, follower.Node.Memory.Level) = (each.Number, MemoryLevel.NearlyFull);
+                if (each is { Failed: true, Held: false }) refusals++;
+            }
+            foreach (var chunk in frame.Chunks.Where(chunk => chunk.GroupId == Group.Value))
+                if (!chunk.StatePiece.IsEmpty) lastPiece = chunk.Number;
+                else Assert.InRange(acknowledged, lastPiece + 1, ulong.MaxValue);
+        };
+
+        follower.Start();
+
+        World.RunUntil(() => World.StatusOf(follower, Group).Sessions == 9, MovingCluster.Enough);
+        Assert.Equal(0, refusals);
     }
 
     private static Command Mismatch() => new()

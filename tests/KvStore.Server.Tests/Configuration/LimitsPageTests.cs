@@ -64,7 +64,8 @@ public sealed class LimitsPageTests
         yield return ("TTL of a key", $"1 ms to {Count(KeyTtl.MillisecondsMax / 1000)} s", Invalid);
         yield return ("Leases per keep-alive request", Count(LeaseLimits.LeasesPerCommandMax), Invalid);
         yield return ("Leases and their keys per group",
-            $"{settings.LeaseMebibytesMax} MiB (`LeaseMebibytesMax`), "
+            $"{settings.LeaseMebibytesMax} MiB (`LeaseMebibytesMax`, at most "
+            + $"{Count(StateSizeLimits.LeaseMebibytesMax)}), "
             + "counting 256 bytes per lease and, per key, 128 bytes plus its length",
             Exhausted);
         yield return ("Name of a lock or election", $"1 to {Count(LockLimits.NameBytesMax)} bytes of UTF-8", Invalid);
@@ -80,7 +81,8 @@ public sealed class LimitsPageTests
         yield return ("Queued writes per group",
             $"{settings.QueueMebibytesMax} MiB (`QueueMebibytesMax`)", Exhausted);
         yield return ("Client sessions and their results per group",
-            $"{settings.SessionMebibytesMax} MiB (`SessionMebibytesMax`)",
+            $"{settings.SessionMebibytesMax} MiB (`SessionMebibytesMax`, at most "
+            + $"{Count(StateSizeLimits.SessionMebibytesMax)})",
             "The least recently used sessions expire (`SESSION_EXPIRED`).");
         yield return ("Idle time of a client session",
             $"{settings.SessionTimeToLiveSeconds} s (`SessionTimeToLiveSeconds`)",

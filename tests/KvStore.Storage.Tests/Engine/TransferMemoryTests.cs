@@ -1,4 +1,6 @@
 using KvStore.Storage.Engine;
+using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Tests.Engine;
 
@@ -43,5 +45,52 @@ public sealed class TransferMemoryTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 3 * state.Length);
         Assert.True(read.NodeState.Span.SequenceEqual(state));
         Assert.Equal(10, read.Catalog.Length);
+    }
+
+    [Theory, InlineData(0), InlineData(8), InlineData(5 << 20), InlineData((8 << 20) + 19)]
+    public void A_large_state_is_verified_without_a_copy(int corruptOffset)
+    {
+        using var twins = new StoreTwins("faster");
+        var (files, path, state) = (twins.FileSystem, $"{twins.Directory}/state", new byte[(8 << 20) + 1]);
+        files.CreateDirectory(twins.Directory);
+        ChecksummedFile.Write(files, twins.Directory, "state", state);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+
+        Assert.True(ChecksummedFile.Holds(files, twins.Directory, "state", state));
+        Assert.Equal(state.Length, ChecksummedFile.VerifyInPieces(files, path));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, state.Length / 2);
+
+        using (var file = files.Open(path, FileOpen.OpenExisting)) file.WriteAt([0xA5], corruptOffset);
+        Assert.False(ChecksummedFile.Holds(files, twins.Directory, "state", state));
+        Assert.Throws<CorruptFileException>(() => ChecksummedFile.VerifyInPieces(files, path));
+    }
+
+    [Fact]
+    public void A_checkpoint_without_memory_can_be_repeated()
+    {
+        using var twins = new StoreTwins("memory");
+        var outcomes = new List<Exception?>();
+        using (var store = twins.Open())
+        {
+            Assert.True(store.BeginCheckpoint(Array.MaxLength, _ => { }, outcomes.Add));
+            Assert.True(store.BeginCheckpoint(1, to => to.Fill(7), outcomes.Add));
+        }
+
+        Assert.Collection(outcomes, first => Assert.IsType<InsufficientMemoryException>(first), Assert.Null);
+        using var again = twins.Open();
+        Assert.Equal([7], again.RecoveredState!.Value.ToArray());
+    }
+
+    [Fact]
+    public void A_recovered_store_releases_its_state()
+    {
+        using var twins = new StoreTwins("faster");
+        using (var store = twins.Open()) Assert.True(store.BeginCheckpoint(new byte[1], _ => { }));
+        using var records = twins.Factory.Open($"{twins.Directory}/store-1");
+        Assert.NotNull(records.RecoveredState);
+
+        records.CompleteRecovery();
+
+        Assert.Null(records.RecoveredState);
     }
 }

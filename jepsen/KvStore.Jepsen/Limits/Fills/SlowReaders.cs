@@ -34,6 +34,21 @@ internal sealed class SlowReaders : ILimit
         for (var i = 0; i < Lists; i++)
             await (await StallAsync(clients, "etcdserverpb.KV", "Range", list)).CompleteAsync();
 
+        try
+        {
+            await CatchUpAsync(reader);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Internal)
+        {
+            // The node resets a stream whose unread message has held memory for too long while other calls waited.
+            using var again = new Watch.WatchClient(clients.Connect(Node)).Watch();
+            await again.RequestStream.WriteAsync(watch);
+            await CatchUpAsync(again);
+        }
+    }
+
+    private static async Task CatchUpAsync(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> reader)
+    {
         var keys = new List<ByteString>();
         while (keys.Count < Events && await reader.ResponseStream.MoveNext())
             foreach (var update in reader.ResponseStream.Current.Updates)

@@ -141,7 +141,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
         var metadata = UncachedReads.ReadAll(fileSystem, MetadataPath(manifest.Log));
         if (Crc32C.Of(metadata) != manifest.MetadataChecksum)
             throw new CorruptFileException(MetadataPath(manifest.Log), "the checksum does not match");
-        return metadata.Length + ChecksummedFile.Verify(fileSystem, $"{directory}/{manifest.StateFile}").Length;
+        return metadata.Length + ChecksummedFile.VerifyInPieces(fileSystem, $"{directory}/{manifest.StateFile}");
     }
 
     // The Raft log may be truncated only after the checkpoint has been read back successfully.
@@ -149,7 +149,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     {
         if (FasterManifest.Read(fileSystem, directory) != manifest)
             throw new IOException($"{directory}/{FasterManifest.FileName} failed verification after it was written");
-        if (!ChecksummedFile.Read(fileSystem, directory, manifest.StateFile).AsSpan().SequenceEqual(State.Span))
+        if (!ChecksummedFile.Holds(fileSystem, directory, manifest.StateFile, State.Span))
             throw new IOException($"{directory}/{manifest.StateFile} failed verification after it was written");
     }
 

@@ -100,7 +100,7 @@ internal sealed class FasterRecordStore : IRecordStore
     public static FasterRecordStore Open(IFileSystem fileSystem, string directory, FasterOptions options,
         PageWriteQueue pages, ILogger logger) => new(fileSystem, directory, options, pages, logger);
 
-    public byte[]? RecoveredState { get; }
+    public byte[]? RecoveredState { get; private set; }
     public long FileBytes => _options.SegmentBytes;
     public long LogStart => _store.Log.BeginAddress;
     public long LogEnd => _store.Log.TailAddress;
@@ -174,7 +174,11 @@ internal sealed class FasterRecordStore : IRecordStore
         _files.CollectSkipped(next, tail, _skipped);
     }
 
-    public void CompleteRecovery() => _index.CompleteRecovery();
+    public void CompleteRecovery()
+    {
+        RecoveredState = null;
+        _index.CompleteRecovery();
+    }
 
     public void BeginLoad() => _pages.IsDeferralDisabled = true;
 
