@@ -61,7 +61,7 @@ internal sealed class EtcdApi
             Watch.BindService(new WatchSignIn(inner, access.Gate, keyspaces, headers)),
             access.Calls.Wrap(relay.WrapStreams(Maintenance.BindService(maintenance))),
             Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges, ports),
-                new MemberRemoval(node, native))),
+                new MemberRemoval(node, native, router))),
             Auth.BindService(new EtcdAuthService(keyspaces, headers, access.Gate, access.EtcdAccounts, passwords)),
             KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues, keyspaces, recorder)),
             KvStore.Etcd.V3.Locking.Election.BindService(new EtcdElectionService(queues, watches)),

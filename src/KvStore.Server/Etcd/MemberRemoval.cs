@@ -4,9 +4,8 @@ using KvStore.Etcd;
 using KvStore.Node;
 using KvStore.Raft;
 using KvStore.Server.Grpc;
-using KvStore.Server.Membership;
 using KvStore.Server.Requests;
-using KvStore.StateMachine.Placement;
+using KvStore.Server.Routes;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd;
@@ -15,9 +14,9 @@ namespace KvStore.Server.Etcd;
 /// Answers Cluster.MemberRemove by draining and removing the node. Operators erase a member as soon as the call has
 /// succeeded, so it succeeds only when the cluster no longer depends on the node.
 /// </summary>
-internal sealed class MemberRemoval(KvNode node, LocalServices native)
+internal sealed class MemberRemoval(KvNode node, LocalServices native, Router router)
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     /// <summary>Leaves time for the error to reach the client before its deadline.</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(500);
 
@@ -29,7 +28,7 @@ internal sealed class MemberRemoval(KvNode node, LocalServices native)
         if (node.Map?.Find(id) is null) throw EtcdError.MemberNotFound.ToException();
         await _remove(new() { NodeId = id.Value, Drain = true }, context).ConfigureAwait(false);
         var timeLimit = CallTimeLimit.Left(context) - AnswerTime;
-        for (var waited = Stopwatch.StartNew(); node.Map is not { } map || !HasLeft(map, id);)
+        for (var waited = Stopwatch.StartNew(); !await HasLeftAsync(id, context).ConfigureAwait(false);)
         {
             if (waited.Elapsed >= timeLimit)
                 throw new RpcException(new Status(StatusCode.Unavailable,
@@ -40,10 +39,19 @@ internal sealed class MemberRemoval(KvNode node, LocalServices native)
     }
 
     /// <summary>
-    /// Returns whether the node has left the cluster. A node never receives a cluster map that excludes it, so the
-    /// local node counts as removed once it has no data groups and the removal of its meta group replica is planned.
+    /// Returns whether the cluster map no longer lists the node. A node that is being removed stops receiving the map
+    /// at an arbitrary point, so it has to ask another node about its own removal.
     /// </summary>
-    private bool HasLeft(ClusterMap map, NodeId id) => map.Find(id) is null
-        || (id == node.Id && MembersService.GroupsOn(map, id).Count == 0
-            && map.Find(GroupId.Meta)!.Wanted is { Count: > 0 } wanted && wanted.All(replica => replica.Node != id));
+    private async Task<bool> HasLeftAsync(NodeId id, ServerCallContext context)
+    {
+        if (id != node.Id) return node.Map is { } map && map.Find(id) is null;
+        return await router.ServeAsync(context, new Routing(ReplicaRequirement.Leader, CallEffect.Reads),
+            static () => GroupId.Meta, static group => group, static _ => Task.FromResult(false),
+            async (channel, options) =>
+            {
+                var current = await new Native.Cluster.ClusterClient(channel).GetMapAsync(new(), options)
+                    .ResponseAsync.ConfigureAwait(false);
+                return current.Nodes.All(other => other.NodeId != id.Value);
+            }).ConfigureAwait(false);
+    }
 }

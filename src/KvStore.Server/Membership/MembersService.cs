@@ -172,7 +172,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
     /// Lists the data groups on a node. Every node keeps its replica of the meta group until it is removed, because
     /// that replica delivers the cluster map.
     /// </summary>
-    internal static List<GroupId> GroupsOn(ClusterMap map, NodeId id) =>
+    private static List<GroupId> GroupsOn(ClusterMap map, NodeId id) =>
         [.. map.Groups.Where(group => group.Id != GroupId.Meta
             && group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == id)).Select(group => group.Id)];
 
