@@ -72,42 +72,56 @@ internal static class Kvctl
         var globals = new GlobalOptions();
         globals.AddTo(root);
         var builder = new CommandBuilder(globals, console);
-        root.Add(GetCommand.Build(builder));
-        root.Add(PutCommand.Build(builder));
-        root.Add(DeleteCommand.Build(builder));
-        root.Add(SwapCommand.Build(builder));
-        root.Add(IncrementCommand.Build(builder));
-        root.Add(TtlCommand.Build(builder));
-        root.Add(ScanCommand.Build(builder));
-        root.Add(TransactionCommand.Build(builder));
-        root.Add(WatchCommand.Build(builder));
-        root.Add(CompactCommand.Build(builder));
-        root.Add(ExportCommand.Build(builder));
-        root.Add(ImportCommand.Build(builder));
-        root.Add(BackupCommand.Build(builder));
-        root.Add(RestoreCommand.Build(builder));
-        root.Add(EtcdCommand.Build(builder));
-        root.Add(LeaseCommand.Build(builder));
-        root.Add(LockCommand.Build(builder));
-        root.Add(ElectCommand.Build(builder));
-        root.Add(ClusterCommand.Build(builder));
-        root.Add(NodeCommand.Build(builder));
-        root.Add(ReplicaCommand.Build(builder));
-        root.Add(GroupCommand.Build(builder));
-        root.Add(KeyspaceCommand.Build(builder));
-        root.Add(RangeCommand.Build(builder));
-        root.Add(TransferCommand.Build(builder));
-        root.Add(TopCommand.Build(builder));
-        root.Add(SlowCommand.Build(builder));
-        root.Add(EventsCommand.Build(builder));
-        root.Add(DebugCommand.Build(builder));
-        root.Add(BenchCommand.Build(builder));
-        root.Add(CertificateCommand.Build(builder));
-        root.Add(UserCommand.Build(builder));
-        root.Add(RoleCommand.Build(builder));
-        root.Add(LocalCommand.Build(builder));
-        root.Add(KubernetesCommand.Build(builder));
-        root.Add(CompletionCommand.Build(builder));
+
+        var group = new CommandGroup(root, "Read and write keys");
+        group.Add(GetCommand.Build(builder));
+        group.Add(PutCommand.Build(builder));
+        group.Add(DeleteCommand.Build(builder));
+        group.Add(SwapCommand.Build(builder));
+        group.Add(IncrementCommand.Build(builder));
+        group.Add(TtlCommand.Build(builder));
+        group.Add(ScanCommand.Build(builder));
+        group.Add(TransactionCommand.Build(builder));
+        group.Add(WatchCommand.Build(builder));
+        group.Add(CompactCommand.Build(builder));
+
+        group = new CommandGroup(root, "Back up and move data");
+        group.Add(ExportCommand.Build(builder));
+        group.Add(ImportCommand.Build(builder));
+        group.Add(BackupCommand.Build(builder));
+        group.Add(RestoreCommand.Build(builder));
+        group.Add(EtcdCommand.Build(builder));
+
+        group = new CommandGroup(root, "Coordinate applications");
+        group.Add(LeaseCommand.Build(builder));
+        group.Add(LockCommand.Build(builder));
+        group.Add(ElectCommand.Build(builder));
+
+        group = new CommandGroup(root, "Operate the cluster");
+        group.Add(ClusterCommand.Build(builder));
+        group.Add(NodeCommand.Build(builder));
+        group.Add(ReplicaCommand.Build(builder));
+        group.Add(GroupCommand.Build(builder));
+        group.Add(KeyspaceCommand.Build(builder));
+        group.Add(RangeCommand.Build(builder));
+        group.Add(TransferCommand.Build(builder));
+
+        group = new CommandGroup(root, "Diagnose and measure");
+        group.Add(TopCommand.Build(builder));
+        group.Add(SlowCommand.Build(builder));
+        group.Add(EventsCommand.Build(builder));
+        group.Add(DebugCommand.Build(builder));
+        group.Add(BenchCommand.Build(builder));
+
+        group = new CommandGroup(root, "Secure the cluster");
+        group.Add(CertificateCommand.Build(builder));
+        group.Add(UserCommand.Build(builder));
+        group.Add(RoleCommand.Build(builder));
+
+        group = new CommandGroup(root, "Set up and use tools");
+        group.Add(LocalCommand.Build(builder));
+        group.Add(KubernetesCommand.Build(builder));
+        group.Add(CompletionCommand.Build(builder));
         return root;
     }
 

@@ -29,6 +29,15 @@ public sealed class HelpTests
         Assert.Equal(await File.ReadAllTextAsync(file), actual.ToString());
     }
 
+    [Fact]
+    public void A_command_without_a_group_is_reported()
+    {
+        var root = Root();
+        root.Add(new Command("stray", "Has no group."));
+        Assert.Contains("'stray' has no group",
+            Assert.Throws<InvalidOperationException>(() => CommandGroup.Help(root)).Message, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("--help")]
     [InlineData("--version")]

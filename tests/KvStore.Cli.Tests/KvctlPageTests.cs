@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
+using KvStore.Cli.Commands;
 using KvStore.Server.Tests;
 
 namespace KvStore.Cli.Tests;
@@ -37,13 +38,10 @@ public sealed partial class KvctlPageTests
     private static IEnumerable<string> Rows(Command command, string path)
     {
         var name = $"{path} {command.Name}";
-        if (command.Action is not null) yield return $"| `{name}` | {FirstSentence().Match(command.Description!)} |\n";
+        if (command.Action is not null) yield return $"| `{name}` | {CommandGroup.Summary(command)} |\n";
         foreach (var row in command.Subcommands.SelectMany(inner => Rows(inner, name))) yield return row;
     }
 
     [GeneratedRegex(@"^\| (\d) \|", RegexOptions.Multiline)]
     private static partial Regex ExitCodeRow();
-
-    [GeneratedRegex(@"^.*?\.(?=\s|$)")]
-    private static partial Regex FirstSentence();
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
+using System.Globalization;
 using System.Runtime.CompilerServices;
 
 namespace KvStore.Cli.Commands;
@@ -29,12 +30,24 @@ internal static class Examples
     {
         public override int Invoke(ParseResult parseResult)
         {
+            var (invocation, command) = (parseResult.InvocationConfiguration, parseResult.CommandResult.Command);
+            var output = invocation.Output;
+            using var standard = new StringWriter(CultureInfo.InvariantCulture);
+            invocation.Output = standard;
             var result = help.Invoke(parseResult);
-            var output = parseResult.InvocationConfiguration.Output;
-            var command = parseResult.CommandResult.Command;
+            invocation.Output = output;
+            output.Write(command is RootCommand root ? WithGroups(standard.ToString(), root) : standard.ToString());
             if (Of(command) is { } example) output.WriteLine($"Example:\n  {example}\n");
             if (command is RootCommand) output.WriteLine(ExitCodes.Help);
             return result;
+        }
+
+        /// <summary>Replaces the parser's list of commands with the groups, which precede the options.</summary>
+        private static string WithGroups(string help, RootCommand root)
+        {
+            var options = help.IndexOf("Options:", StringComparison.Ordinal);
+            var commands = help.IndexOf("Commands:", options, StringComparison.Ordinal);
+            return help[..options] + CommandGroup.Help(root) + help[options..commands];
         }
     }
 }
