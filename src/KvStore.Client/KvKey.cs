@@ -69,7 +69,7 @@ public sealed class KvKey : IEquatable<KvKey>, IComparable<KvKey>
 
     /// <summary>Creates a key.</summary>
     /// <param name="name">The name of the collection, which must not be empty or contain <c>/</c>.</param>
-    /// <param name="values">Strings, integers, doubles, Booleans, GUIDs, times and byte arrays.</param>
+    /// <param name="values">Strings, numbers, enums, Booleans, GUIDs, dates, times and byte arrays.</param>
     /// <exception cref="KvInvalidArgumentException">The name is invalid, or a string contains an unpaired
     /// surrogate.</exception>
     public static KvKey Of(string name, params KvKeyPart[] values)

@@ -1,6 +1,9 @@
 namespace KvStore.Client;
 
-/// <summary>The type of an element of a <see cref="KvKey"/>. Elements of different types sort in this order.</summary>
+/// <summary>
+/// The type of an element of a <see cref="KvKey"/>. Elements of different types sort in the order Boolean, Date,
+/// Double, Guid, Integer, Decimal, String, Time, Bytes.
+/// </summary>
 public enum KvKeyPartKind
 {
     /// <summary>A Boolean. False sorts before true.</summary>
@@ -17,4 +20,8 @@ public enum KvKeyPartKind
     Time,
     /// <summary>A byte array, which sorts as unsigned bytes.</summary>
     Bytes,
+    /// <summary>A calendar date. It does not sort among points in time.</summary>
+    Date,
+    /// <summary>A decimal number. It does not sort among integers or floating-point numbers.</summary>
+    Decimal,
 }

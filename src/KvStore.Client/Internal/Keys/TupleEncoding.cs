@@ -4,9 +4,9 @@ using System.Text;
 namespace KvStore.Client.Internal.Keys;
 
 /// <summary>
-/// The order-preserving text of a key element, as docs/guide/typed-data.md specifies it. Applications store this text,
-/// so it must never change. Every character sorts above the '#' that terminates an element, so a shorter value sorts
-/// before the values that extend it.
+/// The order-preserving text of a key element, as docs/internals/formats/tuple-keys.md specifies it. Applications store
+/// this text, so it must never change. Every character sorts above the '#' that terminates an element, so a shorter
+/// value sorts before the values that extend it.
 /// </summary>
 internal static class TupleEncoding
 {
@@ -17,6 +17,7 @@ internal static class TupleEncoding
     /// The escape character. It is itself escaped, as are all characters below it, and escaping preserves their order.
     /// </summary>
     private const char Escape = '%';
+    private const string DateFormat = "yyyy-MM-dd";
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'";
     private const ulong SignBit = 1UL << 63;
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
@@ -24,9 +25,11 @@ internal static class TupleEncoding
     public static string Encode(object value) => value switch
     {
         bool boolean => boolean ? "b:true" : "b:false",
+        DateOnly date => "d:" + date.ToString(DateFormat, Invariant),
         double number => "f:" + SortableBits(number).ToString("x16", Invariant),
         Guid guid => "g:" + guid.ToString("D"),
         Int128 integer => "i:" + EncodeInteger(integer),
+        decimal number => "n:" + EncodeDecimal(number),
         DateTimeOffset time => "t:" + time.ToString(TimeFormat, Invariant),
         byte[] bytes => "x:" + Convert.ToHexString(bytes),
         _ => "s:" + EncodeString((string)value),
@@ -41,9 +44,11 @@ internal static class TupleEncoding
         object? value = tag switch
         {
             'b' => text == "true",
+            'd' => DateOnly.TryParseExact(text, DateFormat, Invariant, DateTimeStyles.None, out var date) ? date : null,
             'f' => DecodeDouble(text),
             'g' => Guid.TryParseExact(text, "D", out var guid) ? guid : null,
-            'i' => DecodeInteger(text),
+            'i' => DecodeInteger(text, long.MinValue, ulong.MaxValue),
+            'n' => DecodeDecimal(text),
             's' => Uri.UnescapeDataString(text),
             't' => DateTimeOffset.TryParseExact(text, TimeFormat, Invariant, DateTimeStyles.AssumeUniversal,
                 out var time) ? time : null,
@@ -76,14 +81,35 @@ internal static class TupleEncoding
             ? (char)('a' + digits.Length - 1) + digits : (char)('Z' - digits.Length + 1) + Complement(digits);
     }
 
-    private static Int128? DecodeInteger(string text)
+    private static Int128? DecodeInteger(string text, Int128 min, Int128 max)
     {
         if (text is not [var length, .. var digits]) return null;
         var isNegative = length < 'a';
-        if (!ulong.TryParse(isNegative ? Complement(digits) : digits, NumberStyles.None, Invariant, out var magnitude))
+        if (!Int128.TryParse(isNegative ? Complement(digits) : digits, NumberStyles.None, Invariant, out var magnitude))
             return null;
-        var value = isNegative ? -(Int128)magnitude : magnitude;
-        return value >= long.MinValue ? value : null;
+        var value = isNegative ? -magnitude : magnitude;
+        return value >= min && value <= max ? value : null;
+    }
+
+    /// <summary>
+    /// Encodes a number as its floor, followed by the rest. The rest is never negative, so its digits sort in the same
+    /// way for both signs.
+    /// </summary>
+    private static string EncodeDecimal(decimal value)
+    {
+        var floor = decimal.Floor(value);
+        return EncodeInteger((Int128)floor) + (value == floor ? "" : (value - floor).ToString(Invariant).Trim('0'));
+    }
+
+    private static decimal? DecodeDecimal(string text)
+    {
+        var parts = text.Split('.', 2);
+        if (DecodeInteger(parts[0], (Int128)decimal.MinValue, (Int128)decimal.MaxValue) is not { } integer) return null;
+        var floor = (decimal)integer;
+        if (parts is not [_, var digits]) return floor;
+        return floor < decimal.MaxValue
+            && decimal.TryParse("." + digits, NumberStyles.AllowDecimalPoint, Invariant, out var rest)
+            ? floor + rest : null;
     }
 
     private static string Complement(string digits) => string.Concat(digits.Select(digit => (char)('0' + '9' - digit)));
