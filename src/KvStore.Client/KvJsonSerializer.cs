@@ -2,25 +2,30 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using KvStore.Client.Internal.Values;
 
 namespace KvStore.Client;
 
 /// <summary>Stores typed values as UTF-8 JSON, with System.Text.Json. Thread-safe.</summary>
+/// <remarks>
+/// System.Text.Json ignores fields by default. If a value's type is or contains a tuple, or another type that has
+/// public fields but no properties, this serializer includes the value's public fields, whatever the options say.
+/// </remarks>
 public sealed class KvJsonSerializer : IKvSerializer
 {
     private const string Guarded = "Trimming and Native AOT disable JsonSerializer.IsReflectionEnabledByDefault.";
 
     /// <summary>
-    /// The JSON options. In <see cref="Default"/> they are null until first use, so that clients without typed values
-    /// load no JSON code.
+    /// The JSON contracts. In <see cref="Default"/> they are null until first use, so that clients without typed
+    /// values load no JSON code.
     /// </summary>
-    private JsonSerializerOptions? _options;
+    private JsonContracts? _contracts;
 
     /// <summary>Creates a serializer with a copy of the given options.</summary>
     public KvJsonSerializer(JsonSerializerOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        _options = Complete(new JsonSerializerOptions(options));
+        _contracts = ContractsOf(new JsonSerializerOptions(options));
     }
 
     /// <summary>
@@ -32,7 +37,7 @@ public sealed class KvJsonSerializer : IKvSerializer
     public KvJsonSerializer(JsonSerializerContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
-        _options = context.Options;
+        _contracts = new JsonContracts(context.Options);
     }
 
     private KvJsonSerializer()
@@ -45,8 +50,8 @@ public sealed class KvJsonSerializer : IKvSerializer
     /// </summary>
     public static KvJsonSerializer Default { get; } = new();
 
-    private JsonSerializerOptions Options =>
-        _options ??= Complete(new JsonSerializerOptions(JsonSerializerDefaults.Web));
+    private JsonContracts Contracts =>
+        _contracts ??= ContractsOf(new JsonSerializerOptions(JsonSerializerDefaults.Web));
 
     /// <inheritdoc/>
     public KvBytes Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, TypeInfo<T>());
@@ -54,17 +59,16 @@ public sealed class KvJsonSerializer : IKvSerializer
     /// <inheritdoc/>
     public T? Deserialize<T>(KvBytes bytes) => JsonSerializer.Deserialize(bytes.Span, TypeInfo<T>());
 
-    private JsonTypeInfo<T> TypeInfo<T>() => Options.TryGetTypeInfo(typeof(T), out var info)
-        ? (JsonTypeInfo<T>)info
-        : throw new NotSupportedException(
+    private JsonTypeInfo<T> TypeInfo<T>() => (JsonTypeInfo<T>?)Contracts.Find(typeof(T))
+        ?? throw new NotSupportedException(
             $"The serializer has no JSON metadata for {typeof(T)}. Add [JsonSerializable] for that type to a "
             + "JsonSerializerContext, and set KvClientOptions.Serializer to a KvJsonSerializer with that context.");
 
-    private static JsonSerializerOptions Complete(JsonSerializerOptions options)
+    private static JsonContracts ContractsOf(JsonSerializerOptions options)
     {
         options.TypeInfoResolver ??= ReflectionIfEnabled();
         options.MakeReadOnly();
-        return options;
+        return new JsonContracts(options);
     }
 
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Guarded)]

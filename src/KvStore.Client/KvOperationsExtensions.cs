@@ -64,9 +64,14 @@ public static class KvOperationsExtensions
     /// <summary>Reads a key's value as UTF-8 text.</summary>
     /// <returns>The value, or null if the key does not exist.</returns>
     /// <inheritdoc cref="KvKeyspace.GetAsync"/>
-    public static async ValueTask<string?> GetStringAsync(this IKvOperations keys, KvBytes key,
+    public static async ValueTask<string?> GetStringAsync(this IKvOperations keys, KvBytes key, KvReadOptions? options,
         CancellationToken cancellationToken = default) =>
-        (await keys.GetAsync(key, null, cancellationToken).ConfigureAwait(false))?.ValueText;
+        (await keys.GetAsync(key, options, cancellationToken).ConfigureAwait(false))?.ValueText;
+
+    /// <inheritdoc cref="GetStringAsync(IKvOperations, KvBytes, KvReadOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(Last)]
+    public static ValueTask<string?> GetStringAsync(this IKvOperations keys, KvBytes key,
+        CancellationToken cancellationToken = default) => keys.GetStringAsync(key, null, cancellationToken);
 
     /// <summary>Returns whether a key exists, without fetching its value.</summary>
     /// <inheritdoc cref="KvKeyspace.CountAsync"/>

@@ -18,7 +18,24 @@ public static class KvReaderValueExtensions
         CancellationToken cancellationToken = default) =>
         TypedValues.ReadAsync<T>(reader.Serializer, reader.GetAsync(key, cancellationToken));
 
-    /// <inheritdoc cref="KvValueExtensions.GetValueAsync"/>
+    /// <summary>Reads several keys concurrently, and deserializes their values.</summary>
+    /// <returns>One element per key, in the order of the keys. The element is null if the key does not exist.</returns>
+    /// <exception cref="KvSerializationException">A value is not a <typeparamref name="T"/>.</exception>
+    public static Task<IReadOnlyList<KvEntry<T>?>> GetAsync<T>(this IKvReader reader, IEnumerable<KvBytes> many,
+        CancellationToken cancellationToken = default) =>
+        TypedValues.ReadAsync<T>(reader.Serializer, reader.GetAsync(many, cancellationToken));
+
+    /// <inheritdoc cref="GetAsync{T}(IKvReader, IEnumerable{KvBytes}, CancellationToken)"/>
+    public static Task<IReadOnlyList<KvEntry<T>?>> GetAsync<T>(this IKvReader reader, IEnumerable<string> many,
+        CancellationToken cancellationToken = default) =>
+        TypedValues.ReadAsync<T>(reader.Serializer, reader.GetAsync(many, cancellationToken));
+
+    /// <inheritdoc cref="GetAsync{T}(IKvReader, IEnumerable{KvBytes}, CancellationToken)"/>
+    public static Task<IReadOnlyList<KvEntry<T>?>> GetAsync<T>(this IKvReader reader, IEnumerable<KvKey> many,
+        CancellationToken cancellationToken = default) =>
+        reader.GetAsync<T>(many.Select(key => (KvBytes)key), cancellationToken);
+
+    /// <inheritdoc cref="KvValueExtensions.GetValueAsync{T}(IKvOperations, KvBytes, CancellationToken)"/>
     public static ValueTask<T?> GetValueAsync<T>(this IKvReader reader, KvBytes key,
         CancellationToken cancellationToken = default) =>
         TypedValues.ReadValueAsync<T>(reader.Serializer, IValueReader.ReadAsync(reader, key, cancellationToken));

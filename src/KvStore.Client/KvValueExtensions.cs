@@ -26,12 +26,52 @@ public static class KvValueExtensions
     public static ValueTask<KvEntry<T>?> GetAsync<T>(this IKvOperations keys, KvBytes key,
         CancellationToken cancellationToken) => keys.GetAsync<T>(key, null, cancellationToken);
 
+    /// <summary>
+    /// Reads several keys concurrently, and deserializes their values. The reads are independent, so use a snapshot or
+    /// a transaction to read several keys at one revision.
+    /// </summary>
+    /// <returns>One element per key, in the order of the keys. The element is null if the key does not exist.</returns>
+    /// <exception cref="KvSerializationException">A value is not a <typeparamref name="T"/>.</exception>
+    public static Task<IReadOnlyList<KvEntry<T>?>> GetAsync<T>(this IKvOperations keys, IEnumerable<KvBytes> many,
+        KvReadOptions? options = null, CancellationToken cancellationToken = default) =>
+        TypedValues.ReadAsync<T>(keys.Serializer, keys.GetAsync(many, options, cancellationToken));
+
+    /// <inheritdoc cref="GetAsync{T}(IKvOperations, IEnumerable{KvBytes}, KvReadOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(Last)]
+    public static Task<IReadOnlyList<KvEntry<T>?>> GetAsync<T>(this IKvOperations keys, IEnumerable<KvBytes> many,
+        CancellationToken cancellationToken) => keys.GetAsync<T>(many, null, cancellationToken);
+
+    /// <inheritdoc cref="GetAsync{T}(IKvOperations, IEnumerable{KvBytes}, KvReadOptions?, CancellationToken)"/>
+    public static Task<IReadOnlyList<KvEntry<T>?>> GetAsync<T>(this IKvOperations keys, IEnumerable<string> many,
+        KvReadOptions? options = null, CancellationToken cancellationToken = default) =>
+        TypedValues.ReadAsync<T>(keys.Serializer, keys.GetAsync(many, options, cancellationToken));
+
+    /// <inheritdoc cref="GetAsync{T}(IKvOperations, IEnumerable{KvBytes}, KvReadOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(Last)]
+    public static Task<IReadOnlyList<KvEntry<T>?>> GetAsync<T>(this IKvOperations keys, IEnumerable<string> many,
+        CancellationToken cancellationToken) => keys.GetAsync<T>(many, null, cancellationToken);
+
+    /// <inheritdoc cref="GetAsync{T}(IKvOperations, IEnumerable{KvBytes}, KvReadOptions?, CancellationToken)"/>
+    public static Task<IReadOnlyList<KvEntry<T>?>> GetAsync<T>(this IKvOperations keys, IEnumerable<KvKey> many,
+        KvReadOptions? options = null, CancellationToken cancellationToken = default) =>
+        keys.GetAsync<T>(many.Select(key => (KvBytes)key), options, cancellationToken);
+
+    /// <inheritdoc cref="GetAsync{T}(IKvOperations, IEnumerable{KvBytes}, KvReadOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(Last)]
+    public static Task<IReadOnlyList<KvEntry<T>?>> GetAsync<T>(this IKvOperations keys, IEnumerable<KvKey> many,
+        CancellationToken cancellationToken) => keys.GetAsync<T>(many, null, cancellationToken);
+
     /// <summary>Reads a key and returns only its deserialized value.</summary>
     /// <returns>The value, or the default of <typeparamref name="T"/> if the key does not exist.</returns>
     /// <exception cref="KvSerializationException">The value is not a <typeparamref name="T"/>.</exception>
-    public static ValueTask<T?> GetValueAsync<T>(this IKvOperations keys, KvBytes key,
+    public static ValueTask<T?> GetValueAsync<T>(this IKvOperations keys, KvBytes key, KvReadOptions? options,
         CancellationToken cancellationToken = default) =>
-        TypedValues.ReadValueAsync<T>(keys.Serializer, keys.GetAsync(key, null, cancellationToken));
+        TypedValues.ReadValueAsync<T>(keys.Serializer, keys.GetAsync(key, options, cancellationToken));
+
+    /// <inheritdoc cref="GetValueAsync{T}(IKvOperations, KvBytes, KvReadOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(Last)]
+    public static ValueTask<T?> GetValueAsync<T>(this IKvOperations keys, KvBytes key,
+        CancellationToken cancellationToken = default) => keys.GetValueAsync<T>(key, null, cancellationToken);
 
     /// <summary>Reads keys in key order like <see cref="KvKeyspace.ScanAsync"/>, and deserializes the values.</summary>
     /// <exception cref="KvSerializationException">A value is not a <typeparamref name="T"/>. The scan stops at that

@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using KvStore.Client.Transactions;
@@ -101,7 +102,63 @@ public sealed partial class TypedValueTests(SingleNode node) : SharedNode(node)
         Assert.Equal(Apples, (await before.GetAsync<Order>("order"))!.Value);
     }
 
+    [Fact]
+    public async Task Tuples_and_other_types_with_only_fields_come_back_whole()
+    {
+        KvJsonSerializer[] serializers =
+            [KvJsonSerializer.Default, new(Context.Default), new(new JsonSerializerOptions())];
+        foreach (var client in serializers.Select(Client.WithSerializer))
+        {
+            await client.PutAsync("tuple", ("ann", 3));
+            Assert.Equal(("ann", 3), await client.GetValueAsync<(string, int)>("tuple"));
+            await client.PutAsync("nested", new Route([null, new Vector2(1, 2)], Next: null));
+            Assert.Equal([null, new Vector2(1, 2)], (await client.GetValueAsync<Route>("nested"))!.Stops);
+        }
+    }
+
+    [Fact]
+    public void A_type_with_properties_keeps_its_fields_out_of_the_JSON() =>
+        Assert.Equal("""{"name":"ann"}""", Client.Serialize(new Mixed()).ToString());
+
+    [Fact]
+    public async Task Several_typed_values_are_read_in_the_order_of_their_keys()
+    {
+        List<KvKey> keys = [KvKey.Of("orders", 2), KvKey.Of("orders", 1)];
+        await Client.PutAsync(keys[1], Apples);
+        var snapshot = await Client.SnapshotAsync();
+        IReadOnlyList<KvEntry<Order>?>[] results =
+        [
+            await Client.GetAsync<Order>(keys),
+            await Client.GetAsync<Order>([keys[0], keys[1]], CancellationToken.None),
+            await Client.GetAsync<Order>(["missing", "orders/i:a1#"], new() { Timeout = Patiently.Limit }),
+            await Client.GetAsync<Order>(keys.Select(key => key.Bytes)),
+            await snapshot.GetAsync<Order>(["missing", "orders/i:a1#"]),
+            await Client.RunAsync(tx => tx.GetAsync<Order>(keys)),
+        ];
+        Assert.All(results, entries => Assert.Equal([null, Apples], entries.Select(entry => entry?.Value)));
+        await Assert.ThrowsAsync<KvSerializationException>(() => Client.GetAsync<int>(keys));
+    }
+
+    [Fact]
+    public async Task Reads_of_values_pass_their_options_on()
+    {
+        var first = (await Client.PutAsync("count", 1)).Revision;
+        await Client.PutAsync("count", 2);
+        Assert.Equal(1, await Client.GetValueAsync<int>("count", new() { Revision = first }));
+        Assert.Equal("1", await Client.GetStringAsync("count", new() { Revision = first }));
+        Assert.Equal(1, (await Client.GetAsync<int>(["count"], new() { Revision = first }))[0]!.Value);
+    }
+
     internal sealed record Order(string Item, int Count);
+
+    internal sealed record Route(List<Vector2?> Stops, Route? Next);
+
+    private sealed class Mixed
+    {
+        public string Field = "ann";
+
+        public string Name => Field;
+    }
 
     private sealed class Convertible
     {
@@ -110,5 +167,7 @@ public sealed partial class TypedValueTests(SingleNode node) : SharedNode(node)
 
     [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
     [JsonSerializable(typeof(Order))]
+    [JsonSerializable(typeof(Route))]
+    [JsonSerializable(typeof((string, int)))]
     private sealed partial class Context : JsonSerializerContext;
 }

@@ -48,6 +48,11 @@ internal static class TypedValues
     public static async ValueTask<KvEntry<T>?> ReadAsync<T>(IKvSerializer? serializer, ValueTask<KvEntry?> read) =>
         await read.ConfigureAwait(false) is { } entry ? Deserialize<T>(serializer, entry) : null;
 
+    public static async Task<IReadOnlyList<KvEntry<T>?>> ReadAsync<T>(IKvSerializer? serializer,
+        Task<IReadOnlyList<KvEntry?>> read) =>
+        [.. (await read.ConfigureAwait(false))
+            .Select(entry => entry is { } found ? Deserialize<T>(serializer, found) : null)];
+
     public static async ValueTask<T?> ReadValueAsync<T>(IKvSerializer? serializer, ValueTask<KvEntry?> read) =>
         await read.ConfigureAwait(false) is { } entry ? Deserialize<T>(serializer, entry).Value : default;
 

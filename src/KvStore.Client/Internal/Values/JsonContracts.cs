@@ -1,0 +1,50 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace KvStore.Client.Internal.Values;
+
+/// <summary>
+/// Finds the JSON contract of a type. System.Text.Json ignores fields by default, so it writes a tuple, or any other
+/// type that has only fields, as <c>{}</c>. A type that contains such a type therefore gets a contract that includes
+/// fields. All other types keep the contract of the given options. Thread-safe.
+/// </summary>
+internal sealed class JsonContracts(JsonSerializerOptions options)
+{
+    private readonly ConcurrentDictionary<Type, JsonTypeInfo?> _contracts = new();
+    private readonly JsonSerializerOptions _withFields = WithFields(options);
+
+    /// <summary>Returns null if the options have no metadata for the type.</summary>
+    public JsonTypeInfo? Find(Type type) =>
+        _contracts.GetOrAdd(type, static (missing, self) => self.Choose(missing), this);
+
+    private static JsonSerializerOptions WithFields(JsonSerializerOptions original)
+    {
+        var copy = new JsonSerializerOptions(original) { IncludeFields = true };
+        copy.MakeReadOnly();
+        return copy;
+    }
+
+    private JsonTypeInfo? Choose(Type type) =>
+        (NeedsFields(type, visited: []) ? _withFields : options).TryGetTypeInfo(type, out var info) ? info : null;
+
+    private bool NeedsFields(Type type, HashSet<Type> visited)
+    {
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        if (!visited.Add(type) || !options.TryGetTypeInfo(type, out var info)) return false;
+        if (info is { Kind: JsonTypeInfoKind.Object, Properties.Count: 0 }
+            && _withFields.GetTypeInfo(type).Properties.Count > 0)
+            return true;
+        var derived = info.PolymorphismOptions?.DerivedTypes.Select(each => each.DerivedType) ?? [];
+        return ContentsOf(info).Concat(derived).Any(each => NeedsFields(each, visited));
+    }
+
+    private static IEnumerable<Type> ContentsOf(JsonTypeInfo info) => info.Kind switch
+    {
+        JsonTypeInfoKind.None => [],
+        JsonTypeInfoKind.Object => info.Properties
+            .Where(property => property is { Get: not null, CustomConverter: null })
+            .Select(property => property.PropertyType),
+        _ => info.Type.GetElementType() is { } element ? [element] : info.Type.GenericTypeArguments,
+    };
+}
