@@ -34,4 +34,6 @@ public enum KvErrorReason
     /// The call needs a higher cluster version. Upgrade all nodes, then run <c>kvctl cluster upgrade</c>.
     /// </summary>
     ClusterVersionTooLow = 13,
+    /// <summary>The write's client session was opened in another group, for example before its range moved.</summary>
+    SessionElsewhere = 14,
 }

@@ -31,4 +31,6 @@ public enum NodeErrorReason
     MemoryFull = 12,
     /// <summary>The request needs a higher cluster version.</summary>
     ClusterVersionTooLow = 13,
+    /// <summary>The client session was opened in another group than the one that received the write.</summary>
+    SessionElsewhere = 14,
 }

@@ -61,7 +61,9 @@ public sealed class LockOperations
             (index, result, failure) =>
         {
             failure ??= LockErrors.Of(result, acquisition.Lock);
-            if (failure is not null) wait.Complete(default, failure);
+            if (failure is not null)
+                wait.Complete(default, SessionErrors.Explain(failure, acquisition.Session, home,
+                    $"key = {Location(acquisition.Lock)}, or omit write_id"));
             else if (acquisition.TimeLimit == LockWaitMode.OnlyIfFree && result.QueuePosition > 0)
                 wait.Complete(new LockClaimResult(LockOutcome.Waiting), null);
             else wait.Claimed(index, result);
@@ -196,8 +198,12 @@ public sealed class LockOperations
         if (acquisition.Lease.Owner == home || _replicas.View.Map?.Find(acquisition.Lease.Owner) is null) return null;
         return new NodeError(NodeErrorCode.LeaseElsewhere,
             $"lease {acquisition.Lease} belongs to group {acquisition.Lease.Owner}, but lock '{acquisition.Lock}' "
-            + $"belongs to group {home}: grant the lease near the lock");
+            + $"belongs to group {home}; nothing changed. Use a lease from Lease.Grant with "
+            + $"near_key = {Location(acquisition.Lock)}");
     }
+
+    /// <summary>The key and the keyspace that select the lock's group in a request, for use in an error.</summary>
+    private static string Location(string name) => $"\"{LockKeys.Prefix}{name}\" and keyspace = \"system\"";
 
     private static NodeError? CheckCounter(string field, ulong value) => value <= CounterLimits.ValueMax
         ? null

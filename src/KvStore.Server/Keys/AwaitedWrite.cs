@@ -26,7 +26,10 @@ internal sealed class AwaitedWrite<TResponse>(WriteCompletions completions, Rang
         try
         {
             if ((Error ?? CommandResponses.ErrorOf(Result)) is { } error)
+            {
+                error = SessionErrors.Explain(error, Commands.Session, Range!.Group);
                 throw new NodeException(IsRouted ? CommandResponses.ForThisAttempt(error) : error);
+            }
             response =
                 respond(Result,
                     new ResponseHeader

@@ -25,7 +25,17 @@ internal sealed class SessionWrite(SessionOutput output, ulong[] ids, OperationK
     {
         for (var i = 0; i < results.Length; i++) telemetry.End(i, CommandResponses.ErrorOf(results[i])?.Code);
         telemetry.Calls.Record(Call, this, results, error: null, telemetry.Answered(0, results.Length));
-        output.Buffer(ids, kinds, results);
+        if (range is not null && AllLackSession(results))
+            output.Refuse(ids.AsSpan(0, results.Length), CommandResponses.ForThisAttempt(
+                SessionErrors.Explain(CommandResponses.ErrorOf(results[0])!, Commands.Session, range.Group)));
+        else output.Buffer(ids, kinds, results);
         return output;
+    }
+
+    private static bool AllLackSession(ReadOnlySpan<CommandResult> results)
+    {
+        foreach (ref readonly var result in results)
+            if (result.Status != CommandStatus.SessionExpired) return false;
+        return true;
     }
 }

@@ -8,7 +8,7 @@ namespace KvStore.StateMachine.Locks;
 /// </summary>
 public static class LockKeys
 {
-    private const string Prefix = "lock/";
+    public const string Prefix = "lock/";
 
     /// <summary>Returns the key that determines which group owns a lock.</summary>
     public static byte[] KeyOf(string name) => Encoding.UTF8.GetBytes(Prefix + name);

@@ -19,6 +19,9 @@ public readonly record struct SessionId(GroupId Group, ulong Index) : IComparabl
     /// </summary>
     public uint User => (uint)(Group.Value >> GroupBits);
 
+    /// <summary>The group that opened the session, without the user's id.</summary>
+    public GroupId OpenedBy => new((uint)Group.Value);
+
     public static SessionId Of(GroupId group, ulong index, uint user)
     {
         Invariant.That(group.Value >> GroupBits == 0, "a session's id has room for its group and user");

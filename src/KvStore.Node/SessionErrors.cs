@@ -1,0 +1,28 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Sessions;
+
+namespace KvStore.Node;
+
+/// <summary>Distinguishes a client session that has expired from one that was opened in another group.</summary>
+public static class SessionErrors
+{
+    /// <summary>
+    /// Adds the cause and the remedy to an error if the group did not find a session of another group, and otherwise
+    /// returns the error unchanged. The code stays the same, because clients open a new session when they receive it.
+    /// The outcome also stays unknown, because the session's own group may have applied an earlier attempt before the
+    /// range moved.
+    /// </summary>
+    /// <param name="error">The error of a write.</param>
+    /// <param name="session">The write's session.</param>
+    /// <param name="group">The group that refused the write.</param>
+    /// <param name="openWith">Describes the arguments with which the caller opens a suitable session.</param>
+    public static NodeError Explain(NodeError error, SessionId session, GroupId group,
+        string openWith = "the write's key and keyspace") =>
+        error.Code != NodeErrorCode.SessionExpired || session.OpenedBy == group ? error : error with
+        {
+            Reason = NodeErrorReason.SessionElsewhere,
+            Message = $"the client session was opened in group {session.OpenedBy}, but this write belongs to group "
+                + $"{group}; this attempt was not applied. Use a session from Kv.OpenSession with {openWith}. If the "
+                + "write was also sent before its range moved, the outcome of that attempt is unknown",
+        };
+}
