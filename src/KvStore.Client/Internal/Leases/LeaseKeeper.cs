@@ -24,7 +24,6 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
     private readonly Dictionary<KvLeaseId, RenewedLease> _leases = [];
     private TaskCompletionSource _changed = New();
     private bool _running;
-    private LeaseStream? _stream;
 
     public ILogger Logger => client.Dispatcher.Log;
 
@@ -47,6 +46,8 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
 
     private async Task RunAsync()
     {
+        // Each loop has its own stream, because the next loop can start before this one has closed its stream.
+        LeaseStream? stream = null;
         var failures = 0;
         while (TakeDue(out var looked, out var due, out var wait, out var changed))
         {
@@ -59,18 +60,20 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
                     await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 continue;
             }
-            if (await TryRenewAsync(due, failures).ConfigureAwait(false))
+            if (await TryRenewAsync(Connect, due).ConfigureAwait(false))
             {
                 failures = 0;
                 continue;
             }
-            _stream?.Dispose();
-            _stream = null;
+            stream?.Dispose();
+            stream = null;
             if (!client.IsDisposed) _ = client.Dispatcher.Topology.RefreshAsync();
             await Task.Delay(client.Dispatcher.Pause(failures++), _time).ConfigureAwait(false);
         }
-        _stream?.Dispose();
-        _stream = null;
+        stream?.Dispose();
+
+        LeaseStream Connect() =>
+            stream ??= new LeaseStream(calls.ClientTo(calls.AddressFor(group, failures)).KeepAlive(new CallOptions()));
     }
 
     /// <summary>
@@ -102,15 +105,15 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
         }
     }
 
-    private async Task<bool> TryRenewAsync(List<RenewedLease> due, int failures)
+    private async Task<bool> TryRenewAsync(Func<LeaseStream> connect, List<RenewedLease> due)
     {
         using var timeLimit = new CancellationTokenSource(client.Options.AttemptTimeout, _time);
         try
         {
-            _stream ??= new LeaseStream(calls.ClientTo(calls.AddressFor(group, failures)).KeepAlive(new CallOptions()));
+            var stream = connect();
             var sent = _time.GetTimestamp();
             var answer =
-                await _stream.RenewAsync(due.Select(lease => lease.Id.Value), timeLimit.Token).ConfigureAwait(false);
+                await stream.RenewAsync(due.Select(lease => lease.Id.Value), timeLimit.Token).ConfigureAwait(false);
             Take(answer, due, sent);
             if (answer.Error is { } error) Log.KeepAliveFailed(client.Dispatcher.Log, group, error.Message);
             return answer.Error is null;
