@@ -178,7 +178,11 @@ internal sealed class Dispatcher
         operation.MayBeApplied |=
             failure.OutcomeUnknown && operation.IsWrite && failure.Code != ErrorCode.SessionExpired;
         operation.LastFailure = failure.After(operation.LastFailure);
-        if (failure.LacksSpace) LastLackOfSpace = failure;
+        if (failure.LacksSpace)
+        {
+            LastLackOfSpace = failure;
+            Internal.Log.LackOfSpace(Log, failure.Message);
+        }
         if (operation.IsClaimed)
         {
             operation.LetGo();

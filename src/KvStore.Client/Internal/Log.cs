@@ -29,6 +29,9 @@ internal static partial class Log
     [LoggerMessage(7, LogLevel.Debug, "A call was cancelled by its caller: {Operation} in keyspace {Keyspace}")]
     public static partial void Cancelled(ILogger logger, OperationKind operation, string keyspace);
 
+    [LoggerMessage(8, LogLevel.Warning, "A call was refused for lack of disk space or memory: {Reason}")]
+    public static partial void LackOfSpace(ILogger logger, string reason);
+
     [LoggerMessage(30, LogLevel.Information,
         "A transaction could not reserve its keys after {Conflicts} conflicts and is retried anyway: {Reason}")]
     public static partial void NotReserved(ILogger logger, int conflicts, string reason);

@@ -1,6 +1,7 @@
 using KvStore.Client;
 using KvStore.Client.Recipes;
 using KvStore.Server.Tests.Etcd;
+using KvStore.Server.Tests.Tls;
 using Microsoft.Extensions.Configuration;
 
 namespace KvStore.Server.Tests.EndToEnd.Recipes;
@@ -79,6 +80,24 @@ public sealed class RefusedWriteTests : IAsyncLifetime
         await RecipeNode.RevokeAsync(_client, $"queue/q/jobs/{lost.Id}");
         await Assert.ThrowsAsync<KvFencedException>(() => lost.CompleteAsync());
         Assert.Equal(1, await queue.CountAsync());
+    }
+
+    [Fact]
+    public async Task A_worker_that_must_wait_for_disk_space_logs_the_cause()
+    {
+        await new KvWorkQueue(_client, "q").EnqueueAsync("at most once");
+        await _node.CrashAsync();
+        var (disk, log) = (new FillableDisk { IsFull = true }, new LineLog());
+        await using var full = await SingleNode.StartAsync(_node.Options, disk);
+        await using var client =
+            KvClient.Create([_node.Endpoint], new() { Timeout = Patiently.Limit, LoggerFactory = log });
+
+        var taking = new KvWorkQueue(client, "q", new() { MaxAttempts = 1 }).TakeAsync(RecipeNode.Long);
+
+        await Patiently.UntilAsync(() => log.Lines.Any(line => line.Contains("disk", StringComparison.Ordinal)),
+            "the client has logged the cause");
+        disk.IsFull = false;
+        await (await taking).CompleteAsync();
     }
 
     [Fact]
