@@ -60,7 +60,8 @@ public sealed class LogSweep
 
     /// <summary>
     /// Like <see cref="Step()"/>, but for low disk space: the compaction ends only at the end of a log file, because
-    /// copying part of a file would use space without freeing any.
+    /// copying part of a file would use space without freeing any. The sweep stays active until its last file is
+    /// complete, or until the disk has room again.
     /// </summary>
     public SweepOutcome StepOnScarceDisk() => HasCompleteFile ? Step(_records.FileBytes) : SweepOutcome.Blocked;
 
@@ -72,10 +73,9 @@ public sealed class LogSweep
     /// <param name="unitBytes">The sweep ends or waits for a checkpoint only at a multiple of this size.</param>
     private SweepOutcome Step(long unitBytes)
     {
-        if (RoundDown(_end, unitBytes) <= _records.LogStart)
-            (_end, _slackLeft) = (_records.LogEnd, Math.Max(0, SlackBytes));
-        _end = RoundDown(_end, unitBytes);
-        var until = Math.Min(_end, RoundDown(Volatile.Read(ref _checkpointedEnd), unitBytes));
+        if (!IsActive) (_end, _slackLeft) = (_records.LogEnd, Math.Max(0, SlackBytes));
+        // The end is rounded up, because any garbage that a finished sweep has not seen would be taken for padding.
+        var until = RoundDown(Math.Min(_end + unitBytes - 1, Volatile.Read(ref _checkpointedEnd)), unitBytes);
         var before = _records.LogBytes;
         if (until <= _records.LogStart || Reclaim(until) is not { } step) return SweepOutcome.Blocked;
         StoreLogMessages.Reclaimed(_logger, before, _records.LogBytes);

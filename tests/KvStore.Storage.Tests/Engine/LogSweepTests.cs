@@ -157,6 +157,26 @@ public sealed class LogSweepTests : IDisposable
     }
 
     [Fact]
+    public void On_a_scarce_disk_a_sweep_frees_the_garbage_in_the_last_file_once_that_is_complete()
+    {
+        using var store = _twins.Open();
+        var (range, sweep) = (store.CreateRange(new RangeIncarnation(1)), store.LogSweep);
+        for (var i = 0; !sweep.HasCompleteFile; i++) Put(range, $"{i}", Value, range.Revision.Value + 1);
+        for (var i = 0; i < 30; i++) Put(range, "overwritten", Value, range.Revision.Value + 1);
+        range.Compact(range.Revision);
+
+        do
+        {
+            Checkpoint(store, "");
+            Assert.NotEqual(SweepOutcome.Blocked, sweep.StepOnScarceDisk());
+        }
+        while (sweep.IsActive);
+
+        Checkpoint(store, "");
+        Assert.False(File.Exists($"{_twins.Directory}/store-1/hlog.log.1"));
+    }
+
+    [Fact]
     public void The_check_for_room_does_not_count_kept_tombstones_twice()
     {
         var store = _twins.Open();
