@@ -44,7 +44,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         if (Begin(handOff) is { } refused) return refused;
         var staging = _staging!;
         if (!staging.Records.Position.Equals(chunk.From)) return Report(StepResults.Unchanged);
-        if (staging.Records.Refusal(chunk) is { } reason) return entry.Refuse(reason);
+        if (staging.Records.Refusal(chunk, entry.ClusterVersion) is { } reason) return entry.Refuse(reason);
         staging.Records.Add(chunk, new GroupTimeConverter(chunk.SourceTimeUs, entry.Now));
         // Discard the final state that the source sent when it closed the range if newer records have arrived since.
         // This happens only after a recovery from quorum loss.

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -14,9 +15,10 @@ namespace KvStore.StateMachine.HandOffs;
 internal sealed class StagedRecords(HostedRange range, StagedLeases leases, StateHasher hash)
 {
     /// <summary>
-    /// The maximum size of the buffered records of one revision. It must never change, because all replicas must agree.
+    /// The maximum size of the buffered records of one revision, from cluster version 5 on and before it. The sizes
+    /// must never change, because all replicas must agree. More might not fit into a checkpoint with the other state.
     /// </summary>
-    private const long PendingBytesMax = 64L << 20;
+    private const long PendingBytesMax = 512L << 20, LegacyPendingBytesMax = 64L << 20;
 
     private readonly List<ByteString> _pending = [];
     private long _pendingBytes;
@@ -42,12 +44,13 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Stat
     }
 
     /// <summary>Why a chunk that starts at <see cref="Position"/> cannot be added, or null.</summary>
-    public Refusal? Refusal(StageRecords chunk)
+    public Refusal? Refusal(StageRecords chunk, uint clusterVersion)
     {
         if (SourceCompactRevision is { } first && first != chunk.CompactRevision)
             return new(RefusalCode.CopyInterrupted);
-        if (_pendingBytes > PendingBytesMax)
-            return new(RefusalCode.CopiedRevisionTooLarge, Position.Revision, PendingBytesMax);
+        var bytesMax =
+            ClusterFeature.MovingLargeRevisions.IsEnabledAt(clusterVersion) ? PendingBytesMax : LegacyPendingBytesMax;
+        if (_pendingBytes > bytesMax) return new(RefusalCode.CopiedRevisionTooLarge, Position.Revision, bytesMax);
         var next = (Position.Revision, Position.Sub);
         foreach (var bytes in chunk.Records)
         {

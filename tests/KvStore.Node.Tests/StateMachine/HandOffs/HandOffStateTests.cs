@@ -52,6 +52,23 @@ public sealed class HandOffStateTests : IDisposable
         Assert.Equal(value, Text(_cluster.Write("a", Swap("a", "x", "y"), session, 1).Current!.Value.Value.Span));
     }
 
+    [Theory, InlineData(4U, 1UL), InlineData(5U, 2UL)]
+    public void ARevisionOfMoreThan64MiBMovesFromClusterVersion5On(uint version, ulong owner)
+    {
+        using var cluster = new HandOffHarness(version);
+        var (value, rewrite) = (new string('v', 1 << 20), new Transaction());
+        for (var i = 0; i < 66; i++)
+        {
+            cluster.Write("a/", Put($"a/{i}", value));
+            rewrite.Success.Add(new TransactionOperation { Put = new() { Key = Bytes($"a/{i}"), KeepValue = true } });
+        }
+        cluster.Compact(cluster.RangeOf("a/"), cluster.Write("a/", new Command { Transaction = rewrite }).Revision);
+
+        cluster.Move("a/", 2);
+
+        Assert.Equal((owner, 66), (cluster.RangeOf("a/").Group.Value, cluster.OwnerOf("a/").Store.Keys));
+    }
+
     [Fact]
     public void AKeyKeepsItsRemainingTtlAndDoesNotExpireInAClosedRange()
     {
