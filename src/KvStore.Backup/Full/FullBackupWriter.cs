@@ -309,8 +309,23 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             .Select(place => scope.Outages.RunAsync(place.Group, () => GrantAsync(place)))).ConfigureAwait(false);
         return [.. granted.Order()];
 
-        async Task GrantAsync(KvRangePlace place) => granted.Add((await cluster.GrantAsync(
-            Client.Leases.KvLeases.TimeToLiveMin, place.Keyspace, place.Keys.Start.Length > 0 ? place.Keys.Start : "\0",
-            cancellationToken).ConfigureAwait(false)).Value);
+        async Task GrantAsync(KvRangePlace place)
+        {
+            try
+            {
+                granted.Add((await cluster.GrantAsync(Client.Leases.KvLeases.TimeToLiveMin, place.Keyspace,
+                    place.Keys.Start.Length > 0 ? place.Keys.Start : "\0", cancellationToken)
+                    .ConfigureAwait(false)).Value);
+            }
+            catch (KvResourceExhaustedException)
+            {
+                // The group's lease table is full. The id of its newest live lease is close enough, because a restored
+                // cluster skips billions of ids.
+                var live = await cluster.ListLeasesAsync(place.Group, cancellationToken).ToListAsync(cancellationToken)
+                    .ConfigureAwait(false);
+                if (live.Count == 0) throw;
+                granted.Add(live.Max(lease => lease.Value));
+            }
+        }
     }
 }

@@ -3,6 +3,7 @@ using KvStore.Node.Memory;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
+using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using Case = KvStore.StateMachine.Protos.Commands.GroupCommand.CommandOneofCase;
 
@@ -162,10 +163,11 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
 
     /// <summary>
     /// Whether the command is permitted even at the memory level Full. New leases and locks are still permitted at
-    /// NearlyFull, but not at Full.
+    /// NearlyFull, but not at Full. A lease with the minimum TTL is the exception, because a backup grants such a lease
+    /// to learn the group's newest lease id.
     /// </summary>
-    private static bool NeedsNoMemory(GroupCommand command) =>
-        command.CommandCase is not (Case.GrantLease or Case.AcquireLock) && StoresNoData(command);
+    private static bool NeedsNoMemory(GroupCommand command) => command.AcquireLock is null && StoresNoData(command)
+        && !(command.GrantLease?.TimeToLiveUs > (ulong)LeaseLimits.TimeToLiveMin.TotalMicroseconds);
 
     /// <summary>
     /// Whether the command is one that a nearly full disk permits, or belongs to backups or administration.

@@ -109,7 +109,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         node.Writes.Propose(new GroupId(RangeOf(keyspace, near).Group), grant, Deadline, CallRetry.UntilAnswered,
             (_, result, error) =>
         {
-            if (error is null) done.SetResult(new KvLeaseId((ulong)result.Number));
+            if (error is null && result.Status == CommandStatus.ResourceExhausted)
+                done.SetException(new KvResourceExhaustedException("the lease table is full"));
+            else if (error is null) done.SetResult(new KvLeaseId((ulong)result.Number));
             else done.SetException(new NodeException(error));
         });
         return done.Task;

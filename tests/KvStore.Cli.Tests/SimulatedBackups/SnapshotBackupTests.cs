@@ -12,6 +12,16 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 public sealed class SnapshotBackupTests
 {
     [Fact]
+    public void A_group_whose_lease_table_is_full_is_saved_with_its_newest_lease_id()
+    {
+        using var scene = new BackupScene(1);
+        var only = Done(scene.Cluster.GrantAsync(new() { TimeToLiveUs = 600_000_000, TableBytesMax = 256 }, "default",
+            "a"));
+
+        Assert.Contains(only, Done(scene.CreateAsync(scene.Cluster)).Manifest.KnownLeases);
+    }
+
+    [Fact]
     public void Writes_during_the_backup_are_in_no_range_and_its_hold_ends_with_it()
     {
         using var scene = NewScene();

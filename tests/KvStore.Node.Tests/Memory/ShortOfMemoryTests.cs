@@ -71,6 +71,8 @@ public sealed class ShortOfMemoryTests
         Set(cluster.World, MemoryLevel.Full, [0, 1, 2]);
 
         AssertRefused(() => cluster.Call(group, grant));
+        var probeOfBackup = new GroupCommand { GrantLease = new() { TimeToLiveUs = 1_000_000 } };
+        Assert.Equal(lease + 1, (ulong)cluster.Call(group, probeOfBackup).Number);
         Assert.True(cluster.Call(group, new() { KeepLeasesAlive = new() { Leases = { lease } } }).Flag);
         Assert.Equal(CommandStatus.Ok, cluster.Call(group, new() { RevokeLease = new() { Lease = lease } }).Status);
         cluster.Create();
