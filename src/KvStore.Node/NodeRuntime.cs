@@ -94,6 +94,7 @@ internal sealed class NodeRuntime
         var uses = new MemoryUseEstimator(() => View, services.RecordStores, Watches, transport);
         MemoryMonitor = services.MemoryGauge is { } gauge
             ? new MemoryMonitor(gauge, options.Memory, Memory, uses.Estimate, uses.SpareBytes, time, failure, logger)
+                { LargestStateBytes = uses.LargestStateBytes }
             : null;
         HandOffWaits = new HandOffWaits(services.Workers, time, options.QueueBytesMax, failure);
         var counts = new TransactionCounts();

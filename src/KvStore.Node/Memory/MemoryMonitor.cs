@@ -35,14 +35,14 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     private double _reclaimAtFill = Tight + Margin;
     private MonotonicTime _reclaimAtTime;
     private double _retrySeconds;
+    /// <summary>The fraction of the limit that counts as used because it is kept free for copies.</summary>
+    private double _reserved;
 
-    /// <summary>
-    /// If the margin above <see cref="Full"/> is too small for the largest record, the missing part counts as used. It
-    /// takes at most as much as that margin, so that a small node still has room for data.
-    /// </summary>
-    private double Fill => Math.Min((double)plan.RecordCopyBytes / gauge.LimitBytes - (1 - Full), 1 - Full)
-        is > 0 and var missing
-        ? Math.Max(gauge.Fill, (double)gauge.ResidentBytes / gauge.LimitBytes + missing) : gauge.Fill;
+    /// <summary>Returns the size of the largest group state, which a checkpoint or a snapshot must copy.</summary>
+    public Func<long> LargestStateBytes { get; init; } = static () => 0;
+
+    private double Fill => _reserved > 0
+        ? Math.Max(gauge.Fill, (double)gauge.ResidentBytes / gauge.LimitBytes + _reserved) : gauge.Fill;
 
     /// <summary>Thread-safe.</summary>
     public MemoryReport Report()
@@ -57,6 +57,7 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
 
     protected override MonotonicTime? Turn()
     {
+        _reserved = ReserveForCopies();
         var fill = Measure();
         if (LevelOf(fill) < _level) SetLevel(fill);
         else if (fill >= _reclaimAtFill || (_level > MemoryLevel.Normal && time.Now >= _reclaimAtTime))
@@ -73,6 +74,18 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     /// <summary>No caller waits for this worker.</summary>
     protected override void Abandon(NodeError error)
     {
+    }
+
+    /// <summary>
+    /// A full node must still be able to copy its largest record and its largest group state. Returns the fraction of
+    /// the limit that they need in addition to the memory above <see cref="Full"/>. The result is capped, so that a
+    /// small node still has room for data.
+    /// </summary>
+    private double ReserveForCopies()
+    {
+        var forRecord = (double)plan.RecordCopyBytes / gauge.LimitBytes - (1 - Full);
+        var forState = (double)LargestStateBytes() / gauge.LimitBytes - (MemoryPressure.CopyFillMax - Full - Margin);
+        return Math.Clamp(Math.Max(forRecord, forState), 0, 1 - Full);
     }
 
     /// <summary>

@@ -8,7 +8,7 @@ internal sealed class MemoryPressure(NodeId node)
     /// <summary>The margins of the levels leave room for an allocation of this size.</summary>
     private const long SmallBytes = 1 << 20;
     /// <summary>The fraction of the limit that the process may reach with a short-lived copy.</summary>
-    private const double CopyFillMax = 0.96;
+    public const double CopyFillMax = 0.96;
 
     private volatile MemoryLevel _level;
     private long _freeBytes = long.MaxValue, _callBytes, _unsentBytes;

@@ -13,6 +13,13 @@ namespace KvStore.Node.Runtime;
 internal sealed class MemoryUseEstimator(Func<NodeView> view, IRecordStoreFactory stores, WatchHub watches,
     ITransport transport)
 {
+    private const long StoredLeaseBytes = 48;
+
+    /// <summary>The serialized size of the largest group's sessions, locks, leases and prepared transactions.</summary>
+    public long LargestStateBytes() => view().Replicas.Select(replica => replica.Machine).OfType<GroupStateMachine>()
+        .Select(machine => machine.SessionBytes + machine.Locks.Bytes + machine.Parts.Bytes
+            + machine.Leases.Count * StoredLeaseBytes).DefaultIfEmpty().Max();
+
     /// <summary>The memory that the indexes have freed, but keep for later writes.</summary>
     public long SpareBytes() => stores.SpareIndexBytes
         + view().Replicas.Sum(replica => replica.Machine?.Owned.All.Sum(range => range.Store.SpareIndexBytes) ?? 0);

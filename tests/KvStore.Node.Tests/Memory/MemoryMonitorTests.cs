@@ -12,7 +12,7 @@ public sealed class MemoryMonitorTests : ITimeSource
     private readonly DrivenGauge _gauge = new();
     private readonly MemoryPressure _pressure = new(new NodeId(1));
     private MemoryMonitor _monitor;
-    private long _indexBytes = 100 << 20, _spareBytes;
+    private long _indexBytes = 100 << 20, _spareBytes, _stateBytes;
 
     public MemoryMonitorTests() => _monitor = MonitorOf(MemoryPlan.For(_gauge.LimitBytes));
 
@@ -44,6 +44,15 @@ public sealed class MemoryMonitorTests : ITimeSource
         _gauge.Live = 0.75;
         RunFor(1);
         Assert.Equal((MemoryLevel)level, _pressure.Level);
+    }
+
+    [Fact]
+    public void A_node_whose_state_has_grown_until_it_is_full_can_still_copy_that_state()
+    {
+        for (_gauge.Live = 0.75; _pressure.Level != MemoryLevel.Full; RunFor(1))
+            (_gauge.Live, _stateBytes) = (_gauge.Live + 0.002, _stateBytes + _gauge.LimitBytes / 500);
+
+        Assert.True(new MemoryPressure(new NodeId(1)) { Gauge = _gauge }.HasRoomToCopy(_stateBytes * 19 / 20));
     }
 
     [Fact]
@@ -107,7 +116,8 @@ public sealed class MemoryMonitorTests : ITimeSource
     }
 
     private MemoryMonitor MonitorOf(MemoryPlan plan) => new(_gauge, plan, _pressure, () => [new("index", _indexBytes)],
-        () => _spareBytes, this, new NodeFailure(NullLogger.Instance), NullLogger.Instance);
+        () => _spareBytes, this, new NodeFailure(NullLogger.Instance), NullLogger.Instance)
+        { LargestStateBytes = () => _stateBytes };
 
     private void RunFor(int seconds)
     {
