@@ -185,6 +185,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             return RangeOwnershipErrors.Refusal(replica, owned, route, map);
         if (batch.Deadline < time.Now)
             return new NodeError(NodeErrorCode.DeadlineExceeded, "the deadline passed before the write was proposed");
+        if (ResultAdmission.Check(replica, owned, batch.Commands, options.Memory) is { } unfit) return unfit;
         if (replica.Deletions.Admit(replica, owned, batch, time) is { } tooLarge) return tooLarge;
         var queueBytesMax = budgets.LimitOf(replica.Group, options.QueueBytesMax);
         return replica.TryQueue(batch, queueBytesMax)

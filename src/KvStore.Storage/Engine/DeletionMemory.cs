@@ -29,14 +29,9 @@ public static class DeletionMemory
     public static long Of(RangeReader range, KeyBounds keys, long bytesMax)
     {
         ArgumentNullException.ThrowIfNull(range);
-        if (keys.IsEmpty) return 0;
-        using var snapshot = range.Snapshot();
-        var (index, page, bytes) = (range.Index, new IndexPage(), 0L);
-        for (var next = keys.Start.ToArray(); next is not null && bytes <= bytesMax;)
-        {
-            next = index.ReadAscending(next, keys.End.Span, snapshot.Revision, page);
-            for (var i = 0; i < page.Count; i++) bytes += BytesOf(index, page.Key(i).Length);
-        }
+        var bytes = 0L;
+        foreach (var (keyBytes, _) in IntervalSize.OfEachKey(range, keys))
+            if ((bytes += BytesOf(range.Index, keyBytes)) > bytesMax) break;
         return bytes;
     }
 

@@ -43,8 +43,9 @@ public sealed class LimitsPageTests
         yield return ("Size of a request, batch or transaction", Size(CommandLimits.BatchBytesMax), Invalid);
         var rest = CommandLimits.BatchBytesMax - TransactionLimits.ResponseBytesMax;
         yield return ("Size of a transaction's response",
-            $"{Size(CommandLimits.BatchBytesMax)} minus {Size(rest)}, or "
-            + $"{Size(TransactionLimits.EtcdResponseBytesMax)} through the etcd API", Invalid);
+            $"{Size(CommandLimits.BatchBytesMax)} minus {Size(rest)}. Through the etcd API, "
+            + $"{Size(TransactionLimits.EtcdResponseBytesMax)} and at most a sixteenth of the node's memory limit",
+            Invalid);
         yield return ("Results of the writes in one log entry", Size(RangeCommandsApplier.AnswerBytesMax),
             "Further transactions, increments and swaps fail with `RESOURCE_EXHAUSTED`, and the SDK retries them.");
         yield return ("Size of an etcd list or read-only `Txn`",

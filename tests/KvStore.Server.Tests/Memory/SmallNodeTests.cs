@@ -97,6 +97,20 @@ public sealed class SmallNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_writing_transaction_may_return_a_sixteenth_of_the_memory_limit()
+    {
+        for (var i = 0; i < 16; i++) await Etcd.PutAsync($"large/{i}", new string('x', 1 << 20));
+        var page = Folder("large");
+
+        await FailsAsync(StatusCode.InvalidArgument, "the results of the transaction may exceed 16777216 bytes, which "
+            + "is the most that this node's memory limit allows; read the values separately and in pages, or raise the "
+            + "memory limit", Etcd.TxnAsync(Put("a"), Get(page)));
+
+        page.Limit = 15;
+        Assert.Equal(15, (await Etcd.TxnAsync(Put("a"), Get(page))).Responses[1].ResponseRange.Kvs.Count);
+    }
+
+    [Fact]
     public async Task An_etcd_stream_gets_half_of_the_watches_and_a_short_node_admits_no_more()
     {
         const int half = 8192;
