@@ -62,6 +62,8 @@ internal sealed class LockRecord(string name)
     public int PlaceOf(ulong lease)
     {
         if (!_waitingByLease.TryGetValue(lease, out var node)) return 0;
+        // Every new claim asks for its position, so filling a queue would otherwise take quadratic time.
+        if (node == _waiting.Last) return _waiting.Count;
         var place = 1;
         for (; node.Previous is { } before; node = before) place++;
         return place;
