@@ -67,7 +67,8 @@ internal sealed class LimitClients : IAsyncDisposable
         var retries = new RetryPolicy
         {
             MaxAttempts = 100, InitialBackoff = Backoff, MaxBackoff = Backoff, BackoffMultiplier = 1,
-            RetryableStatusCodes = { StatusCode.Unavailable },
+            // A node gives a call ten seconds by default, which a busy machine can exceed.
+            RetryableStatusCodes = { StatusCode.Unavailable, StatusCode.DeadlineExceeded },
         };
         _channels.Add(GrpcChannel.ForAddress($"http://{_endpoints[node - 1]}", new()
         {

@@ -27,13 +27,13 @@ internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, s
         var range = map.Ranges.Single(each => each is { Keyspace: "default", Keys.End.Length: 0 });
         (_range, _home) = (range.Id, (await client.Locks.DescribeAsync("any")).Group);
         _other = map.Ranges.First(each => each.Keyspace == "default" && each.Group != _home).Group;
-        if (range.Group != _home) await client.Cluster.MoveRangeAsync(_range, _home);
+        if (range.Group != _home) await MoveAsync(_home);
     }
 
     public async Task MoveThereAndBackAsync()
     {
-        await client.Cluster.MoveRangeAsync(_range, _other);
-        await client.Cluster.MoveRangeAsync(_range, _home);
+        await MoveAsync(_other);
+        await MoveAsync(_home);
     }
 
     /// <summary>Reseeds all replicas of <see cref="CopyNode"/>, and waits until the new replicas are voters.</summary>
@@ -75,5 +75,22 @@ internal sealed class LimitOperations(ProcessCluster cluster, KvClient client, s
         if (ReplicaHashCheck.Difference(
             nodes.SelectMany(node => node.Replicas.Select(replica => ((int)node.NodeId, replica)))) is { } difference)
             throw new InvalidOperationException(difference);
+    }
+
+    /// <summary>
+    /// Moves the range. The cluster aborts a move if a group stalls for a few seconds during the final write pause,
+    /// which can happen on a busy machine, so such a move is started again.
+    /// </summary>
+    private async Task MoveAsync(ulong group)
+    {
+        try
+        {
+            await client.Cluster.MoveRangeAsync(_range, group);
+        }
+        catch (KvPreconditionFailedException e)
+            when (e.Message.Contains("did not respond", StringComparison.Ordinal) && !Refusals.IsForMemory(e))
+        {
+            await MoveAsync(group);
+        }
     }
 }

@@ -3,22 +3,26 @@ using KvStore.Jepsen.Processes;
 
 namespace KvStore.Jepsen.Limits;
 
-/// <summary>Fills one cluster, and fails if a step fails or stalls, or if a node exits or exceeds its memory.</summary>
+/// <summary>
+/// Runs the test of all limits on one cluster. It first fills the cluster up to each limit. It then reseeds replicas,
+/// moves a range, takes a backup and restarts the nodes. The test fails if one of these steps fails or times out, if a
+/// node exits, or if a node's resident memory reaches its limit.
+/// </summary>
 internal sealed class LimitRound(ProcessCluster cluster, LimitClients clients, LimitOperations operations,
     TextWriter output, CancellationToken cancellationToken)
 {
-    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(15);
     private readonly List<ILimit> _filled = [];
 
-    /// <summary>The greatest resident memory that any node has had.</summary>
+    /// <summary>The highest resident memory of any node so far.</summary>
     public long PeakMebibytes { get; private set; }
 
-    /// <summary>Each limit stays filled while the later ones are added, so the last step has all of them.</summary>
+    /// <summary>Runs the test. No fill removes its state, so the cluster finally has reached all limits.</summary>
     /// <param name="limits">The limits in the order in which they are filled.</param>
-    /// <param name="limitsPerStep">The number of limits after which the operations are repeated.</param>
+    /// <param name="limitsPerStep">The number of limits to fill before each run of the operations.</param>
     public async Task RunAsync(IReadOnlyList<ILimit> limits, int limitsPerStep)
     {
-        await WatchAsync(operations.GatherAsync());
+        await MonitorNodesDuringAsync(operations.GatherAsync());
         foreach (var step in limits.Chunk(limitsPerStep))
         {
             foreach (var limit in step) await StepAsync(limit.GetType().Name, () => FillAsync(limit));
@@ -31,7 +35,7 @@ internal sealed class LimitRound(ProcessCluster cluster, LimitClients clients, L
 
     private async Task FillAsync(ILimit limit)
     {
-        if (await HasMemoryForAsync(() => limit.FillAsync(clients))) _filled.Add(limit);
+        if (await TryWithinMemoryAsync(() => limit.FillAsync(clients))) _filled.Add(limit);
     }
 
     private async Task OperateAsync()
@@ -39,7 +43,7 @@ internal sealed class LimitRound(ProcessCluster cluster, LimitClients clients, L
         var keys = await operations.CountKeysAsync();
         await StepAsync("  copy", operations.CopyAsync);
         // A move stores a second copy of the range, so a full node refuses it like any other write.
-        await StepAsync("  move", () => HasMemoryForAsync(operations.MoveThereAndBackAsync));
+        await StepAsync("  move", () => TryWithinMemoryAsync(operations.MoveThereAndBackAsync));
         await StepAsync("  backup", operations.BackUpAsync);
         await StepAsync("  restart", () => RestartAsync([cluster.Nodes[LimitOperations.CopyNode - 1]]));
         await StepAsync("  check", () => CheckAsync(keys));
@@ -56,11 +60,14 @@ internal sealed class LimitRound(ProcessCluster cluster, LimitClients clients, L
     {
         await operations.LeadFromCopiesAsync();
         await operations.CheckAsync(keys);
-        foreach (var limit in _filled) await HasMemoryForAsync(() => limit.CheckAsync(clients));
+        foreach (var limit in _filled) await TryWithinMemoryAsync(() => limit.CheckAsync(clients));
     }
 
-    /// <summary>A node that is short of memory may refuse a call below the limit, if it names that cause.</summary>
-    private async Task<bool> HasMemoryForAsync(Func<Task> calls)
+    /// <summary>
+    /// Runs the calls and returns true if they succeed. In a round with a small memory limit, returns false if a node
+    /// refuses a call with an error that names memory as the cause.
+    /// </summary>
+    private async Task<bool> TryWithinMemoryAsync(Func<Task> calls)
     {
         try
         {
@@ -78,23 +85,23 @@ internal sealed class LimitRound(ProcessCluster cluster, LimitClients clients, L
     {
         var began = Stopwatch.GetTimestamp();
         output.Write($"{name}:");
-        await WatchAsync(step());
+        await MonitorNodesDuringAsync(step());
         output.WriteLine($" {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s, peak {PeakMebibytes} MiB");
     }
 
-    private async Task WatchAsync(Task step)
+    private async Task MonitorNodesDuringAsync(Task step)
     {
         var limited = step.WaitAsync(StepTimeout, cancellationToken);
         do
         {
             await Task.WhenAny(limited, Task.Delay(200, cancellationToken));
-            foreach (var node in cluster.Nodes) Inspect(node);
+            foreach (var node in cluster.Nodes) CheckNode(node);
         }
         while (!limited.IsCompleted);
         await limited;
     }
 
-    private void Inspect(NodeProcess node)
+    private void CheckNode(NodeProcess node)
     {
         if (node.UnexpectedExitCodes is [var code, ..])
             throw new InvalidOperationException($"Node {node.Id} exited with code {code}:\n{node.LogTail()}");

@@ -33,6 +33,7 @@ internal sealed record LimitSizes(int MemoryMebibytes, int ValueBytes, int Lease
         ["MemoryMebibytesMax"] = MemoryMebibytes, ["ValueBytesMax"] = ValueBytes,
         ["LeaseMebibytesMax"] = LeaseMebibytes, ["WatchesMax"] = Watches, ["HistoryRevisionsKept"] = Revisions,
         ["DataGroups"] = 2, ["CheckpointLogMebibytes"] = 64, ["WalTargetMebibytes"] = 1536,
+        ["SessionTimeToLiveSeconds"] = 36_000,
         // Use long election timeouts, so that CPU contention between the three nodes and their clients causes no
         // elections.
         ["ElectionTimeoutMinMilliseconds"] = 1500, ["ElectionTimeoutMaxMilliseconds"] = 3000,

@@ -34,7 +34,7 @@ internal static class LimitSoak
         var (server, began, peaks) = (arguments.Server(), Stopwatch.GetTimestamp(), new List<string>());
         foreach (var round in rounds)
         {
-            var limits = Choose(arguments.Text("only"));
+            var limits = Choose(arguments.Text("only") ?? (sizes == LimitSizes.Full ? "all" : null));
             var every = arguments.Integer("every", limits.Count, 1, 100);
             var directory = arguments.Text("directory") is { } parent
                 ? Path.Combine(parent, $"{round.MemoryMebibytes}")
@@ -71,11 +71,11 @@ internal static class LimitSoak
     {
         List<ILimit> all =
         [
-            new RecordSizes(), new TransactionSizes(), new RecipeSizes(), new EtcdResponses(), new QueuedWrites(),
+            new RecordSizes(), new TransactionSizes(), new RecipeSizes(), new EtcdResponseSizes(), new QueuedWrites(),
             new SlowReaders(), new Watches(), new History(), new SnapshotHolds(), new SpreadPrefixes(),
             new Keyspaces(), new Ranges(), new Sessions(), new Locks(), new Leases(),
         ];
-        // Reaching the range limit takes minutes of splits, and no setting lowers it, so it is tested only on request.
+        // Reaching the range limit takes minutes of splits, and no setting lowers it, so the small size omits it.
         if (names is null) return all.FindAll(limit => limit is not Ranges);
         return names == "all" ? all : [.. names.Split(',').Select(name => all.Find(each => each.GetType().Name == name)
             ?? throw new UsageException(

@@ -15,13 +15,20 @@ internal sealed class QueuedWrites : ILimit
     {
         var header = (await clients.PutAsync(Key("queued"), Mebibyte)).Header;
         var route = new Route { RangeId = header.RangeId, Epoch = header.Epoch };
-        await SwapInOneEntryAsync(clients, route, 16);
-        await ExpectAsync(Exhausted, "same log entry", () => SwapInOneEntryAsync(clients, route, 17));
-        // A swap of a missing key passes through the queue and the log, but stores nothing.
+        await SwapOnLeaderAsync(clients, route, 16);
+        await ExpectAsync(Exhausted, "same log entry", () => SwapOnLeaderAsync(clients, route, 17));
+        // A compare-and-swap of a missing key passes through the queue and the log, but stores nothing.
         var swap = new CompareAndSwapRequest { Key = Key("missing"), Expected = Bytes(Mebibyte), NewValue = Bytes(1) };
         var writes = 2 * clients.Sizes.GroupMebibytes;
         await RepeatAsync(writes, writes,
             _ => IsAcceptedAsync(Exhausted, "queue", () => clients.Kv.CompareAndSwapAsync(swap).ResponseAsync));
+    }
+
+    /// <summary>Repeats the batch if the leader has changed, because nodes do not forward batches.</summary>
+    private static async Task SwapOnLeaderAsync(LimitClients clients, Route route, int swaps)
+    {
+        while (!await IsAcceptedAsync("NotLeader", "", () => SwapInOneEntryAsync(clients, route, swaps)))
+            await Task.Delay(100);
     }
 
     /// <summary>
@@ -32,7 +39,7 @@ internal sealed class QueuedWrites : ILimit
     {
         var map = await clients.Sdk.Cluster.ListRangesAsync("default");
         var leader = map.Single(each => each.Range.Id == route.RangeId).Leader;
-        using var session = new Kv.KvClient(clients.Connect((int)leader)).Session();
+        using var session = new Kv.KvClient(clients.Connect(Math.Max(1, (int)leader))).Session();
         var operations = Enumerable.Range(1, swaps).Select(id => new Operation
         {
             Id = (ulong)id, CompareAndSwap = new() { Key = Key("queued"), NewValue = Bytes(1) },

@@ -1,3 +1,4 @@
+using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using static KvStore.Jepsen.Limits.Refusals;
 
@@ -15,7 +16,9 @@ internal sealed class RecipeSizes : ILimit
         await ExpectAsync(Invalid, "500", () => ScheduleAsync(501, 0));
         await ExpectAsync(Invalid, "65536", () => ScheduleAsync(500, (64 << 10) + 1));
         var semaphore = new KvSemaphore(clients.Sdk, "permits", 100);
-        for (var i = 0; i < semaphore.Permits; i++) await semaphore.AcquireAsync();
+        // A permit that expired during a restart would free room in the lock table, which a later test has filled.
+        var options = new KvLockOptions { TimeToLive = TimeSpan.FromDays(1) };
+        await LimitClients.RepeatAsync(semaphore.Permits, 8, _ => semaphore.AcquireAsync(options));
         await ExpectAsync(Invalid, "100", () => new KvSemaphore(clients.Sdk, "more", 101).AcquireAsync());
 
         Task ScheduleAsync(int name, int payload) => new KvScheduler(clients.Sdk, new string('n', name))

@@ -24,8 +24,7 @@ internal sealed class SlowReaders : ILimit
             },
         };
         var list = new Etcd.V3.RangeRequest { Key = Key("slow/"), RangeEnd = Key("slow0") };
-        using var reader = new Watch.WatchClient(clients.Connect(Node)).Watch();
-        await reader.RequestStream.WriteAsync(watch);
+        var reader = await OpenAsync(clients, watch);
         // A node allows queued watch events to use one sixteenth of its memory. Open one watch per MiB of that
         // allowance.
         for (var i = 0; i < clients.Sizes.MemoryMebibytes / 16; i++)
@@ -34,30 +33,41 @@ internal sealed class SlowReaders : ILimit
         for (var i = 0; i < Lists; i++)
             await (await StallAsync(clients, "etcdserverpb.KV", "Range", list)).CompleteAsync();
 
+        while (!await TryCatchUpAsync(reader)) reader = await OpenAsync(clients, watch);
+    }
+
+    private static async Task<AsyncDuplexStreamingCall<WatchRequest, WatchResponse>> OpenAsync(LimitClients clients,
+        WatchRequest watch)
+    {
+        var stream = new Watch.WatchClient(clients.Connect(Node)).Watch();
+        await stream.RequestStream.WriteAsync(watch);
+        return stream;
+    }
+
+    /// <summary>
+    /// Reads and checks all events, and closes the stream. Returns false if the node has reset the stream, which it
+    /// does when a message stays unread for seconds while other calls wait for memory.
+    /// </summary>
+    private static async Task<bool> TryCatchUpAsync(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> reader)
+    {
+        using var stream = reader;
+        var keys = new List<ByteString>();
         try
         {
-            await CatchUpAsync(reader);
+            while (keys.Count < Events && await stream.ResponseStream.MoveNext())
+                foreach (var update in stream.ResponseStream.Current.Updates)
+                {
+                    Refusals.ThrowIfAny(update.Ended?.Error);
+                    keys.AddRange(update.Events?.Events.Select(each => each.Kv.Key) ?? []);
+                }
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Internal)
         {
-            // The node resets a stream whose unread message has held memory for too long while other calls waited.
-            using var again = new Watch.WatchClient(clients.Connect(Node)).Watch();
-            await again.RequestStream.WriteAsync(watch);
-            await CatchUpAsync(again);
+            return false;
         }
-    }
-
-    private static async Task CatchUpAsync(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> reader)
-    {
-        var keys = new List<ByteString>();
-        while (keys.Count < Events && await reader.ResponseStream.MoveNext())
-            foreach (var update in reader.ResponseStream.Current.Updates)
-            {
-                Refusals.ThrowIfAny(update.Ended?.Error);
-                keys.AddRange(update.Events?.Events.Select(each => each.Kv.Key) ?? []);
-            }
         if (!keys.SequenceEqual(Enumerable.Range(0, Events).Select(i => Key($"slow/{i}"))))
             throw new InvalidOperationException("A slow watch did not catch up with all of its events in order.");
+        return true;
     }
 
     /// <summary>Opens a stream and sends one request. The responses are never read.</summary>
