@@ -18,9 +18,9 @@ public enum KvErrorReason
     Migrating = 5,
     /// <summary>A transaction writes a key twice in one branch.</summary>
     DuplicateKey = 6,
-    /// <summary>A put requested to keep the current value or lease, but the key does not exist.</summary>
+    /// <summary>A JSON Patch, or a put that keeps the current value or lease, found no key.</summary>
     KeyNotFound = 7,
-    /// <summary>The lease, user or role to be created exists, or the cluster already has users.</summary>
+    /// <summary>The lease, user, role or numbered key to be created exists, or the cluster has users.</summary>
     AlreadyExists = 8,
     /// <summary>The client's certificate does not name a user of the cluster.</summary>
     UnknownUser = 9,
@@ -36,4 +36,26 @@ public enum KvErrorReason
     ClusterVersionTooLow = 13,
     /// <summary>The write's client session was opened in another group, for example before its range moved.</summary>
     SessionElsewhere = 14,
+    /// <summary>An update found a value that is not a decimal 64-bit integer.</summary>
+    NotAnInteger = 40,
+    /// <summary>The result of an update would overflow a 64-bit integer.</summary>
+    Overflow = 41,
+    /// <summary>The result of an increment would be out of bounds, or a counter is negative.</summary>
+    OutOfBounds = 42,
+    /// <summary>A patch found a value that is not JSON with unique member names.</summary>
+    NotJson = 43,
+    /// <summary>A patch is not JSON, or has a malformed operation.</summary>
+    InvalidPatch = 44,
+    /// <summary>A test operation of a JSON Patch failed.</summary>
+    PatchTestFailed = 45,
+    /// <summary>A JSON Patch names a path that the document lacks.</summary>
+    PatchPathNotFound = 46,
+    /// <summary>A patch, a document or the result exceeds 1 MiB.</summary>
+    JsonTooLarge = 47,
+    /// <summary>A patch, a document or the result has more than 64 levels.</summary>
+    JsonTooDeep = 48,
+    /// <summary>A JSON Patch has more than 1,000 operations.</summary>
+    TooManyPatchOperations = 49,
+    /// <summary>The updates of a transaction would process more than 16 MiB.</summary>
+    UpdatesTooLarge = 50,
 }

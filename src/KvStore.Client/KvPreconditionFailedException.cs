@@ -12,6 +12,11 @@ public sealed class KvPreconditionFailedException : KvException
     {
     }
 
+    /// <summary>
+    /// For <see cref="KvErrorReason.OutOfBounds"/>, the integer that the refused update found, and otherwise null.
+    /// </summary>
+    public long? CurrentValue { get; init; }
+
     /// <inheritdoc/>
     public override bool IsTransient => false;
 }

@@ -30,6 +30,8 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     public Storage.Engine.Revision? CompactRevision { get; init; }
     /// <summary>For <see cref="NodeErrorCode.NotColocated"/>, the keys that are not colocated.</summary>
     public NonColocatedKeys? Keys { get; init; }
+    /// <summary>For <see cref="NodeErrorReason.OutOfBounds"/>, the stored integer.</summary>
+    public long? CurrentValue { get; init; }
     /// <summary>For a read that timed out waiting for key locks, the keys that are still locked.</summary>
     public IReadOnlyList<KeySpan>? LockedKeys { get; init; }
 
@@ -47,7 +49,12 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     /// <summary>Returns the error for a refused command, with the fallback message if its result has none.</summary>
     internal static NodeError OfRefusal(NodeErrorCode code, in CommandResult result, string fallback) =>
         result.ReadRefusal() is { } refusal
-            ? new NodeError(code, refusal.Message) { Reason = ReasonOf(refusal.Cause) } : new NodeError(code, fallback);
+            ? new NodeError(code, refusal.Message)
+            {
+                Reason = (NodeErrorReason?)refusal.Update?.Failure ?? ReasonOf(refusal.Cause),
+                CurrentValue = refusal.Update?.CurrentValue,
+            }
+            : new NodeError(code, fallback);
 
     private static NodeErrorReason ReasonOf(RefusalCode cause) => cause switch
     {

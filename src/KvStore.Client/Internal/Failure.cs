@@ -16,6 +16,7 @@ internal sealed record Failure(ErrorCode Code, string Message)
     /// <summary>For <see cref="ErrorCode.NotColocated"/>, one of the two keys that are not colocated.</summary>
     public KvBytes Key { get; init; }
     public KvBytes OtherKey { get; init; }
+    public long? CurrentValue { get; init; }
     public Exception? Cause { get; init; }
     /// <summary>For a timeout, the call's last failure that was not a timeout.</summary>
     public Failure? Earlier { get; init; }
@@ -62,6 +63,7 @@ internal sealed record Failure(ErrorCode Code, string Message)
         LeaderNode = error.LeaderNode,
         Key = error.Key.Memory,
         OtherKey = error.OtherKey.Memory,
+        CurrentValue = error.HasCurrentValue ? error.CurrentValue : null,
     };
 
     public static Failure VersionTooLow(ClusterFeature feature, uint clusterVersion) =>

@@ -38,8 +38,10 @@ internal static class FailureTranslation
                 new KvUnavailableException(message, outcome, cause) { Reason = reason },
             ErrorCode.SessionExpired => new KvSessionExpiredException(message, outcome, cause),
             ErrorCode.Compacted => new KvCompactedException(message, outcome, cause),
-            ErrorCode.FailedPrecondition =>
-                new KvPreconditionFailedException(message, outcome, cause) { Reason = reason },
+            ErrorCode.FailedPrecondition => new KvPreconditionFailedException(message, outcome, cause)
+            {
+                Reason = reason, CurrentValue = failure.CurrentValue,
+            },
             ErrorCode.FutureRevision => new KvFutureRevisionException(message, outcome, cause),
             ErrorCode.NotFound => new KvNotFoundException(message, outcome, cause),
             ErrorCode.QuotaExceeded => new KvQuotaExceededException(message, outcome, cause),

@@ -54,4 +54,22 @@ public interface IKvTransactionContext : IKvReader
     async ValueTask AddAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
         await IncrementAsync(key, delta, options, cancellationToken).ConfigureAwait(false);
+
+    /// <summary>
+    /// Applies an atomic update at the commit, without reading the key, so concurrent updates never conflict. If the
+    /// update is refused, <see cref="KvKeyspace.RunAsync"/> throws and nothing is written.
+    /// </summary>
+    /// <remarks>
+    /// If the body reads the key or a key that a numbered put may create, or writes the key twice, the client reads the
+    /// key and computes the update itself. The transaction can then conflict as after any read. Repeated numbered puts
+    /// with the same prefix and options need no read. A put or delete of such a key throws
+    /// <see cref="KvInvalidArgumentException"/> if it follows the update without a read in between.
+    /// </remarks>
+    /// <param name="key">The key. For a numbered put, it is the counter.</param>
+    /// <param name="update">The update.</param>
+    /// <param name="options">A new lease or TTL for the key. The other options cannot be set.</param>
+    /// <param name="cancellationToken">Cancels the read, if one is needed.</param>
+    ValueTask UpdateAsync(KvBytes key, KvUpdate update, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(UpdateAsync)}.");
 }

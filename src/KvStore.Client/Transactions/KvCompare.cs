@@ -14,11 +14,25 @@ public sealed class KvCompare
 
     internal V1.Compare Message { get; }
 
-    /// <summary>Compares a key's value, in unsigned byte order.</summary>
+    /// <summary>
+    /// Compares a key's value in unsigned byte order, in which "9" is greater than "10". To compare numbers, use
+    /// <see cref="IntegerValue(KvBytes)"/>.
+    /// </summary>
     public static KvComparand<KvBytes> Value(KvBytes key) => OnValue(() => On(key));
 
     /// <summary>Compares the values of all keys in an interval.</summary>
     public static KvComparand<KvBytes> Value(KvRange range) => OnValue(() => On(range));
+
+    /// <summary>
+    /// Compares a key's value as a signed 64-bit decimal integer. A missing key counts as 0. If the value is not such
+    /// an integer, every comparison is false. In a nested transaction, it requires cluster version 5.
+    /// </summary>
+    public static KvComparand<long> IntegerValue(KvBytes key) =>
+        On<long>(() => On(key), static (c, n) => c.Integer = n);
+
+    /// <summary>Compares the values of all keys in an interval as integers. It requires cluster version 5.</summary>
+    public static KvComparand<long> IntegerValue(KvRange range) =>
+        On<long>(() => On(range), static (c, n) => c.Integer = n);
 
     /// <summary>Compares the number of writes since the key was created, which is 0 for a missing key.</summary>
     public static KvComparand<ulong> Version(KvBytes key) => OnNumber(() => On(key), static (c, n) => c.Version = n);

@@ -58,6 +58,25 @@ public sealed class KvOperation
         },
     });
 
+    /// <summary>
+    /// Applies an atomic update to a key. If the update is refused, the whole transaction fails. The result is a
+    /// <see cref="KvUpdateResult"/>. In a nested transaction, an update requires cluster version 5.
+    /// </summary>
+    /// <param name="key">The key. For a numbered put, it is the counter.</param>
+    /// <param name="update">The update.</param>
+    /// <param name="lease">The lease to attach the key to. The default keeps the key's lease or TTL.</param>
+    public static KvOperation Update(KvBytes key, KvUpdate update, KvLeaseId lease = default)
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        return Of(new V1.TransactionPut { Key = Bytes(key), Update = update.Message, Lease = lease.Value });
+    }
+
+    /// <summary>
+    /// Adds to an integer, as an <see cref="Update"/> with <see cref="KvUpdate.Increment"/> and no bounds does. The key
+    /// keeps its lease or TTL. The result is a <see cref="KvUpdateResult"/>.
+    /// </summary>
+    public static KvOperation Increment(KvBytes key, long delta = 1) => Update(key, KvUpdate.Increment(delta));
+
     /// <summary>Deletes a key if it exists. The result is a <see cref="KvDeleteResult"/>.</summary>
     public static KvOperation Delete(KvBytes key, KvPrevious previous = KvPrevious.Left) =>
         new(new V1.TransactionOperation
@@ -106,14 +125,16 @@ public sealed class KvOperation
         },
     });
 
-    /// <summary>Returns a copy of this put that sets a TTL, as <see cref="KvWriteOptions.TimeToLive"/> does.</summary>
+    /// <summary>
+    /// Returns a copy of this put or update that sets a TTL, as <see cref="KvWriteOptions.TimeToLive"/> does.
+    /// </summary>
     /// <exception cref="KvInvalidArgumentException">This operation is not a put, the put has a lease, or the TTL is not
     /// positive or is too long.</exception>
     public KvOperation WithTimeToLive(TimeSpan timeToLive)
     {
         var put = CopyOfPut();
         put.TtlMs = KeyTtl.ToMilliseconds(timeToLive);
-        return new(new V1.TransactionOperation { Put = put });
+        return Of(put);
     }
 
     /// <summary>
@@ -124,14 +145,24 @@ public sealed class KvOperation
     {
         var put = CopyOfPut();
         put.KeepTtl = true;
-        return new(new V1.TransactionOperation { Put = put });
+        return Of(put);
     }
 
     /// <summary>A put of the stored integer plus a delta. It requires cluster version 4.</summary>
-    internal static KvOperation Increment(KvBytes key, long delta, KvLeaseId lease) => new(new V1.TransactionOperation
+    internal static KvOperation PutSum(KvBytes key, long delta, KvLeaseId lease) =>
+        Of(new V1.TransactionPut { Key = Bytes(key), Increment = delta, Lease = lease.Value });
+
+    /// <summary>Creates an update with the lease and the TTL of the options.</summary>
+    internal static KvOperation UpdateWith(KvBytes key, KvUpdate update, KvWriteOptions? options) =>
+        Update(key, update, options?.Lease ?? default).WithTtl(options?.TimeToLive, options?.KeepTimeToLive ?? false);
+
+    internal static KvOperation Of(V1.TransactionPut put) => new(new V1.TransactionOperation { Put = put });
+
+    internal KvOperation WithTtl(TimeSpan? timeToLive, bool keepsTtl)
     {
-        Put = new V1.TransactionPut { Key = Bytes(key), Increment = delta, Lease = lease.Value },
-    });
+        var put = timeToLive is { } given ? WithTimeToLive(given) : this;
+        return keepsTtl ? put.KeepingTimeToLive() : put;
+    }
 
     private V1.TransactionPut CopyOfPut() => Message.Put switch
     {

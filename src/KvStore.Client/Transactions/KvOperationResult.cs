@@ -16,6 +16,8 @@ public abstract record KvOperationResult
     {
         V1.TransactionResult.ResultOneofCase.Get =>
             new KvGetResult([.. result.Get.Kvs.Select(KvEntry.From)], (long)result.Get.Count, result.Get.More),
+        V1.TransactionResult.ResultOneofCase.Put when result.Put.Update is { } update =>
+            new KvUpdateResult(update.Key.Memory, update.Value.Memory, update.Number, update.Changed),
         V1.TransactionResult.ResultOneofCase.Put =>
             new KvPutResult(result.Put.Previous is { } previous ? KvEntry.From(previous) : null),
         V1.TransactionResult.ResultOneofCase.Delete =>

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Updates;
 using KvStore.Shared.Versions;
 using V1 = KvStore.Protocol.V1;
 
@@ -27,7 +28,7 @@ namespace KvStore.Client.Transactions;
 public sealed class KvTransaction
 {
     private readonly Func<KvTransaction, KvWriteOptions?, CancellationToken, ValueTask<KvTransactionResult>> _commit;
-    private readonly V1.TransactionRequest _request = new();
+    private readonly V1.TransactionRequest _request;
 
     /// <summary>
     /// Creates a transaction whose commit a test implements. <see cref="KvKeyspace.Transaction"/> returns real ones.
@@ -36,12 +37,13 @@ public sealed class KvTransaction
     public KvTransaction(Func<KvWriteOptions?, CancellationToken, ValueTask<KvTransactionResult>> commit)
     {
         ArgumentNullException.ThrowIfNull(commit);
+        _request = new();
         _commit = (_, options, cancellationToken) => commit(options, cancellationToken);
     }
 
-    internal KvTransaction(KvKeyspace keyspace)
+    internal KvTransaction(KvKeyspace keyspace, V1.TransactionRequest? request = null)
     {
-        Keyspace = keyspace;
+        (Keyspace, _request) = (keyspace, request ?? new());
         _commit = static (transaction, options, cancellationToken) =>
             transaction.SendAsync(transaction.Keyspace!, options, cancellationToken);
     }
@@ -126,6 +128,9 @@ public sealed class KvTransaction
         var request = keyspace.Prefix.Add(_request);
         var key = FirstKey(request)
             ?? throw new KvInvalidArgumentException("The transaction must contain at least one key.");
+        if (UpdateFallback.IsNeeded(keyspace.Client, request))
+            return keyspace.Prefix.Strip(
+                UpdateFallback.CommitAsync(keyspace, request.Clone(), options, cancellationToken));
         var bytes = request.ToByteArray();
         if (bytes.Length > SizeLimits.Ordinary.RequestBytesMax
             && keyspace.Limits.RequestRefusal("The transaction", bytes.Length) is { } refusal)
@@ -174,7 +179,7 @@ public sealed class KvTransaction
         return false;
     }
 
-    private static ByteString? FirstKey(V1.TransactionRequest transaction) =>
+    internal static ByteString? FirstKey(V1.TransactionRequest transaction) =>
         transaction.Compares.Count > 0
             ? transaction.Compares[0].Key
             : transaction.Success.Concat(transaction.Failure).Select(FirstKey).FirstOrDefault(k => k is not null);

@@ -17,6 +17,10 @@ public sealed record KvTransactionResult(bool Succeeded, ulong Revision, IReadOn
     /// <exception cref="InvalidOperationException">The branch has no put at that index.</exception>
     public KvPutResult Put(int index) => At<KvPutResult>(index);
 
+    /// <summary>Returns the result of the update or increment at an index of the branch that ran.</summary>
+    /// <exception cref="InvalidOperationException">The branch has no update at that index.</exception>
+    public KvUpdateResult Update(int index) => At<KvUpdateResult>(index);
+
     /// <summary>Returns the result of the delete at an index of the branch that ran.</summary>
     /// <exception cref="InvalidOperationException">The branch has no delete at that index.</exception>
     public KvDeleteResult Delete(int index) => At<KvDeleteResult>(index);

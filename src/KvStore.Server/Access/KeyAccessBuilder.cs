@@ -66,6 +66,7 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {
             if (operation.Get is { } get) Add("get", KeyPermissions.Read, get.Key, get.HasEnd ? get.End : null);
+            else if (operation.Put is { Update: not null } update) Update(update);
             else if (operation.Put is { } put)
                 Add("put", put.ReturnPrevious || put.HasIncrement || (isStrict && (put.KeepValue || put.KeepLease))
                     ? KeyPermissions.ReadWrite : KeyPermissions.Write, put.Key.Memory);
@@ -117,6 +118,16 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
 
     public static void Session(AccessRequest access, SessionId session) =>
         access.SessionUser = session.IsNone ? null : session.User;
+
+    /// <summary>A numbered put needs its whole prefix, because its keys are unknown until it is applied.</summary>
+    private void Update(TransactionPut put)
+    {
+        Add("update", KeyPermissions.ReadWrite, put.Key.Memory);
+        if (put.Update.NumberedPut is not { Prefix: var prefix }) return;
+        var end = prefix.Span.TrimEnd(byte.MaxValue).ToArray();
+        if (end.Length > 0) end[^1]++;
+        Add("numbered put", KeyPermissions.ReadWrite, prefix.Memory, new ReadOnlyMemory<byte>(end));
+    }
 
     private void Add(string operation, KeyPermissions rights, ByteString key, ByteString? end) =>
         Add(operation, rights, key.Memory, end?.Memory);

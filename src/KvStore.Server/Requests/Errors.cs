@@ -11,7 +11,14 @@ internal static class Errors
     /// <summary>The trailer that carries the serialized <see cref="Error"/>.</summary>
     public const string Trailer = "kvstore-error-bin";
 
-    public static Error ToProto(NodeError error) => new()
+    public static Error ToProto(NodeError error)
+    {
+        var message = ToProtoWithoutValue(error);
+        if (error.CurrentValue is { } current) message.CurrentValue = current;
+        return message;
+    }
+
+    private static Error ToProtoWithoutValue(NodeError error) => new()
     {
         Code = (ErrorCode)error.Code,
         Reason = (ErrorReason)error.Reason,
@@ -57,6 +64,7 @@ internal static class Errors
     {
         Reason = (NodeErrorReason)error.Reason, OutcomeUnknown = error.OutcomeUnknown,
         LeaderNode = new Raft.NodeId(error.LeaderNode), RetryAfter = TimeSpan.FromMilliseconds(error.RetryAfterMs),
+        CurrentValue = error.HasCurrentValue ? error.CurrentValue : null,
     };
 
     public static RpcException ToRpc(NodeError error) =>

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using KvStore.Raft;
+using KvStore.Shared.Updates;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
@@ -120,21 +121,12 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
     private CommandResult Increment(HostedRange range, ReadOnlySpan<byte> key, long delta, TtlRequest ttl)
     {
         long before = 0;
-        if (range.Store.TryReadNewest(key, out var found) && !TryParse(found.Value.Span, out before))
+        if (range.Store.TryReadNewest(key, out var found) && !DecimalInteger.TryParse(found.Value.Span, out before))
             return new CommandResult(CommandStatus.NotANumber, range.Revision) { Current = found };
-        var after = unchecked(before + delta);
-        if (((before ^ after) & (delta ^ after)) < 0)
+        if (!DecimalInteger.TryAdd(before, delta, out var after))
             return new CommandResult(CommandStatus.NotANumber, range.Revision) { Current = found };
         Span<byte> digits = stackalloc byte[LongBytesMax];
         Invariant.That(Utf8Formatter.TryFormat(after, digits, out var length));
         return Put(range, key, digits[..length], ttl, success: new() { Sum = after });
-    }
-
-    /// <summary>Parses a decimal long. Only an optional minus sign followed by digits is accepted.</summary>
-    internal static bool TryParse(ReadOnlySpan<byte> text, out long number)
-    {
-        number = 0;
-        return text.Length > 0 && text[0] != '+' && Utf8Parser.TryParse(text, out number, out var consumed)
-            && consumed == text.Length;
     }
 }

@@ -27,7 +27,7 @@ public static class CommandValidator
     private enum Features
     {
         None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8, Value = 16, Increment = 32,
-        Turn = 64, IntervalDelete = 128, Load = 256,
+        Turn = 64, IntervalDelete = 128, Load = 256, Update = 512,
     }
 
     /// <returns>Null if the commands are valid.</returns>
@@ -69,6 +69,7 @@ public static class CommandValidator
             UsesSelectedGets = (features & Features.SelectedGet) != 0, StoresValues = (features & Features.Value) != 0,
             UsesIncrementingPuts = (features & Features.Increment) != 0, UsesTurn = (features & Features.Turn) != 0,
             DeletesIntervals = (features & Features.IntervalDelete) != 0, UsesLoad = (features & Features.Load) != 0,
+            UsesUpdates = (features & Features.Update) != 0,
         };
         return null;
     }
@@ -152,6 +153,7 @@ public static class CommandValidator
     private static void Inspect(Transaction transaction, ref SortedSet<LeaseId>? leases, ref Features features)
     {
         if (transaction.Compares.Any(compare => compare.HasUnchangedSince)) features |= Features.UnchangedSince;
+        if (transaction.Compares.Any(compare => compare.HasInteger)) features |= Features.Update;
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {
             if (operation.Get is { } get && FilteredGet.Is(get)) features |= Features.SelectedGet;
@@ -159,6 +161,7 @@ public static class CommandValidator
             if (operation.Put is not null) features |= Features.Value;
             if (operation.Put is { TtlMs: not 0 } or { KeepTtl: true }) features |= Features.Ttl;
             if (operation.Put is { HasIncrement: true }) features |= Features.Increment;
+            if (operation.Put?.Update is not null) features |= Features.Update;
             if (operation.Put is { Lease: not LeaseAttachments.None } put) (leases ??= []).Add(new LeaseId(put.Lease));
             else if (operation.Transaction is { } nested) Inspect(nested, ref leases, ref features);
         }

@@ -45,6 +45,8 @@ public readonly record struct ValidatedCommands
     public bool UsesSelectedGets { get; internal init; }
     /// <summary>Whether any put of a transaction has `increment`.</summary>
     public bool UsesIncrementingPuts { get; internal init; }
+    /// <summary>Whether any transaction has an atomic update or an integer condition.</summary>
+    public bool UsesUpdates { get; internal init; }
     /// <summary>Whether any command is a load.</summary>
     public bool UsesLoad { get; internal init; }
     /// <summary>Whether any transaction sets `turn`, the leader's permission to update a contended key next.</summary>

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Shared.Updates;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.CrossRange;
@@ -22,7 +23,16 @@ internal readonly record struct AccessedKeys(ByteString Key, ByteString? End, bo
 
     public static AccessedKeys Of(Compare compare) => new(compare.Key, compare.HasEnd ? compare.End : null);
 
-    /// <summary>Returns null for a nested transaction and for a placeholder.</summary>
+    /// <summary>Returns the interval in which a numbered put may create keys.</summary>
+    public static AccessedKeys Of(NumberedPut put)
+    {
+        var (start, end) = NumberedKeys.IntervalOf(put.Prefix.Span);
+        return new(UnsafeByteOperations.UnsafeWrap(start), UnsafeByteOperations.UnsafeWrap(end), Writes: true);
+    }
+
+    /// <summary>
+    /// Returns null for a nested transaction and for a placeholder, and only the counter for a numbered put.
+    /// </summary>
     public static AccessedKeys? Of(TransactionOperation operation) => operation switch
     {
         { Get: { } get } => new AccessedKeys(get.Key, get.HasEnd ? get.End : null),
@@ -39,6 +49,7 @@ internal readonly record struct AccessedKeys(ByteString Key, ByteString? End, bo
         {
             if (Of(operation) is { } use) uses.Add(use);
             else if (operation.Transaction is { } nested) Collect(nested, uses);
+            if (operation.Put?.Update?.NumberedPut is { } numbered) uses.Add(Of(numbered));
         }
     }
 }

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Transactions;
 
@@ -6,7 +7,8 @@ namespace KvStore.StateMachine.CrossRange;
 /// <summary>
 /// Tracks the results of a transaction's conditions while its shares are evaluated one after the other. A share is the
 /// piece of the transaction that lies in one range. The state has one byte per condition, in the order of
-/// <see cref="AccessedKeys.AllOf"/>, and is passed from each participating group to the next.
+/// <see cref="AccessedKeys.AllOf"/>, and is passed from each participating group to the next. The counters that
+/// <see cref="NumberedPuts.ReadCounters"/> has returned so far follow these bytes.
 /// </summary>
 internal static class ConditionResults
 {
@@ -31,8 +33,11 @@ internal static class ConditionResults
     /// Returns the branches that the conditions select so far. A range that has not been evaluated yet may still change
     /// them.
     /// </summary>
-    public static TransactionPath PathOf(Transaction transaction, ReadOnlySpan<byte> truths) =>
-        Choose(transaction, ref truths);
+    public static TransactionPath PathOf(Transaction transaction, ReadOnlySpan<byte> truths)
+    {
+        var path = Choose(transaction, ref truths);
+        return truths.IsEmpty ? path : path with { Counters = ByteString.CopyFrom(truths) };
+    }
 
     private static int Count(Transaction transaction) =>
         transaction.Compares.Count + Nested(transaction.Success.Concat(transaction.Failure)).Sum(Count);

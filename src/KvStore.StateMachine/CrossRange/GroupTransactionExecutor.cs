@@ -21,7 +21,7 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
             (range, share) =>
             new PartExecutor.RangeOperations(ranges.Find(new RangeRoute(range.Id, range.Epoch))!, share))];
         var truths = ConditionResults.Initial(transaction);
-        var keysVisited = runner.EvaluateConditions(shares, truths);
+        var keysVisited = runner.EvaluateConditions(shares, ref truths);
         var path = ConditionResults.PathOf(transaction, truths);
         var run = runner.Try(shares, path, holder: null);
         var response = ResultMerger.Merge(plan, path, [run], keysVisited);

@@ -21,6 +21,8 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
     /// <summary>The total size of the dry-run results that the current log entry has returned, in bytes.</summary>
     private long _answerBytes;
 
+    private bool IsEntryFull => _answerBytes >= RangeCommandsApplier.AnswerBytesMax || entry.HasExhaustedUpdates;
+
     private CommandResult Full =>
         entry.Refuse(CommandStatus.ResourceExhausted, default, new(RefusalCode.TooManyPreparedParts));
 
@@ -41,7 +43,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
     {
         if (writes.IsBlocked || runner.Locate(command) is not { } shares)
             return new CommandResult(CommandStatus.EpochNotMatch, default);
-        if (_answerBytes >= RangeCommandsApplier.AnswerBytesMax) return Full;
+        if (IsEntryFull) return Full;
         if (parts.Find(AttemptId.From(command.Attempt)) is { } earlier)
         {
             // Treat the command as a duplicate only if its operations match too. A coordinator that has lost its log in
@@ -76,7 +78,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
             return Answer(result);
         }
         var truths = command.Truths.ToByteArray();
-        result.KeysVisited = runner.EvaluateConditions(shares, truths);
+        result.KeysVisited = runner.EvaluateConditions(shares, ref truths);
         result.Truths = UnsafeByteOperations.UnsafeWrap(truths);
         result.Run = runner.Try(shares, ConditionResults.PathOf(shares[0].Transaction, truths), part);
         return Answer(result);
@@ -86,7 +88,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
     {
         if (parts.Find(AttemptId.From(command.Attempt)) is not { } part || !part.Ticket.Equals(command.Ticket))
             return new CommandResult(CommandStatus.Aborted, default);
-        if (_answerBytes >= RangeCommandsApplier.AnswerBytesMax) return Full;
+        if (IsEntryFull) return Full;
         var shares = runner.Locate(part);
         return Answer(runner.Try(shares, PathEncoding.Decode(shares[0].Transaction, command.Path), part));
     }

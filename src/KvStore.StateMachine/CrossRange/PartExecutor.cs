@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Raft;
+using KvStore.Shared.Updates;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
@@ -35,6 +36,7 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
                 return null;
             shares.Add(new RangeOperations(range, Transaction.Parser.ParseFrom(share.Transaction)));
         }
+        NumberedPuts.RestoreValues(shares.Select(share => share.Transaction));
         return shares;
     }
 
@@ -42,11 +44,13 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
         Locate(part.Command) ?? throw new InvariantViolationException("a range stays while it has a prepared part");
 
     /// <summary>
-    /// Evaluates the conditions of the shares and updates their states. Stops when too many keys have been visited.
+    /// Evaluates the conditions of the shares and updates their states, and appends the counters of numbered puts.
+    /// Stops when too many keys have been visited.
     /// </summary>
     /// <returns>How many keys were visited.</returns>
-    public ulong EvaluateConditions(List<RangeOperations> shares, Span<byte> truths)
+    public ulong EvaluateConditions(List<RangeOperations> shares, ref byte[] truths)
     {
+        if (NumberedPuts.ReadCounters(shares) is { Length: > 0 } counters) truths = [.. truths, .. counters];
         var visited = 0;
         foreach (var (range, share) in shares)
         {
@@ -79,11 +83,15 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
         var result = new DryRun { Path = PathEncoding.Encode(path) };
         var named = new List<ulong>();
         var leaseBytes = 0L;
+        var evaluator = new UpdateEvaluator();
         foreach (var (range, share) in shares)
         {
             var staged = new StagedWrites();
             using var reads = new TransactionReads(range, staged);
-            var run = new TransactionRun(range, reads, staged, leases, entry, RunMode.DryRun, leaseBytes);
+            var run = new TransactionRun(range, reads, staged, leases, entry, RunMode.DryRun, leaseBytes)
+            {
+                Evaluator = evaluator,
+            };
             try
             {
                 result.Responses.Add(run.Execute(share, path));

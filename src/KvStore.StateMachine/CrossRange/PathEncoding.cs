@@ -6,7 +6,8 @@ namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
 /// Encodes a <see cref="TransactionPath"/> for storage. There is one byte for each transaction that runs, including
-/// nested ones, in order of execution. The byte is 1 if that transaction's conditions hold.
+/// nested ones, in order of execution. The byte is 1 if that transaction's conditions hold. The path's counters
+/// follow these bytes.
 /// </summary>
 internal static class PathEncoding
 {
@@ -14,6 +15,7 @@ internal static class PathEncoding
     {
         var bytes = new List<byte>();
         Append(path, bytes);
+        bytes.AddRange(path.Counters.Span);
         return UnsafeByteOperations.UnsafeWrap(bytes.ToArray());
     }
 
@@ -24,7 +26,8 @@ internal static class PathEncoding
     public static TransactionPath Decode(Transaction share, ByteString path)
     {
         var rest = path.Span;
-        return Read(share, ref rest);
+        var branches = Read(share, ref rest);
+        return rest.IsEmpty ? branches : branches with { Counters = ByteString.CopyFrom(rest) };
     }
 
     private static void Append(TransactionPath path, List<byte> bytes)

@@ -48,7 +48,7 @@ internal sealed class PlannedPart
         IsLong = IsLong && kind == PartKind.Transaction,
         Shares =
         {
-            Ranges.Zip(Shares, (range, share) => new PartShare
+            Ranges.Zip(NumberedPuts.WithoutRepeatedValues(Shares), (range, share) => new PartShare
             {
                 Route = new Route { RangeId = range.Id.Value, Epoch = range.Epoch }, Transaction = share.ToByteString(),
             }),

@@ -87,8 +87,8 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
         plan.Parts[part].Ranges.Zip(ResultOf(part).Revisions, (range, revision) => (range, new Revision(revision)));
 
     /// <summary>
-    /// Returns the parts whose dry run must be repeated, because the conditions of a later part have changed which
-    /// branches run.
+    /// Returns the parts whose dry run must be repeated, because a later part has changed which branches run, or has
+    /// reported the counter of a numbered put.
     /// </summary>
     public IReadOnlyList<int> PartsToRerun()
     {

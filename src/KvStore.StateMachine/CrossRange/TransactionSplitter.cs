@@ -50,6 +50,8 @@ internal sealed class TransactionSplitter(RangeDescriptor range)
         if (AccessedKeys.Of(operation) is not { } use) return new() { Transaction = Cut(operation.Transaction) };
         if (operation.Get is { } selected && FilteredGet.Is(selected))
             throw TransactionRefusedException.Invalid(new(RefusalCode.QueryAcrossRanges));
+        if (operation.Put?.Update?.NumberedPut is { } numbered && Clip(AccessedKeys.Of(numbered)) is not null)
+            return operation;
         if (Clip(use) is not { } clipped) return NoOperation;
         if (clipped == use) return operation;
         var copy = operation.Clone();

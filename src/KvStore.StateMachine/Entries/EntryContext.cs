@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Shared.Updates;
 using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Refusals;
@@ -25,13 +26,22 @@ internal sealed class EntryContext
     /// <summary>The cluster version recorded in the entry, or 0 if that version is below 3.</summary>
     public uint ClusterVersion { get; private set; }
 
+    /// <summary>The bytes that the entry's atomic updates have processed so far.</summary>
+    public long UpdateBytes { get; set; }
+
+    /// <summary>
+    /// Whether the entry must refuse further transactions, because its atomic updates have done as much work as one
+    /// transaction may. A small batch of patches could otherwise occupy the apply thread for minutes.
+    /// </summary>
+    public bool HasExhaustedUpdates => UpdateBytes >= UpdateLimits.ProcessedBytesMax;
+
     /// <summary>The quotas under which the entry's writes are applied.</summary>
     public Keyspaces.KeyspaceTable Keyspaces { get; } = new();
 
     public void Begin(Entry entry, ulong groupTime, uint clusterVersion)
     {
         (Index, Term, Now) = (entry.Index, entry.Term, groupTime);
-        ClusterVersion = clusterVersion;
+        (ClusterVersion, UpdateBytes) = (clusterVersion, 0);
         VersionOverflow = ClusterFeature.SaturatingVersions.IsEnabledAt(clusterVersion)
             ? VersionOverflow.Saturate : VersionOverflow.Wrap;
     }

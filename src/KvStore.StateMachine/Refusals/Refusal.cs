@@ -1,4 +1,5 @@
 using System.Globalization;
+using KvStore.Shared.Updates;
 using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.Refusals;
@@ -18,6 +19,15 @@ internal sealed class Refusal(RefusalCode code, params RefusalArgument[] argumen
         _ => code,
     };
 
+    /// <summary>The details if the innermost refusal is that of an atomic update, and otherwise null.</summary>
+    public UpdateRefusedException? Update => arguments switch
+    {
+        [.., { Value: Refusal inner }] => inner.Update,
+        [_, { Value: ulong failure }, var detail] when code == RefusalCode.UpdateRefused =>
+            new((UpdateFailure)failure, Convert.ToInt64(detail.Value, CultureInfo.InvariantCulture)),
+        _ => null,
+    };
+
     /// <summary>The error message. Apply must never store or hash it, because any release can reword it.</summary>
     public string Message => Format(RefusalMessages.TemplateOf);
 
@@ -27,6 +37,7 @@ internal sealed class Refusal(RefusalCode code, params RefusalArgument[] argumen
             {
                 Refusal inner => inner.Format(templateOf),
                 byte[] key => KeyText.Of(key),
+                ulong when code == RefusalCode.UpdateRefused => Update?.Message,
                 var other => other,
             }));
 }

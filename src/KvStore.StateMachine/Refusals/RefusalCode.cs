@@ -46,6 +46,13 @@ internal enum RefusalCode
     UnknownField = 126,
     MalformedMessage = 127,
 
+    // Atomic updates
+    MalformedUpdate = 150,
+    InitialTtlTooLong = 151,
+    EmptyNumberedPut = 152,
+    /// <summary>The arguments are the key, an <see cref="Shared.Updates.UpdateFailure"/> and its detail.</summary>
+    UpdateRefused = 153,
+
     // Executing a transaction or a write
     UnitOutsideRange = 200,
     KeyInOtherGroup = 201,

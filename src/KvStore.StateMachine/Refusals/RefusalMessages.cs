@@ -13,6 +13,11 @@ internal static class RefusalMessages
         RefusalCode.CompareWithoutTarget => "target: a comparison must have a target",
         RefusalCode.ExistsWithRelation => "relation: exists can be used only with EQUAL",
         RefusalCode.EmptyOperation => "operation: a get, a put, a delete or a transaction is required",
+        RefusalCode.MalformedUpdate =>
+            "update: a kind is required, and value, keep_value, keep_lease and increment must be unset",
+        RefusalCode.InitialTtlTooLong => "update.initial_ttl_ms is {0}; the limit is {1}",
+        RefusalCode.EmptyNumberedPut => "update.numbered_put: a prefix and at least one value are required",
+        RefusalCode.UpdateRefused => "update of {0}: {1}",
         RefusalCode.EmptyInterval => "end: {0} must be greater than the key {1}",
         RefusalCode.KeysNotColocated =>
             "key: {0} and {1} are not colocated: use keys with the same prefix up to the first '/', or a "

@@ -1,3 +1,4 @@
+using KvStore.Shared.Updates;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
 using KeyValue = KvStore.Storage.Engine.KeyValue;
@@ -21,12 +22,14 @@ internal sealed class CompareEvaluation(TransactionReads reads, VersionOverflow 
                 ? reads.IsUnchanged(compare.Key.Memory, compare.End.Memory, new Revision(compare.UnchangedSince))
                 : reads.IsUnchanged(compare.Key.Span, new Revision(compare.UnchangedSince));
         if (compare.HasEnd) return HoldsForAll(compare);
-        if (IsOnValue(compare)) return reads.TryRead(compare.Key.Memory, out var found) && Holds(compare, found);
+        if (IsOnValue(compare))
+            return reads.TryRead(compare.Key.Memory, out var found)
+                ? Holds(compare, found) : compare.HasInteger && IsIn(compare.Relation, 0L.CompareTo(compare.Integer));
         reads.TryGet(compare.Key.Memory, out var state);
         return Holds(compare, state);
     }
 
-    private static bool IsOnValue(Compare compare) => compare.TargetCase == Compare.TargetOneofCase.Value;
+    private static bool IsOnValue(Compare compare) => compare.HasValue || compare.HasInteger;
 
     private static bool IsOnExistence(Compare compare) => compare.TargetCase == Compare.TargetOneofCase.Exists;
 
@@ -41,9 +44,13 @@ internal sealed class CompareEvaluation(TransactionReads reads, VersionOverflow 
         return !IsOnExistence(compare) || !compare.Exists;
     }
 
-    private bool Holds(Compare compare, in KeyValue found) => IsOnValue(compare)
-        ? IsIn(compare.Relation, found.Value.Span.SequenceCompareTo(compare.Value.Span))
-        : Holds(compare, new KeyState(found.Create, found.Modified, found.Version, found.Lease));
+    private bool Holds(Compare compare, in KeyValue found) => compare.TargetCase switch
+    {
+        Compare.TargetOneofCase.Value => IsIn(compare.Relation, found.Value.Span.SequenceCompareTo(compare.Value.Span)),
+        Compare.TargetOneofCase.Integer => DecimalInteger.TryParse(found.Value.Span, out var number)
+            && IsIn(compare.Relation, number.CompareTo(compare.Integer)),
+        _ => Holds(compare, new KeyState(found.Create, found.Modified, found.Version, found.Lease)),
+    };
 
     /// <summary>
     /// Evaluates a condition on a key's metadata. A key that does not exist has the default state, with version 0.

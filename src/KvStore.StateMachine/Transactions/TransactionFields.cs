@@ -9,7 +9,7 @@ namespace KvStore.StateMachine.Transactions;
 /// </summary>
 internal static class TransactionFields
 {
-    private enum Message { Transaction, Compare, Operation, Get, Put, Delete }
+    private enum Message { Transaction, Compare, Operation, Get, Put, Delete, Update, Increment, NumberedPut }
 
     private const uint V = WireReader.Varint, B = WireReader.LengthDelimited;
 
@@ -43,16 +43,21 @@ internal static class TransactionFields
         (Message.Operation, 2 << 3 | B) => Message.Put,
         (Message.Operation, 3 << 3 | B) => Message.Delete,
         (Message.Operation, 4 << 3 | B) => Message.Transaction,
+        (Message.Put, 10 << 3 | B) => Message.Update,
+        (Message.Update, 1 << 3 | B) => Message.Increment,
+        (Message.Update, 2 << 3 | B) => Message.NumberedPut,
         _ => null,
     };
 
     private static bool IsKnown(Message message, uint tag) => (message, tag >> 3, tag & 7) switch
     {
-        (Message.Compare, 1 or 2 or 4, B) or (Message.Compare, 3 or (>= 5 and <= 10), V) => true,
+        (Message.Compare, 1 or 2 or 4, B) or (Message.Compare, 3 or (>= 5 and <= 11), V) => true,
         (Message.Get or Message.Put or Message.Delete, 1 or 2, B) => true,
         (Message.Get or Message.Put, >= 3 and <= 6, V) => true,
         (Message.Put, 7 or 8 or 9, V) or (Message.Get, >= 7 and <= 13, V) => true,
         (Message.Delete, 3, V) => true,
+        (Message.Update, 3 or 4, B) or (Message.Update, 5 or 6 or 7, V) => true,
+        (Message.Increment, 1 or 2 or 3, V) or (Message.Increment, 4, B) or (Message.NumberedPut, 1 or 2, B) => true,
         _ => false,
     };
 
@@ -69,6 +74,9 @@ internal static class TransactionFields
         Message.Operation => "operation",
         Message.Get => "get",
         Message.Put => "put",
+        Message.Update => "update",
+        Message.Increment => "increment",
+        Message.NumberedPut => "numbered_put",
         _ => "delete",
     };
 }

@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Transactions;
@@ -9,6 +10,12 @@ namespace KvStore.StateMachine.Transactions;
 internal sealed record TransactionPath(bool Succeeded, IReadOnlyList<TransactionPath> Nested)
 {
     private static readonly TransactionPath[] NoneNested = [];
+
+    /// <summary>
+    /// In the outermost path of a transaction across ranges, the serialized <see cref="CounterValues"/> that determine
+    /// the keys of its numbered puts.
+    /// </summary>
+    public ByteString Counters { get; init; } = ByteString.Empty;
 
     public static TransactionPath Choose(Transaction transaction, CompareEvaluation compares)
     {

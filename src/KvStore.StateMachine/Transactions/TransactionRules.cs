@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
@@ -122,6 +123,28 @@ internal sealed class TransactionRules
             throw TransactionRefusedException.Invalid(new(RefusalCode.TtlWithKeepLease));
         if (new TtlRequest(put.TtlMs, put.KeepTtl).Refusal(put.Lease) is { } reason)
             throw TransactionRefusedException.Invalid(reason);
+        if (put.Update is not null) CheckUpdate(put);
+    }
+
+    /// <summary>
+    /// Checks the form of an update. Patches are parsed only when they are executed, so that a malformed patch does not
+    /// refuse the other commands of its batch.
+    /// </summary>
+    private void CheckUpdate(TransactionPut put)
+    {
+        if (put.Update.KindCase == AtomicUpdate.KindOneofCase.None
+            || put.HasIncrement || put.KeepValue || put.KeepLease || !put.Value.IsEmpty)
+            throw TransactionRefusedException.Invalid(new(RefusalCode.MalformedUpdate));
+        if (put.Update.InitialTtlMs > KeyTtl.MillisecondsMax)
+            throw TransactionRefusedException.Invalid(
+                new(RefusalCode.InitialTtlTooLong, put.Update.InitialTtlMs, KeyTtl.MillisecondsMax));
+        if (put.Update.Increment is { } increment) CheckValue(increment.Label);
+        if (put.Update.NumberedPut is not { } numbered) return;
+        if (numbered.Prefix.IsEmpty || numbered.Values.Count == 0)
+            throw TransactionRefusedException.Invalid(new(RefusalCode.EmptyNumberedPut));
+        var created = AccessedKeys.Of(numbered);
+        CheckKeys(created.Key, created.End);
+        foreach (var value in numbered.Values) CheckValue(value);
     }
 
     private void CheckValue(ByteString value)

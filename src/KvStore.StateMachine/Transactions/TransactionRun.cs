@@ -1,6 +1,5 @@
-using System.Globalization;
-using System.Text;
 using Google.Protobuf;
+using KvStore.Shared.Updates;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
@@ -23,6 +22,11 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     private const int BytesPerKeyMax = 64;
     private readonly Revision _revision = mode == RunMode.DryRun ? default : range.Revision.Next;
     private long _responseBytes;
+    private ByteString _counters = ByteString.Empty;
+    private UpdateRun? _updates;
+
+    /// <summary>The evaluator that this run shares with the runs of other ranges, or null to use its own.</summary>
+    public UpdateEvaluator? Evaluator { get; init; }
 
     public int ResponseBytesMax { get; init; } = TransactionLimits.ResponseBytesMax;
 
@@ -39,6 +43,12 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     /// state.</exception>
     public TransactionResponse Execute(Transaction transaction, TransactionPath path)
     {
+        _counters = path.Counters;
+        return ExecuteBranch(transaction, path);
+    }
+
+    private TransactionResponse ExecuteBranch(Transaction transaction, TransactionPath path)
+    {
         var response = new TransactionResponse { Succeeded = path.Succeeded };
         var branch = TransactionPath.Branch(transaction, path.Succeeded);
         var nested = 0;
@@ -52,10 +62,12 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
                     TransactionOperation.OperationOneofCase.None => new TransactionResult(),
                     TransactionOperation.OperationOneofCase.Get when mode == RunMode.Finish => new TransactionResult(),
                     TransactionOperation.OperationOneofCase.Get => new TransactionResult { Get = Get(branch[i].Get) },
+                    TransactionOperation.OperationOneofCase.Put when branch[i].Put.Update is not null =>
+                        Update(branch[i].Put),
                     TransactionOperation.OperationOneofCase.Put => new TransactionResult { Put = Put(branch[i].Put) },
                     TransactionOperation.OperationOneofCase.Delete =>
                         new TransactionResult { Delete = Delete(branch[i].Delete) },
-                    _ => new TransactionResult { Transaction = Execute(branch[i].Transaction, path.Nested[nested++]) },
+                    _ => new() { Transaction = ExecuteBranch(branch[i].Transaction, path.Nested[nested++]) },
                 });
             }
             catch (TransactionRefusedException e)
@@ -95,8 +107,19 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     private TransactionGetResult GetSelected(TransactionGet get) =>
         new FilteredGet(get, range, reads, ResponseBytesMax).Run(value => ToProto(value, get.KeysOnly));
 
+    private TransactionResult Update(TransactionPut put)
+    {
+        _updates ??= new UpdateRun(range, reads, entry, Evaluator ?? new(), _counters, plain => Put(plain));
+        var previous = put.ReturnPrevious && range.Descriptor.Contains(put.Key.Span)
+            && reads.TryRead(put.Key.Memory, out var stored) ? ToProto(stored, keysOnly: false) : null;
+        if (_updates.Execute(put) is not { } result) return new TransactionResult();
+        CountResponse(result.Key.Length + result.Value.Length);
+        return new TransactionResult { Put = new TransactionPutResult { Previous = previous, Update = result } };
+    }
+
     private TransactionPutResult Put(TransactionPut put)
     {
+        _updates?.RequireNotNumbered(put.Key.Memory);
         CheckLease(put);
         var exists = reads.TryGet(put.Key.Memory, out var before);
         if (!exists && (put.KeepValue || put.KeepLease))
@@ -122,10 +145,8 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
 
     private static byte[] Sum(TransactionPut put, ReadOnlySpan<byte> stored)
     {
-        var isNumber = CommandExecutor.TryParse(stored, out var before);
-        var sum = (Int128)before + put.Increment;
-        if (isNumber && sum >= long.MinValue && sum <= long.MaxValue)
-            return Encoding.ASCII.GetBytes(((long)sum).ToString(CultureInfo.InvariantCulture));
+        var isNumber = DecimalInteger.TryParse(stored, out var before);
+        if (isNumber && DecimalInteger.TryAdd(before, put.Increment, out var sum)) return DecimalInteger.Format(sum);
         throw new TransactionRefusedException(CommandStatus.FailedPrecondition,
             new(isNumber ? RefusalCode.IncrementOverflow : RefusalCode.IncrementOfText, put.Key.Span));
     }
@@ -156,6 +177,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         var found = delete.HasEnd ? Scan(delete, content) : Find(delete);
         foreach (var value in found)
         {
+            _updates?.RequireNotNumbered(value.Key);
             staged.AddDelete(value.Key.Span);
             result.Deleted++;
             if (delete.ReturnPrevious) result.Previous.Add(ToProto(value, keysOnly: false));
@@ -180,11 +202,16 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
             ? [new KeyValue(delete.Key.Memory, default, default, default, 0, 0, Deleted: false)] : [];
     }
 
-    private Protos.Commands.KeyValue ToProto(in KeyValue value, bool keysOnly)
+    private void CountResponse(int keyAndValueBytes)
     {
-        _responseBytes += value.Key.Length + (keysOnly ? 0 : value.Value.Length) + BytesPerKeyMax;
+        _responseBytes += keyAndValueBytes + BytesPerKeyMax;
         // The size is overestimated, so allow twice the limit here. The exact size is checked at the end.
         if (_responseBytes > 2L * ResponseBytesMax) throw TransactionExecutor.TooLarge(ResponseBytesMax);
+    }
+
+    private Protos.Commands.KeyValue ToProto(in KeyValue value, bool keysOnly)
+    {
+        CountResponse(value.Key.Length + (keysOnly ? 0 : value.Value.Length));
         return new Protos.Commands.KeyValue
         {
             Key = UnsafeByteOperations.UnsafeWrap(value.Key),

@@ -62,6 +62,7 @@ internal sealed class ClusterFeature(uint version, string name)
     /// versions already have.
     /// </summary>
     public static readonly ClusterFeature AbandoningKeyspaces = new(5, "abandoning a keyspace");
+    public static readonly ClusterFeature AtomicUpdates = new(5, "an atomic update or an integer condition");
     public static readonly ClusterFeature AvoidingUnreachableGroups = new(5, "avoiding groups that are down");
     public static readonly ClusterFeature RecoveryAfterReplacement = new(5, "a recovery after kvctl node replace");
     public static readonly ClusterFeature RefusalCodes = new(5, "storing refusals as numeric codes");

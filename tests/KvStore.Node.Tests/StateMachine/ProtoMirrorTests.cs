@@ -20,7 +20,8 @@ public sealed class ProtoMirrorTests
         ["TransactionResponse"] = "TransactionResponse", ["TransactionResult"] = "TransactionResult",
         ["TransactionGetResult"] = "TransactionGetResult",
         ["TransactionPutResult"] = "TransactionPutResult", ["TransactionDeleteResult"] = "TransactionDeleteResult",
-        ["KeyValue"] = "KeyValue",
+        ["KeyValue"] = "KeyValue", ["AtomicUpdate"] = "AtomicUpdate", ["BoundedIncrement"] = "BoundedIncrement",
+        ["NumberedPut"] = "NumberedPut", ["UpdateResult"] = "UpdateResult",
     };
 
     public static TheoryData<string> Messages() => [.. Counterparts.Keys];

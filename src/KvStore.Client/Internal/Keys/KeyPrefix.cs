@@ -59,6 +59,14 @@ internal sealed class KeyPrefix
         return copy;
     }
 
+    public KvUpdate Add(KvUpdate update)
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        var copy = update.Message.Clone();
+        AddInPlace(copy);
+        return new KvUpdate(copy);
+    }
+
     /// <summary>Whether the caller can see a stored key.</summary>
     public bool Covers(KvBytes stored) => stored.Length > _bytes.Length && stored.Span.StartsWith(_bytes);
 
@@ -88,6 +96,7 @@ internal sealed class KeyPrefix
         {
             KvGetResult get => get with { Entries = [.. get.Entries.Select(entry => Strip(entry))] },
             KvPutResult put => put with { Previous = Strip(put.Previous) },
+            KvUpdateResult update => update with { Key = Strip(update.Key) },
             KvDeleteResult delete => delete with { Previous = [.. delete.Previous.Select(entry => Strip(entry))] },
             KvNestedResult nested => nested with { Results = Strip(nested.Results) },
             _ => result,
@@ -106,7 +115,10 @@ internal sealed class KeyPrefix
             {
                 case { Get: { HasEnd: true } get }: (get.Key, get.End) = AddToInterval(get.Key, get.End); break;
                 case { Get: { } get }: get.Key = AddToKey(get.Key); break;
-                case { Put: { } put }: put.Key = AddToKey(put.Key); break;
+                case { Put: { } put }:
+                    put.Key = AddToKey(put.Key);
+                    AddInPlace(put.Update);
+                    break;
                 case { Delete: { HasEnd: true } delete }:
                     (delete.Key, delete.End) = AddToInterval(delete.Key, delete.End);
                     break;
@@ -114,6 +126,11 @@ internal sealed class KeyPrefix
                 default: AddInPlace(operation.Transaction); break;
             }
         }
+    }
+
+    private void AddInPlace(V1.AtomicUpdate? update)
+    {
+        if (update?.NumberedPut is { } numbered) numbered.Prefix = AddToKey(numbered.Prefix);
     }
 
     private ByteString AddToKey(ByteString key) => UnsafeByteOperations.UnsafeWrap(Add(new KvBytes(key.Memory)).Memory);

@@ -27,6 +27,10 @@ internal sealed class PrefixedTransactionContext(IKvTransactionContext stored, K
         CancellationToken cancellationToken = default) =>
         stored.AddAsync(Prefix.Add(key), delta, options, cancellationToken);
 
+    public ValueTask UpdateAsync(KvBytes key, KvUpdate update, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        stored.UpdateAsync(Prefix.Add(key), Prefix.Add(update), options, cancellationToken);
+
     public ValueTask<KvEntry?> GetWithoutMetadataAsync(KvBytes key, CancellationToken cancellationToken) =>
         Prefix.Strip(IValueReader.ReadAsync(stored, Prefix.Add(key), cancellationToken));
 }

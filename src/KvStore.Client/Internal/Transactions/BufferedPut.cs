@@ -52,10 +52,7 @@ internal sealed record BufferedPut(KvBytes Key, KvBytes Value, KvLeaseId Lease, 
             ? put with { TimeToLive = earlier?.TimeToLive ?? TimeToLive, KeepsTtl = earlier?.KeepsTtl ?? false } : put;
     }
 
-    public KvOperation ToOperation()
-    {
-        var put = Delta is { } delta ? KvOperation.Increment(Key, delta, Lease) : KvOperation.Put(Key, Value, Lease);
-        if (TimeToLive is { } timeToLive) put = put.WithTimeToLive(timeToLive);
-        return KeepsTtl ? put.KeepingTimeToLive() : put;
-    }
+    public KvOperation ToOperation() =>
+        (Delta is { } delta ? KvOperation.PutSum(Key, delta, Lease) : KvOperation.Put(Key, Value, Lease))
+        .WithTtl(TimeToLive, KeepsTtl);
 }

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal.Transactions.Turns;
+using KvStore.Client.Internal.Updates;
 using KvStore.Client.Transactions;
+using KvStore.Shared.Updates;
 using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Transactions;
@@ -58,10 +60,11 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     public IEnumerable<KvBytes> ReadKeys => Reads.Keys.Concat(_uncommitted?.Keys ?? Enumerable.Empty<KvBytes>());
 
     /// <summary>
-    /// The keys and intervals that the attempt reads or increments, for which it may compete with other clients that
-    /// have reserved them.
+    /// The keys and intervals that the attempt reads, increments or updates, for which it may compete with other
+    /// clients that have reserved them.
     /// </summary>
-    public IEnumerable<KvRange> ContestableKeys => Reads.Footprint.Concat(Writes.AddedKeys.Select(KvRange.Single));
+    public IEnumerable<KvRange> ContestableKeys =>
+        Reads.Footprint.Concat(Writes.AddedKeys.Select(KvRange.Single)).Concat(Writes.Updates.Footprint);
 
     /// <summary>The attempt's reads. Other classes may access them only after <see cref="Close"/>.</summary>
     public ReadSet Reads { get; } = new();
@@ -107,6 +110,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         lock (_gate)
         {
             ThrowIfClosed();
+            Writes.Updates.RequireNone(key);
             Writes.Put(put);
         }
     }
@@ -117,6 +121,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         lock (_gate)
         {
             ThrowIfClosed();
+            Writes.Updates.RequireNone(key);
             Writes.Delete(key);
         }
     }
@@ -126,6 +131,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         lock (_gate)
         {
             ThrowIfClosed();
+            Writes.Updates.RequireNone(range);
             Writes.Delete(range);
         }
     }
@@ -133,11 +139,13 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     public async ValueTask<long> IncrementAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
+        await ResolveUpdatesAsync(key, cancellationToken).ConfigureAwait(false);
         await FetchAsync(key, ReadScope.Value, cancellationToken).ConfigureAwait(false);
         // One critical section reads and writes, so that concurrent increments of a key within the body add up.
         lock (_gate)
         {
             var sum = Counter.Add(Find(key), delta);
+            Writes.Updates.RequireNone(key);
             Writes.Put(BufferedPut.Of(_keyspace, key, Counter.ToValue(sum), options));
             return sum;
         }
@@ -152,10 +160,30 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
             return;
         }
         var addition = BufferedPut.Of(_keyspace, key, default, options) with { Delta = delta };
+        await ResolveUpdatesAsync(key, cancellationToken).ConfigureAwait(false);
         lock (_gate)
         {
             ThrowIfClosed();
+            Writes.Updates.RequireNone(key);
             Writes.Put(addition);
+        }
+    }
+
+    public async ValueTask UpdateAsync(KvBytes key, KvUpdate update, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        var copy = BufferedPut.Of(_keyspace, key, default, options).Key;
+        var put = KvOperation.UpdateWith(copy, update, options).Message.Put.Clone();
+        // A transaction can write a key only once, so two writes of one key are combined in the client.
+        for (var isAdded = false; !isAdded;)
+        {
+            lock (_gate)
+            {
+                ThrowIfClosed();
+                isAdded = Writes.Updates.TryAdd(put);
+                if (isAdded && !Writes.TryFind(copy, out _)) return;
+            }
+            await ResolveUpdatesAsync(copy, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -173,6 +201,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     public async Task<long> CountAsync(KvRange range, CancellationToken cancellationToken = default)
     {
         var count = 0L;
+        await ResolveUpdatesAsync(range, cancellationToken).ConfigureAwait(false);
         if (!WritesWithin(range).IsEmpty)
         {
             var keysOnly = new KvScanOptions { Content = KvScanContent.KeysOnly };
@@ -193,6 +222,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     private async IAsyncEnumerable<KvEntry> ReadAsync(KvRange range, KvScanOptions options,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        await ResolveUpdatesAsync(range, cancellationToken).ConfigureAwait(false);
         var own = WritesWithin(range);
         if (KeyIntervals.WithValidStart(range, _keyspace.Limits) is not { } interval) yield break;
         var left = options.Limit > 0 ? options.Limit : long.MaxValue;
@@ -251,9 +281,55 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
 
     private async ValueTask<KvEntry?> GetAsync(KvBytes key, ReadScope scope, CancellationToken cancellationToken)
     {
+        await ResolveUpdatesAsync(key, cancellationToken).ConfigureAwait(false);
         await FetchAsync(key, scope, cancellationToken).ConfigureAwait(false);
         lock (_gate) return Find(key);
     }
+
+    private ValueTask ResolveUpdatesAsync(KvBytes key, CancellationToken cancellationToken)
+    {
+        lock (_gate)
+            if (Writes.Updates.IsEmpty) return default;
+        return ResolveUpdatesAsync(KvRange.Single(key), cancellationToken);
+    }
+
+    /// <summary>
+    /// Replaces the atomic updates that may write keys of an interval with ordinary puts, so that reads can see their
+    /// results. An update that is refused is removed, and its exception is thrown.
+    /// </summary>
+    private async ValueTask ResolveUpdatesAsync(KvRange interval, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            List<KvBytes> unread = [];
+            lock (_gate)
+            {
+                ThrowIfClosed();
+                if (Writes.Updates.FindIn(interval) is not { } update) return;
+                if (IsFetched(update.Key.Memory)) TryResolve(update, unread);
+                else unread.Add(update.Key.Memory);
+            }
+            await Task.WhenAll(unread.Select(key => FetchAsync(key, ReadScope.Entry, cancellationToken).AsTask()))
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Resolves an update whose key has been fetched, or lists the new keys of a numbered put that must be fetched
+    /// first. The caller holds the lock.
+    /// </summary>
+    private void TryResolve(Protocol.V1.TransactionPut update, List<KvBytes> unread)
+    {
+        Writes.Updates.Remove(update.Key.Memory);
+        var resolved = LocalUpdate.Compute(update, Find, new UpdateEvaluator());
+        unread.AddRange(resolved.Puts.Select(put => put.Key).Where(key => !IsFetched(key)));
+        if (unread.Count > 0) Writes.Updates.TryAdd(update);
+        else foreach (var put in resolved.Puts) Writes.Put(put);
+    }
+
+    /// <summary>Whether <see cref="Find"/> knows the key without a read. The caller holds the lock.</summary>
+    private bool IsFetched(KvBytes key) =>
+        (Writes.TryFind(key, out var put) && put is not { IsAddition: true }) || Reads.TryFind(key, out _);
 
     /// <summary>
     /// Reads a key, so that <see cref="Find"/> can return it. If the key is contended, the attempt first waits in that
@@ -267,8 +343,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         lock (_gate)
         {
             ThrowIfClosed();
-            if ((Writes.TryFind(key, out var put) && put is not { IsAddition: true }) || Reads.TryFind(key, out _))
-                return;
+            if (IsFetched(key)) return;
             HasReadMetadata |= scope == ReadScope.Entry;
             copy = key.ToArray();
             if (Turn is null && hotKeys?.IsHot(_keyspace.Name, copy) == true)

@@ -1,5 +1,4 @@
-using System.Buffers.Text;
-using System.Globalization;
+using KvStore.Shared.Updates;
 
 namespace KvStore.Client.Internal.Transactions;
 
@@ -10,23 +9,16 @@ internal static class Counter
     public static long Add(KvEntry? entry, long delta)
     {
         if (entry is not { } stored) return delta;
-        var text = stored.Value.Span;
-        if (text is [] or [(byte)'+', ..] || !Utf8Parser.TryParse(text, out long number, out var consumed)
-            || consumed != text.Length)
+        if (!DecimalInteger.TryParse(stored.Value.Span, out var number))
             throw new KvPreconditionFailedException(
                 $"increment {FailureTranslation.Show(stored.Key.Span)}: the value is not a 64-bit decimal integer");
         return Add(stored.Key, number, delta);
     }
 
     /// <exception cref="KvPreconditionFailedException">The sum overflows.</exception>
-    public static long Add(KvBytes key, long number, long delta)
-    {
-        var sum = (Int128)number + delta;
-        return sum >= long.MinValue && sum <= long.MaxValue
-            ? (long)sum
-            : throw new KvPreconditionFailedException(
-                $"increment {FailureTranslation.Show(key.Span)}: the sum would overflow a 64-bit integer");
-    }
+    public static long Add(KvBytes key, long number, long delta) =>
+        DecimalInteger.TryAdd(number, delta, out var sum) ? sum : throw new KvPreconditionFailedException(
+            $"increment {FailureTranslation.Show(key.Span)}: the sum would overflow a 64-bit integer");
 
-    public static KvBytes ToValue(long number) => number.ToString(CultureInfo.InvariantCulture);
+    public static KvBytes ToValue(long number) => DecimalInteger.Format(number);
 }

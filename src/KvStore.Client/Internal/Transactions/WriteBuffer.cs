@@ -1,3 +1,4 @@
+using KvStore.Client.Internal.Updates;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Internal.Transactions;
@@ -11,14 +12,20 @@ internal sealed class WriteBuffer
     /// <summary>The deleted intervals, sorted and disjoint.</summary>
     private List<KvRange> _deleted = [];
 
+    /// <summary>
+    /// The atomic updates, which follow the other writes. The methods that look up keys do not see them.
+    /// </summary>
+    public PendingUpdates Updates { get; private set; } = new();
+
     public int KeyCount => _keys.Count;
 
     public bool DeletesIntervals => _deleted.Count > 0;
 
-    public bool IsEmpty => _keys.Count == 0 && !DeletesIntervals;
+    public bool IsEmpty => _keys.Count == 0 && !DeletesIntervals && Updates.IsEmpty;
 
     /// <summary>All keys and intervals that the attempt writes.</summary>
-    public IEnumerable<KvRange> Footprint => _keys.Keys.Select(KvRange.Single).Concat(_deleted);
+    public IEnumerable<KvRange> Footprint =>
+        _keys.Keys.Select(KvRange.Single).Concat(_deleted).Concat(Updates.Footprint);
 
     /// <summary>The keys that the attempt increments without reading them.</summary>
     public IEnumerable<KvBytes> AddedKeys =>
@@ -33,11 +40,13 @@ internal sealed class WriteBuffer
     /// <summary>
     /// Adds the writes of a later transaction, or changes nothing and returns false if they cannot be combined. A later
     /// write may overwrite an earlier write only if both are puts and the earlier put has no lease. This ensures that
-    /// watchers see every creation and deletion, and that the nodes check every lease.
+    /// watchers see every creation and deletion, and that the nodes check every lease. Nothing can follow atomic
+    /// updates, because the later transaction would not have seen their results.
     /// </summary>
     public bool TryAppend(WriteBuffer later)
     {
         if (!IsEmpty && (DeletesIntervals || later.DeletesIntervals) && !later.IsEmpty) return false;
+        if (!Updates.IsEmpty || (!later.Updates.IsEmpty && !IsEmpty)) return false;
         var combined = new List<(KvBytes Key, BufferedPut? Put)>(later._keys.Count);
         foreach (var (key, put) in later._keys)
         {
@@ -48,6 +57,7 @@ internal sealed class WriteBuffer
         }
         foreach (var (key, put) in combined) _keys[key] = put;
         if (later.DeletesIntervals) _deleted = later._deleted;
+        Updates = later.Updates;
         return true;
     }
 
@@ -93,6 +103,7 @@ internal sealed class WriteBuffer
             }
             if (KeyIntervals.WithValidStart(rest, limits) is { } last) yield return KvOperation.Delete(last);
         }
+        foreach (var update in Updates.Operations) yield return update;
     }
 
     /// <returns>The combined put. It is null if an increment would fail, or if a put would overwrite an increment and

@@ -34,7 +34,8 @@ internal sealed class TurnCommit : WriteBatch
         WritesKey = transaction.Success.Any(operation => (operation.Put?.Key ?? operation.Delete?.Key) == Key);
         if (batch.Commands.Bytes.Length <= BytesMax && transaction.Success.All(operation => operation.Put is not null))
             Values = transaction.Success.Select(operation => operation.Put)
-                .ToDictionary(put => put.Key, put => put.HasIncrement || put.KeepValue ? null : put.Value);
+                .ToDictionary(put => put.Key,
+                    put => put.HasIncrement || put.KeepValue || put.Update is not null ? null : put.Value);
     }
 
     public ulong Turn { get; }

@@ -1,4 +1,5 @@
 using KvStore.Node.Tests.StateMachine.Transactions;
+using KvStore.Node.Tests.StateMachine.Updates;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Transactions;
@@ -38,7 +39,7 @@ public sealed class CutTransactionModelTests
             Assert.Equal(Keys.Select(whole.Get), Keys.Select(threeGroups.Get));
             outcomes.Add((expected.Status, expected.Flag));
         }
-        Assert.Equal(3, outcomes.Count);
+        Assert.InRange(outcomes.Count, 3, 4);
         Assert.Contains(threeGroups.Groups.SelectMany(group => group.Log), entry =>
             EntryPayload.Parser.ParseFrom(entry.Payload.Span).GroupCommands[0].RerunPart is not null);
         foreach (var group in threeGroups.Groups.Concat(oneGroup.Groups)) AssertIdleAndReplayable(group);
@@ -100,10 +101,11 @@ public sealed class CutTransactionModelTests
     {
         var (key, end) = NextKeys(random);
         var relation = (CompareRelation)random.Next(6);
-        var compare = random.Next(3) switch
+        var compare = random.Next(4) switch
         {
             0 => Txn.Value(key, relation, $"{random.Next(3)}"),
             1 => new Compare { Key = Bytes(key), Relation = relation, Version = (ulong)random.Next(3) },
+            2 => new Compare { Key = Bytes(key), Relation = relation, Integer = random.Next(3) },
             _ => Txn.Exists(key, random.Next(3) != 0),
         };
         return end is null ? compare : compare.Over(end);
@@ -114,6 +116,10 @@ public sealed class CutTransactionModelTests
         var (key, end) = NextKeys(random);
         switch (random.Next(depth < 2 ? 9 : 8))
         {
+            case 0 when random.Next(2) == 0:
+                return Update.Numbered(random.Next(2) == 0 ? "b" : "o", "1", "0").On(Keys[random.Next(Keys.Length)]);
+            case 0:
+                return Update.Add(random.Next(-1, 2), minimum: 0).On(Keys[random.Next(Keys.Length)]);
             case < 4:
                 var put = Txn.Put(Keys[random.Next(Keys.Length)], $"{random.Next(3)}");
                 put.Put.ReturnPrevious = random.Next(2) == 0;

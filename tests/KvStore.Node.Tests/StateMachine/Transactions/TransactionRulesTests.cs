@@ -153,7 +153,7 @@ public sealed class TransactionRulesTests
 
     [Theory]
     [InlineData("0A0161", "transaction: field 1 is not known to this node, or does not belong here")]      // keyspace
-    [InlineData("120258010A", "compare: field 11 is not known")]
+    [InlineData("120260010A", "compare: field 12 is not known")]
     [InlineData("1A020A0A", "operation is not well-formed protobuf")]
     // key as a number
     [InlineData("1A0412020801", "put: field 1 is not known")]

@@ -56,7 +56,7 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
         if (first.Conflicts >= CommitCalls.ConflictsBeforeReservation && !turn.IsRetry) return false;
         if (!turn.ReadsOnlyValue && leaderTurn?.FindPending(turn.Key) is not null) return false;
         if (_members.Count == 0) return true;
-        if (_members.Count == MembersMax || _bytes >= BytesEnough
+        if (_members.Count == MembersMax || _bytes >= BytesEnough || !Writes.Updates.IsEmpty
             || _members[0].Turn.Need == CommitRequirement.OwnCommit)
             return false;
         return turn.Need switch
@@ -103,7 +103,7 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
         var reads = finished.Attempt.Reads;
         lock (_gate)
         {
-            if (reads.Overlaps(Writes) || reads.Contradicts(Reads)) return false;
+            if (!Writes.Updates.IsEmpty || reads.Overlaps(Writes) || reads.Contradicts(Reads)) return false;
             if (finished.Writes is { } writes && !Writes.TryAppend(writes)) return false;
             _bytes += Reads.Add(reads) + (finished.Writes?.Bytes ?? 0);
             _members.Add(finished);
