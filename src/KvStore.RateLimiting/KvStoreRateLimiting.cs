@@ -1,5 +1,6 @@
 using System.Threading.RateLimiting;
 using KvStore.Client;
+using KvStore.RateLimiting.Internal;
 using KvStore.Shared;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.RateLimiting;
@@ -10,7 +11,7 @@ namespace KvStore.RateLimiting;
 
 /// <summary>
 /// Adds limits that hold across all instances to the rate limiting middleware. The client must be registered
-/// separately, with <c>AddKvStoreClient</c>.
+/// separately, with <c>AddKvStoreClient</c>. The response to a request over the limit has a <c>Retry-After</c> header.
 /// </summary>
 public static class KvStoreRateLimiting
 {
@@ -35,7 +36,8 @@ public static class KvStoreRateLimiting
         KvFixedWindowOptions options, Func<HttpContext, string?>? partitionBy = null)
     {
         ArgumentNullException.ThrowIfNull(limiters);
-        return limiters.AddPolicy(policyName, Partitioner(policyName, options, partitionBy));
+        return limiters.AddPolicy(policyName,
+            new EndpointPolicy(limiters, Partitioner(policyName, options, partitionBy)));
     }
 
     /// <summary>Sets the global limiter, which applies to every request in addition to the endpoint's policy.</summary>
@@ -49,7 +51,7 @@ public static class KvStoreRateLimiting
         KvFixedWindowOptions options, Func<HttpContext, string?>? partitionBy = null)
     {
         ArgumentNullException.ThrowIfNull(limiters);
-        limiters.GlobalLimiter = PartitionedRateLimiter.Create(Partitioner(name, options, partitionBy));
+        limiters.GlobalLimiter = new GlobalLimiter(Partitioner(name, options, partitionBy));
         return limiters;
     }
 

@@ -5,6 +5,7 @@ using Aspire.Hosting.Testing;
 using KvStore.Aspire.Client;
 using KvStore.Aspire.Hosting;
 using KvStore.Client;
+using KvStore.Integrations.Tests.Snippets;
 using KvStore.Integrations.Tests.Support;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -28,7 +29,7 @@ public sealed class AspireTests : IDisposable
         string temporary;
         await using (var builder = CreateAppHost())
         {
-            ManualSnippets.AppHost(builder);
+            AspireSnippets.AppHost(builder);
             builder.AddKvStore("kept").WithDataDirectory(_data.FullName);
             // The project does not exist, so this test acts as it, with the environment that it would receive.
             var api = builder.Resources.OfType<ProjectResource>().Single();
@@ -148,7 +149,7 @@ public sealed class AspireTests : IDisposable
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration["ConnectionStrings:kv"] = connectionString;
         builder.Services.Configure<KvClientOptions>(options => options.Timeout = Wait.Limit);
-        ManualSnippets.AspireClient(builder);
+        AspireSnippets.AspireClient(builder);
         var metrics = new List<Metric>();
         builder.Services.ConfigureOpenTelemetryMeterProvider(meters => meters.AddInMemoryExporter(metrics));
         using var host = builder.Build();

@@ -2,6 +2,7 @@ using System.Buffers;
 using KvStore.Caching;
 using KvStore.Client;
 using KvStore.DataProtection;
+using KvStore.Integrations.Tests.Snippets;
 using KvStore.Integrations.Tests.Support;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -194,8 +195,8 @@ public sealed class CachingTests(SharedNode node) : IClassFixture<SharedNode>
     private async Task<WebApplication> StartInstanceAsync(string name)
     {
         var builder = node.CreateBuilder();
-        ManualSnippets.Caching(builder);
-        ManualSnippets.CacheUsers(builder);
+        CachingSnippets.Caching(builder);
+        CachingSnippets.CacheUsers(builder);
         builder.Services.AddDataProtection().PersistKeysToKvStore();
         var app = builder.Build();
         app.UseSession();

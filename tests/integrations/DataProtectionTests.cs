@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Xml.Linq;
 using KvStore.Client;
 using KvStore.DataProtection;
+using KvStore.Integrations.Tests.Snippets;
 using KvStore.Integrations.Tests.Support;
 using KvStore.Testing;
 using Microsoft.AspNetCore.Authentication;
@@ -152,7 +153,7 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
     private async Task<WebApplication> StartInstanceAsync(string prefix)
     {
         var builder = node.CreateBuilder();
-        ManualSnippets.DataProtection(builder);
+        DataProtectionSnippets.DataProtection(builder);
         builder.Services.Configure<KvDataProtectionOptions>(ring => ring.Prefix = prefix);
         builder.Services.AddAuthentication().AddCookie();
         var app = builder.Build();

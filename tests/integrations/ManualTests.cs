@@ -2,8 +2,20 @@ using System.Text.RegularExpressions;
 
 namespace KvStore.Integrations.Tests;
 
+/// <summary>
+/// Compares each page under docs/integrations with its class of snippets, with which the tests configure their
+/// applications.
+/// </summary>
 public sealed partial class ManualTests
 {
+    /// <summary>The namespaces that the web and Aspire project templates import, and that of our fakes.</summary>
+    private static readonly string[] ImplicitDirectives =
+    [
+        "using Aspire.Hosting;", "using KvStore.Integrations.Tests.Support;", "using Microsoft.AspNetCore.Builder;",
+        "using Microsoft.AspNetCore.Http;", "using Microsoft.Extensions.DependencyInjection;",
+        "using Microsoft.Extensions.Hosting;",
+    ];
+
     public static TheoryData<string> Pages =>
         [.. typeof(ManualTests).Assembly.GetManifestResourceNames().Where(name => Path.GetExtension(name) == ".md")];
 
@@ -11,16 +23,18 @@ public sealed partial class ManualTests
     [MemberData(nameof(Pages))]
     public void A_page_starts_with_at_most_five_lines_and_all_its_code_is_tested(string page)
     {
-        var source = Lines(Read("ManualSnippets.cs"));
+        var name = string.Concat(Path.GetFileNameWithoutExtension(page).Split('-')
+            .Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
+        var source = Lines(Read($"{name}Snippets.cs"));
         var blocks = CodeBlock().Matches(Read(page)).Select(block => block.Groups["code"].Value).ToList();
         Assert.InRange(blocks[0].Count(character => character == '\n'), 1, 5);
+        Assert.Equal(source.TakeWhile(IsDirective).Except(ImplicitDirectives).ToHashSet(),
+            blocks.SelectMany(block => Lines(block).TakeWhile(IsDirective)).ToHashSet());
         foreach (var block in blocks.Select(Lines))
-        {
-            var directives = block.TakeWhile(line => line.StartsWith("using ", StringComparison.Ordinal)).ToList();
-            Assert.Empty(directives.Except(source));
-            Assert.Contains(string.Join('\n', block.Skip(directives.Count)), string.Join('\n', source));
-        }
+            Assert.Contains(string.Join('\n', block.SkipWhile(IsDirective)), string.Join('\n', source));
     }
+
+    private static bool IsDirective(string line) => line.StartsWith("using ", StringComparison.Ordinal);
 
     private static string[] Lines(string text) =>
         text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

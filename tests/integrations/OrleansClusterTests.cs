@@ -1,5 +1,6 @@
 using System.Net;
 using KvStore.Client;
+using KvStore.Integrations.Tests.Snippets;
 using KvStore.Integrations.Tests.Support;
 using KvStore.Orleans;
 using KvStore.Testing;
@@ -56,7 +57,7 @@ public sealed class OrleansClusterTests(SharedNode node) : IClassFixture<SharedN
         using var ports = new TestClusterPortAllocator();
         var (siloPort, gatewayPort) = ports.AllocateConsecutivePortPairs(1);
         var builder = node.CreateBuilder();
-        ManualSnippets.Silo(builder);
+        OrleansSnippets.Silo(builder);
         builder.Services.AddSingleton<ReminderTicks>().Configure<EndpointOptions>(endpoints =>
             (endpoints.AdvertisedIPAddress, endpoints.SiloPort, endpoints.GatewayPort) =
             (IPAddress.Loopback, siloPort, gatewayPort));
@@ -64,7 +65,7 @@ public sealed class OrleansClusterTests(SharedNode node) : IClassFixture<SharedN
         await silo.StartAsync();
 
         builder = node.CreateBuilder();
-        ManualSnippets.OrleansClient(builder);
+        OrleansSnippets.OrleansClient(builder);
         await using var client = builder.Build();
         await client.StartAsync();
         var grain = client.Services.GetRequiredService<IGrainFactory>().GetGrain<ICounterGrain>("one");

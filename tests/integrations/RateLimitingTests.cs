@@ -2,10 +2,12 @@ using System.Net;
 using System.Security.Claims;
 using System.Threading.RateLimiting;
 using KvStore.Client;
+using KvStore.Integrations.Tests.Snippets;
 using KvStore.Integrations.Tests.Support;
 using KvStore.RateLimiting;
 using KvStore.Testing;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace KvStore.Integrations.Tests;
@@ -18,8 +20,8 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
     [Fact]
     public async Task One_limit_holds_across_two_instances()
     {
-        await using var first = ManualSnippets.RateLimiting(await ConnectedBuilderAsync());
-        await using var second = ManualSnippets.RateLimiting(await ConnectedBuilderAsync());
+        await using var first = RateLimitingSnippets.RateLimiting(await ConnectedBuilderAsync());
+        await using var second = RateLimitingSnippets.RateLimiting(await ConnectedBuilderAsync());
         await Task.WhenAll(first.StartAsync(), second.StartAsync());
         using var browser = new Browser();
         var permitted = 0;
@@ -36,7 +38,7 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
     public async Task Each_user_has_a_limit_and_the_global_limit_counts_each_request_once()
     {
         var builder = await ConnectedBuilderAsync();
-        ManualSnippets.RateLimitPerUser(builder);
+        RateLimitingSnippets.RateLimitPerUser(builder);
         builder.Services.AddRateLimiter(limits => limits.UseKvStoreGlobalLimiter("all", Five with { PermitLimit = 6 }));
         await using var app = builder.Build();
         app.Use((context, next) =>
@@ -48,10 +50,35 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
         app.MapGet("/", () => "exported").RequireRateLimiting("exports");
         await app.StartAsync();
         using var browser = new Browser();
-        var statuses = new List<int>();
+        var responses = new List<HttpResponseMessage>();
         foreach (var user in (string[])["ann", "ann", "ann", "ann", "bob", new('x', 5000), "cid"])
-            statuses.Add((int)(await browser.VisitAsync(app, $"/?user={user}")).StatusCode);
-        Assert.Equal([200, 200, 200, 429, 200, 200, 429], statuses);
+            responses.Add(await browser.VisitAsync(app, $"/?user={user}"));
+        Assert.Equal([200, 200, 200, 429, 200, 200, 429], responses.Select(response => (int)response.StatusCode));
+        Assert.All(responses, response => Assert.Equal(!response.IsSuccessStatusCode,
+            response.Headers.RetryAfter?.Delta is { TotalMinutes: > 30 and <= 60 }));
+    }
+
+    [Fact]
+    public async Task The_callback_of_the_application_still_runs_and_its_own_header_takes_precedence()
+    {
+        var builder = await ConnectedBuilderAsync();
+        builder.Services.AddRateLimiter(limits =>
+        {
+            limits.AddKvStoreLimiter("callback", Five with { PermitLimit = 1 });
+            limits.OnRejected = (rejected, _) =>
+            {
+                rejected.HttpContext.Response.Headers.Append("Retry-After", "7");
+                return ValueTask.CompletedTask;
+            };
+        });
+        await using var app = builder.Build();
+        app.UseRateLimiter();
+        app.MapGet("/", () => "Hello").RequireRateLimiting("callback");
+        await app.StartAsync();
+        using var browser = new Browser();
+        using var permitted = await browser.VisitAsync(app, "/");
+        using var refused = await browser.VisitAsync(app, "/");
+        Assert.Equal(["7"], refused.Headers.NonValidated["Retry-After"]);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using KvStore.Client;
 using KvStore.Client.Recipes;
+using KvStore.Integrations.Tests.Snippets;
 using KvStore.Integrations.Tests.Support;
 using KvStore.ServiceDiscovery;
 using KvStore.Testing;
@@ -23,7 +24,7 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
     public async Task An_HttpClient_follows_instances_as_they_come_and_go()
     {
         var builder = node.CreateBuilder();
-        ManualSnippets.ServiceDiscovery(builder);
+        ServiceDiscoverySnippets.ServiceDiscovery(builder);
         builder.Services.Configure<KvServiceDiscoveryOptions>(options => options.LookupTimeout = Wait.Limit);
         await using var caller = builder.Build();
         var http = caller.Services.GetRequiredService<IHttpClientFactory>().CreateClient("billing");
@@ -37,7 +38,7 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
         await using var second = await StartInstanceAsync("second", _ => { });
         builder = node.CreateBuilder();
         builder.Services.AddKvStoreClient(node.Cluster.ConnectionString);
-        ManualSnippets.ServiceRegistration(builder, second.Urls.Single());
+        ServiceDiscoverySnippets.ServiceRegistration(builder, second.Urls.Single());
         await using var registrar = builder.Build();
         await registrar.StartAsync();
         await UntilServedByAsync(http, "first", "second");
