@@ -57,7 +57,8 @@ public sealed class KvWorkQueue
     /// <summary>Creates a handle to a queue with a retry delay and an attempt limit.</summary>
     /// <param name="client">The client whose default keyspace holds the queue.</param>
     /// <param name="name">The queue's name, 1 to 500 bytes without <c>/</c>.</param>
-    /// <param name="options">The options, which apply to the jobs that this handle takes.</param>
+    /// <param name="options">The options. The attempt limit and the retry delays apply to the jobs that this handle
+    /// takes, and not to the jobs that it enqueues.</param>
     /// <exception cref="KvInvalidArgumentException">The name or an option is invalid.</exception>
     public KvWorkQueue(IKvClient client, string name, KvWorkQueueOptions options)
     {

@@ -1,6 +1,9 @@
 namespace KvStore.Client.Recipes;
 
-/// <summary>How the workers of a <see cref="KvWorkQueue"/> retry a job. Give all workers the same options.</summary>
+/// <summary>
+/// How the workers of a <see cref="KvWorkQueue"/> retry a job. Give all workers the same options, and a hosted worker
+/// in <see cref="KvQueueWorkerOptions.Queue"/>. A job does not store the options of the handle that enqueued it.
+/// </summary>
 public sealed record KvWorkQueueOptions
 {
     /// <summary>How often a job is attempted before it becomes a dead letter. The default is 10.</summary>

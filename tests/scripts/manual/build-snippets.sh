@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # usage: build-snippets.sh DIRECTORY    makes a program there of all pieces of C# in the manual, each as it stands; it runs those that end by themselves against 127.0.0.1:7101.
-# RecipePageTests runs the pieces of recipes.md.
+# A snippet sees only the implicit namespaces of its project template, and the using directives that its page has shown so far.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 mkdir -p "$1"
@@ -24,47 +24,46 @@ cat >snippets.csproj <<END
 </Project>
 END
 
-# What the pages take for given.
+# The variables that the pages take for given. This file must add no namespace to the snippets.
 cat >Context.cs <<'END'
-global using KvStore.Backup;
-global using KvStore.Client;
-global using KvStore.Client.Recipes;
-global using KvStore.Client.Transactions;
-global using KvStore.Server;
-global using KvStore.Testing;
-global using Microsoft.Extensions.DependencyInjection;
-global using Microsoft.Extensions.Hosting;
-global using OpenTelemetry.Metrics;
-global using OpenTelemetry.Trace;
-global using System.Text.Json;
-global using System.Text.Json.Serialization;
 global using static Context;
+using KvStore.Client;
+using Microsoft.Extensions.Hosting;
 
 internal static class Context
 {
     public static readonly KvClient client = new("http://127.0.0.1:7101");
     public static readonly HostApplicationBuilder builder = Host.CreateApplicationBuilder();
-    public static readonly string text = "all is well";
     public static Task SaveAsync(string token) => Task.FromResult(token);
 }
 END
 cd "$root"
-count=0 calls="" as_user=""
-for page in README.md $(find docs -name '*.md' ! -name recipes.md | sort) src/*/README.md; do
+count=0 calls="" as_user="" directive='^using [A-Z][A-Za-z.]*;$'
+for page in README.md $(find docs -name '*.md' | sort) src/*/README.md; do
   # integrations.sh compiles and runs these.
   case $page in docs/integrations/*|src/KvStore.Aspire.*|src/KvStore.Caching/*|src/KvStore.DataProtection/*|src/KvStore.Orleans/*|src/KvStore.RateLimiting/*|src/KvStore.ServiceDiscovery/*) continue ;; esac
+  # Each page has its own namespace, so that it cannot use the types of another page.
+  namespace=Page_${page//[^A-Za-z0-9]/_} shown=""
   while IFS= read -r -d '' snippet; do
     count=$((count + 1))
-    # A piece that declares a public type is compiled as a file of its own, so that other pieces can use the type.
-    if grep -q '^public ' <<<"$snippet"; then echo "$snippet" >"$1/Snippet$count.cs"; continue; fi
-    { echo "// $page"
-      echo "internal static class Snippet$count { public static async Task RunAsync(string[] args) {"
-      # There is one cluster here: it takes its own data.
-      grep -v '^using [A-Z][A-Za-z.]*;$' <<<"$snippet"
-      echo "; await Task.CompletedTask; } }"; } >"$1/Snippet$count.cs"
-    case $snippet in *WatchAsync*|*"Run()"*) ;;
-      *Password*) as_user+="await Snippet$count.RunAsync(args); " ;;
-      *) calls+="await Snippet$count.RunAsync(args);"$'\n' ;; esac
+    shown+=$(grep "$directive" <<<"$snippet" || true)$'\n'
+    code=$(grep -v "$directive" <<<"$snippet")
+    { echo "$shown"
+      # The given builder stands for a project from the worker or web template, which imports these namespaces.
+      [[ $code != *builder.* || $code == *"var builder"* ]] || printf 'using Microsoft.Extensions.%s;\n' Configuration DependencyInjection Hosting Logging
+    } | sort -u >"$1/$namespace.$count.cs"
+    echo "namespace $namespace;" >>"$1/$namespace.$count.cs"
+    # A snippet that declares a public type is not wrapped in a method, so that the page's other snippets can use the type.
+    if grep -q '^public ' <<<"$code"; then echo "$code" >>"$1/$namespace.$count.cs"; continue; fi
+    printf '%s\n' "internal static class Snippet$count { public static async Task RunAsync(string[] args) {" "$code" \
+      "; await Task.CompletedTask; } }" >>"$1/$namespace.$count.cs"
+    call="await $namespace.Snippet$count.RunAsync(args);"$'\n'
+    case $page:$code in
+      docs/guide/recipes.md:*) ;; # RecipePageTests runs these.
+      *WatchAsync*|*"Run()"*) ;;
+      *Password*) as_user+=$call ;;
+      *) calls+=$call ;;
+    esac
   done < <(sed -n '/^```csharp$/,/^```$/p' "$page" | sed '/^```csharp$/d; s/^```$/\x00/')
 done
 [ $count -ge 8 ] || { echo "only $count pieces of C# were found"; exit 1; }
