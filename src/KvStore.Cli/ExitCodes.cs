@@ -28,6 +28,7 @@ internal static class ExitCodes
         KvBackupException { Error: KvBackupError.NotFound } => ExitCode.NotFound,
         KvBackupException { Error: KvBackupError.PermissionDenied } => ExitCode.Permission,
         KvInvalidArgumentException { Reason: KvErrorReason.MemoryFull } => ExitCode.Unavailable,
+        KvException { Reason: KvErrorReason.OutOfBounds or KvErrorReason.PatchTestFailed } => ExitCode.CompareFailed,
         KvInvalidArgumentException or KvNotColocatedException => ExitCode.Usage,
         KvNotFoundException or KvLockNotFoundException or KvLeaseNotFoundException => ExitCode.NotFound,
         KvUnavailableException or KvResourceExhaustedException => ExitCode.Unavailable,

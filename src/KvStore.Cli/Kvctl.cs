@@ -79,6 +79,7 @@ internal static class Kvctl
         group.Add(DeleteCommand.Build(builder));
         group.Add(SwapCommand.Build(builder));
         group.Add(IncrementCommand.Build(builder));
+        group.Add(UpdateCommand.Build(builder));
         group.Add(TtlCommand.Build(builder));
         group.Add(ScanCommand.Build(builder));
         group.Add(TransactionCommand.Build(builder));

@@ -13,15 +13,20 @@ internal static class TransactionCommand
     private const string Does = """
         Runs an atomic transaction: evaluates comparisons, then executes one of two lists of operations.
         Without --across-ranges, all keys must share their prefix up to the first '/'.
-        Exits with code 0 if all comparisons were true, and with code 4 if the else branch was executed.
+        Exits with code 0 if all comparisons were true, and with code 4 if the else branch was executed
+        or a bound or a patch's test refused the transaction.
         Without --when, --then or --else, the transaction is read from standard input in three parts,
         separated by empty lines: the comparisons, the then branch and the else branch.
           comparisons: value(KEY) = VALUE   version(KEY) > N   mod(KEY) <= N   create(KEY) != N
-                       lease(KEY) = ID   exists(KEY)   missing(KEY)
+                       int(KEY) >= N   lease(KEY) = ID   exists(KEY)   missing(KEY)
+                       value compares bytes, so 9 is greater than 10; int compares decimal integers
                        (START, END) instead of (KEY) compares every key in the interval
           operations:  get KEY [END] [--prefix] [--limit N] [--reverse] [--keys-only] [--count]
                        put KEY VALUE [--lease ID] [--ttl TIME] [--keep-ttl] [--prev]
                        del KEY [END] [--prefix] [--prev]
+          updates:     incr KEY [DELTA] [--min N] [--max N]   min KEY N   max KEY N
+                       put-next COUNTER PREFIX VALUE   patch KEY JSON   merge KEY JSON
+                       each with [--lease ID] [--ttl TIME] [--initial-ttl TIME], as in kvctl update
         Put text that contains spaces or operators in double quotes. The escapes are \\ \" \n \t and \xHH.
         Text in single quotes is taken literally. Lines that start with # are comments.
         """;
@@ -112,6 +117,7 @@ internal static class TransactionCommand
     {
         KvGetResult get => ["get", get.Count, Entries(get.Entries, keys)],
         KvPutResult put => ["put", 1L, Entries(put.Previous is { } previous ? [previous] : [], keys)],
+        KvUpdateResult update => ["update", update.Changed ? 1L : 0L, Entries([EntryOf(update)], keys)],
         KvDeleteResult delete => ["del", delete.Deleted, Entries(delete.Previous, keys)],
         _ => throw new InvalidOperationException($"unexpected operation result {result.GetType().Name}"),
     };
@@ -121,9 +127,13 @@ internal static class TransactionCommand
         KvGetResult { Entries.Count: 0, Count: > 0 } count => $"count {count.Count}\n",
         KvGetResult get => "get\n" + Lines(get.Entries, keys, shown),
         KvPutResult put => "put\n" + Lines(put.Previous is { } previous ? [previous] : [], keys, shown),
+        KvUpdateResult update => "update\n" + Lines([EntryOf(update)], keys, shown),
         KvDeleteResult delete => $"del {delete.Deleted}\n" + Lines(delete.Previous, keys, shown),
         _ => throw new InvalidOperationException($"unexpected operation result {result.GetType().Name}"),
     };
+
+    /// <summary>The result of an update has no revisions and no version, so they are shown as 0.</summary>
+    private static KvEntry EntryOf(KvUpdateResult update) => new(update.Key, update.Value, 0, 0, 0, KvLeaseId.None);
 
     private static string Lines(IEnumerable<KvEntry> entries, KeyEncoding keys, TerminalText shown) =>
         string.Concat(entries.Select(e =>

@@ -4,8 +4,8 @@ using Token = KvStore.Cli.Transactions.ScriptTokens.Token;
 namespace KvStore.Cli.Transactions;
 
 /// <summary>
-/// Parses the arguments of one operation. Options are removed by name, and the remainder must be the key and at most
-/// one more argument.
+/// Parses the arguments of one operation. Options are removed by name, and the remainder must be the key and the
+/// positional arguments.
 /// </summary>
 internal sealed class OperationArguments
 {
@@ -48,10 +48,18 @@ internal sealed class OperationArguments
         return _words.Count == 2 ? new KvRange(Key, _keys.Read(_words[1].Text)) : null;
     }
 
-    public KvBytes TakeValue()
+    public KvBytes TakeValue() => TakeLast(1)?.Bytes ?? throw TransactionScript.Bad(Line, "the value is missing");
+
+    /// <summary>Returns the arguments of a numbered put that follow its counter.</summary>
+    public (KvBytes Prefix, KvBytes Value) TakePrefixAndValue() => TakeLast(2) is { } value
+        ? (_keys.Read(_words[1].Text), value.Bytes)
+        : throw TransactionScript.Bad(Line, "expected a counter, a prefix and a value");
+
+    /// <summary>Returns the last argument, which must not be beyond this index, or null if there are fewer.</summary>
+    public Token? TakeLast(int index)
     {
-        End(2);
-        return _words.Count == 2 ? _words[1].Bytes : throw TransactionScript.Bad(Line, "the value is missing");
+        End(index + 1);
+        return _words.Count > index ? _words[index] : null;
     }
 
     private void End(int words)

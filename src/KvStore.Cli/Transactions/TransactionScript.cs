@@ -63,6 +63,9 @@ internal sealed class TransactionScript(KeyEncoding keys)
         return target switch
         {
             "value" => Build(range is { } r ? KvCompare.Value(r) : KvCompare.Value(key), rest[0], rest[1].Bytes, line),
+            "int" =>
+                Build(range is { } r ? KvCompare.IntegerValue(r) : KvCompare.IntegerValue(key), rest[0],
+                    Integer(rest[1], line), line),
             "version" or "ver" =>
                 Build(range is { } r ? KvCompare.Version(r) : KvCompare.Version(key), rest[0], Number(rest[1], line),
                     line),
@@ -75,11 +78,12 @@ internal sealed class TransactionScript(KeyEncoding keys)
             "lease" =>
                 Build(range is { } r ? KvCompare.Lease(r) : KvCompare.Lease(key), rest[0], Lease(rest[1].Text, line),
                     line),
-            _ => throw Bad(line, "a comparison must start with value, version, create, mod, lease, exists or missing"),
+            _ => throw Bad(line,
+                "a comparison must start with value, int, version, create, mod, lease, exists or missing"),
         };
     }
 
-    /// <summary>Parses <c>get KEY [END]</c>, <c>put KEY VALUE</c> or <c>del KEY [END]</c>, including options.</summary>
+    /// <summary>Parses a get, a put, a delete or an atomic update, including options.</summary>
     public KvOperation Operation(string line)
     {
         var arguments = new OperationArguments(line, keys);
@@ -88,9 +92,46 @@ internal sealed class TransactionScript(KeyEncoding keys)
             "get" => Get(arguments),
             "put" => Put(arguments),
             "del" => Delete(arguments),
-            _ => throw Bad(line, "an operation must start with get, put or del"),
+            "incr" or "min" or "max" or "put-next" or "patch" or "merge" => Update(arguments),
+            _ => throw Bad(line,
+                "an operation must start with get, put, del, incr, min, max, put-next, patch or merge"),
         };
     }
+
+    private static KvOperation Update(OperationArguments arguments)
+    {
+        var lease = arguments.Value("--lease") is { } id ? Lease(id.Text, arguments.Line) : KvLeaseId.None;
+        var (ttl, initialTtl) = (Ttl(arguments, "--ttl"), Ttl(arguments, "--initial-ttl"));
+        var update = ReadUpdate(arguments);
+        if (initialTtl is not null) update = update.WithInitialTimeToLive(initialTtl.Value);
+        var operation = KvOperation.Update(arguments.Key, update, lease);
+        return ttl is null ? operation : operation.WithTimeToLive(ttl.Value);
+    }
+
+    private static KvUpdate ReadUpdate(OperationArguments arguments)
+    {
+        switch (arguments.Verb)
+        {
+            case "incr":
+                var (minimum, maximum) = (Optional(arguments.Value("--min")), Optional(arguments.Value("--max")));
+                return KvUpdate.Increment(Optional(arguments.TakeLast(1)) ?? 1, minimum, maximum);
+            case "min" or "max":
+                var number = Optional(arguments.TakeLast(1)) ?? throw Bad(arguments.Line, "the number is missing");
+                return arguments.Verb == "min" ? KvUpdate.KeepMinimum(number) : KvUpdate.KeepMaximum(number);
+            case "put-next":
+                var (prefix, value) = arguments.TakePrefixAndValue();
+                return KvUpdate.NumberedPut(prefix, value);
+            case "patch":
+                return KvUpdate.JsonPatch(arguments.TakeValue());
+            default:
+                return KvUpdate.JsonMergePatch(arguments.TakeValue());
+        }
+
+        long? Optional(Token? token) => token is { } given ? Integer(given, arguments.Line) : null;
+    }
+
+    private static TimeSpan? Ttl(OperationArguments arguments, string option) =>
+        arguments.Value(option) is { } time ? TtlOptions.Parse(time.Text, $"txn: {option}") : null;
 
     private static KvOperation Get(OperationArguments arguments)
     {
@@ -112,7 +153,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
     {
         var lease = arguments.Value("--lease") is { } id ? Lease(id.Text, arguments.Line) : KvLeaseId.None;
         var previous = arguments.Flag("--prev") ? KvPrevious.Returned : KvPrevious.Left;
-        TimeSpan? ttl = arguments.Value("--ttl") is { } time ? TtlOptions.Parse(time.Text, "txn: --ttl") : null;
+        var ttl = Ttl(arguments, "--ttl");
         var keepsTtl = arguments.Flag("--keep-ttl");
         if (!lease.IsNone && (ttl is not null || keepsTtl))
             throw Bad(arguments.Line, "a key cannot have both a lease and a TTL");
@@ -143,6 +184,10 @@ internal sealed class TransactionScript(KeyEncoding keys)
     private static ulong Number(Token token, string line) =>
         ulong.TryParse(token.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number : throw Bad(line, $"'{token.Text}' is not a non-negative integer");
+
+    private static long Integer(Token token, string line) =>
+        long.TryParse(token.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            ? number : throw Bad(line, $"'{token.Text}' is not a 64-bit integer");
 
     private static KvLeaseId Lease(string text, string line) =>
         ulong.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var id)
