@@ -60,6 +60,7 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     {
         RefusalCode.DuplicateKey => NodeErrorReason.DuplicateKey,
         RefusalCode.NoValueToKeep or RefusalCode.NoLeaseToKeep => NodeErrorReason.KeyNotFound,
+        RefusalCode.IdempotencyKeyReused => NodeErrorReason.IdempotencyKeyReused,
         RefusalCode.Migrating => NodeErrorReason.Migrating,
         RefusalCode.LeaseTableFull => NodeErrorReason.LeaseTableFull,
         _ => NodeErrorReason.Other,

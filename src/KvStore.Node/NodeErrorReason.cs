@@ -33,6 +33,8 @@ public enum NodeErrorReason
     ClusterVersionTooLow = 13,
     /// <summary>The client session was opened in another group than the one that received the write.</summary>
     SessionElsewhere = 14,
+    /// <summary>An idempotency key of the HTTP API was already used for a different request.</summary>
+    IdempotencyKeyReused = 30,
     /// <summary>An update found a value that is not a decimal 64-bit integer.</summary>
     NotAnInteger = 40,
     /// <summary>The result of an update would overflow a 64-bit integer.</summary>

@@ -6,6 +6,7 @@ using KvStore.Server.Backups;
 using KvStore.Server.Configuration;
 using KvStore.Server.Etcd;
 using KvStore.Server.Grpc;
+using KvStore.Server.Http;
 using KvStore.Server.Keys;
 using KvStore.Server.Keyspaces;
 using KvStore.Server.Leases;
@@ -31,6 +32,9 @@ internal sealed class ClientApi(
 {
     private readonly OpenStreams _streams = new();
     private readonly KeyspaceNames _keyspaces = new(node);
+    /// <summary>The handlers with authorization and metrics, on which the etcd and HTTP APIs are built.</summary>
+    private readonly LocalServices _counted = new();
+    private readonly LowMemoryCallLimiter _whenFull = new(node.Memory, node.MemoryPlan.CallsWhenFull);
     private readonly WatchService _watches =
         new(node, ranges, options.ToNodeOptions().WatchBookmarkInterval, access.ForWatches, router);
 
@@ -43,7 +47,10 @@ internal sealed class ClientApi(
         var (services, etcd) = Create(reports, disk, web.Lifetime.ApplicationStopping);
         web.Use(CallMemory.Attach(new MemoryBudget(node.MemoryPlan.LimitBytes, node.Memory, time), etcd.Authenticator,
             RequestLimits.MessageBytesMax(options)));
-        foreach (var service in services) web.MapGrpcService(_streams.Count(service));
+        var served = new LocalServices();
+        foreach (var service in services) web.MapGrpcService(_streams.Count(served.Add(service)));
+        var backend = new HttpBackend(served, _counted, _whenFull, access.Gate, web.Lifetime.ApplicationStopping);
+        web.Use(new HttpApi(options, access.Callers, backend).Intercept);
         etcd.Gateway.MapTo(web, metrics, access.Metrics);
         web.MapGrpcHealthChecksService();
     }
@@ -53,17 +60,15 @@ internal sealed class ClientApi(
     public (List<ServerServiceDefinition> Services, EtcdApi Etcd) Create(
         IEnumerable<ServerServiceDefinition> reports, DiskSpace disk, CancellationToken stopping)
     {
-        var counted = new LocalServices();
-        var whenFull = new LowMemoryCallLimiter(node.Memory, node.MemoryPlan.CallsWhenFull);
         List<ServerServiceDefinition> services = [];
         foreach (var service in Services(reports))
         {
-            var traced = counted.Add(TracedCalls.Wrap(Local.Add(Guarded(service)), _keyspaces, operations));
-            services.Add(whenFull.Wrap(StreamShutdownBinder.Wrap(traced, stopping)));
+            var traced = _counted.Add(TracedCalls.Wrap(Local.Add(Guarded(service)), _keyspaces, operations));
+            services.Add(_whenFull.Wrap(StreamShutdownBinder.Wrap(traced, stopping)));
         }
         // The watch service and the health service close their streams themselves.
-        services.Add(whenFull.Wrap(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches)))));
-        var etcd = new EtcdApi(options, node, ranges, router, access, counted, whenFull, disk, calls, time, stopping);
+        services.Add(_whenFull.Wrap(_counted.Add(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches))))));
+        var etcd = new EtcdApi(options, node, ranges, router, access, _counted, _whenFull, disk, calls, time, stopping);
         return ([.. services.Select(BudgetedResponses.Wrap), .. etcd.Services], etcd);
     }
 

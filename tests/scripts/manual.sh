@@ -130,7 +130,6 @@ cd "$checkout"
 commands=0
 for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort && ls jepsen/README.md tests/KvStore.Simulation/README.md src/*/README.md)}; do
   case $page in docs/operating/three-nodes.md) continue ;; esac # three-nodes.sh
-  case $page in docs/guide/other-languages.md) continue ;; esac # OtherLanguagesPageTests
   case $page in docs/operating/containers.md) continue ;; esac # container.sh
   case $page in docs/operating/kubernetes.md) continue ;; esac # chart.sh
   case $page in docs/operating/migrate-from-etcd.md) command -v etcdctl >/dev/null && command -v etcd >/dev/null || continue ;; esac

@@ -73,7 +73,7 @@ internal static class LimitSoak
         [
             new RecordSizes(), new TransactionSizes(), new RecipeSizes(), new EtcdResponseSizes(), new QueuedWrites(),
             new SlowReaders(), new Watches(), new History(), new SnapshotHolds(), new SpreadPrefixes(),
-            new Keyspaces(), new Ranges(), new Sessions(), new Locks(), new Leases(),
+            new Keyspaces(), new Ranges(), new Sessions(), new IdempotencyKeys(), new Locks(), new Leases(),
         ];
         // Reaching the range limit takes minutes of splits, and no setting lowers it, so the small size omits it.
         if (names is null) return all.FindAll(limit => limit is not Ranges);

@@ -45,6 +45,10 @@ public sealed class KvWorkItem : IAsyncDisposable
     /// <summary>How long the caller is guaranteed to hold the job without another renewal.</summary>
     public TimeSpan SafeFor => _held.SafeFor;
 
+    internal KvBytes Key => _before.Key;
+
+    internal KvLeaseId Lease => _held.Lease;
+
     internal bool HasEnded => _held.IsReleased;
 
     /// <summary>
@@ -181,9 +185,8 @@ public sealed class KvWorkItem : IAsyncDisposable
         }
     }
 
-    private KvOperation[] FailureWrites(long attempts, string reason) => attempts < _table.Options.MaxAttempts
-        ? [KvOperation.Put(_table.WaitingKey(Id, _table.Options.DelayAfter(attempts), attempts), Payload)]
-        : _table.WriteDeadLetter(Id, Payload, attempts, reason);
+    private KvOperation[] FailureWrites(long attempts, string reason) =>
+        _table.FailureWrites(Id, Payload, attempts, reason);
 
     /// <summary>Deletes the job's key together with the writes, and then releases the lock.</summary>
     /// <returns>Null if the key no longer exists. The caller then still holds the lock.</returns>

@@ -65,6 +65,10 @@ internal sealed class AccessRequestBuilder(RangeResolver ranges)
             case LeaderRequest r: KeyAccessBuilder.Lock(access, KeyPermissions.Read, r.Name); break;
             // No keys are added, because the service itself omits the locks that the caller may not read.
             case ListLocksRequest: break;
+            case OpenSessionRequest { WriteId: { } id } r:
+                access.Keyspace = RangeResolver.OrDefault(r.Keyspace);
+                Session(id);
+                break;
             // LeaseAccess checks the ownership of leases, because only a lease's group knows the owner.
             case OpenSessionRequest or LeaseGrantRequest or LeaseRevokeRequest or LeaseTimeToLiveRequest
                 or LeaseListRequest:

@@ -23,8 +23,9 @@ internal sealed class GuardedCalls(AccessGate gate, CallerAuthenticator callers,
         ServerCallContext context)
     {
         var http = context.GetHttpContext();
-        // The caller of an etcd call is identified once, for all the calls that are nested in it.
-        if (http.Features.Get<Caller>() is not { UsesEtcdApi: true } caller)
+        // The caller of an etcd call or an HTTP request is identified once, for all the calls that are nested in it.
+        var caller = http.Features.Get<Caller>();
+        if (caller is not ({ UsesEtcdApi: true } or { UsesHttpApi: true }))
             http.Features.Set(caller = await callers.IdentifyAsync(http).ConfigureAwait(false));
         var access = rule.RequestOf(method.FullName, caller);
         access.Bytes = (request as IMessage)?.CalculateSize() ?? 0;

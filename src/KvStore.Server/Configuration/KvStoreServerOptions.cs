@@ -66,6 +66,10 @@ public sealed record KvStoreServerOptions
     [Setting("The HTTP address for the health checks `/healthz` and `/readyz` and for `/metrics`.")]
     public string HttpAddress { get; init; } = "127.0.0.1:7301";
 
+    /// <summary>Whether the client port serves the HTTP API.</summary>
+    [Setting("Serves the HTTP API under `/v1/` at `ClientAddress`.")]
+    public bool HttpApiEnabled { get; init; } = true;
+
     /// <summary>Whether the HTTP port serves the web console. The server program enables it by default.</summary>
     [Setting("Serves the web console at `HttpAddress`.", DefaultText = "true, but false in an embedded node")]
     public bool ConsoleEnabled { get; init; }
@@ -79,8 +83,8 @@ public sealed record KvStoreServerOptions
     public bool ConsoleRemoteKeys { get; init; }
 
     /// <summary>The comma-separated host names under which browsers open the console without TLS.</summary>
-    [Setting("Further host names, separated by commas, under which browsers may open the console without TLS. IP "
-        + "addresses, `localhost` and the node's own host name are always allowed.", AllowedText = "host names")]
+    [Setting("Further host names, separated by commas, under which the console and the HTTP API answer without TLS. "
+        + "IP addresses, `localhost` and the node's own host name are always allowed.", AllowedText = "host names")]
     public string ConsoleHosts { get; init; } = "";
 
     /// <summary>

@@ -2,6 +2,8 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Threading.Channels;
 using Grpc.Core;
+using KvStore.Server.Access;
+using KvStore.Server.Memory;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 
@@ -17,6 +19,8 @@ internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> han
     private readonly string _scheme = origin.Request.Scheme;
     private readonly HostString _host = origin.Request.Host;
     private readonly CancellationToken _aborted = origin.RequestAborted;
+    private readonly Caller? _caller = origin.Features.Get<Caller>();
+    private readonly CallMemory? _memory = origin.Features.Get<CallMemory>();
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method,
         string? host, CallOptions options, TRequest request)
@@ -88,6 +92,9 @@ internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> han
         (http.Connection.ClientCertificate, http.Connection.RemoteIpAddress) = (_certificate, _address);
         (http.Request.Scheme, http.Request.Host) = (_scheme, _host);
         http.Features.Set(_tls);
+        http.Features.Set(_caller);
+        // Several streams can run for one request, so they cannot share its reservation for the response.
+        if (method.Type == MethodType.Unary) http.Features.Set(_memory);
         if (token is not null) http.Request.Headers.Authorization = $"Bearer {token}";
         foreach (var header in options.Headers ?? []) http.Request.Headers[header.Key] = header.Value;
         try

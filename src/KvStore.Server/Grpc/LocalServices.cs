@@ -26,6 +26,9 @@ internal sealed class LocalServices : ServiceBinderBase
         where TRequest : class
         where TResponse : class => (UnaryServerMethod<TRequest, TResponse>)_handlers[$"/{service}/{method}"];
 
+    /// <summary>Returns the handler of a method such as <c>/kvstore.v1.Kv/Get</c>.</summary>
+    public Delegate this[string method] => _handlers[method];
+
     /// <inheritdoc cref="Unary"/>
     public DuplexStreamingServerMethod<TRequest, TResponse> Duplex<TRequest, TResponse>(string service, string method)
         where TRequest : class

@@ -48,6 +48,8 @@ internal sealed class WebHostFactory(
     {
         kestrel.AddServerHeader = false;
         kestrel.UseGrpcLimits();
+        // A URL of the HTTP API can contain two percent-encoded keys and a cursor.
+        kestrel.Limits.MaxRequestLineSize = kestrel.Limits.MaxRequestHeadersTotalSize;
         kestrel.Limits.Http2.InitialConnectionWindowSize = memory.ConnectionWindowBytes;
         kestrel.Limits.Http2.InitialStreamWindowSize = memory.StreamWindowBytes;
         var versions = new HttpVersionSwitch(kestrel);

@@ -11,6 +11,7 @@ using KvStore.Server.Memory;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
+using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Sessions;
@@ -157,6 +158,16 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         _snapshots.HoldAsync(request, context);
 
     public override Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context) =>
+        request.WriteId is not null ? RegisterAsync(request, context) : OpenAsync(request, context);
+
+    /// <summary>Registers an idempotency key with a transaction that changes nothing.</summary>
+    private Task<OpenSessionResponse> RegisterAsync(OpenSessionRequest request, ServerCallContext context) =>
+        Write(context, new CommonWriteFields(request.Keyspace, request.Key, null, request.WriteId, null),
+            new Operation { Transaction = new() { Compares = { new Compare { Key = request.Key, Exists = true } } } },
+            static (in CommandResult _, ResponseHeader? _) => new OpenSessionResponse(),
+            (channel, options) => new Kv.KvClient(channel).OpenSessionAsync(request, options).ResponseAsync);
+
+    private Task<OpenSessionResponse> OpenAsync(OpenSessionRequest request, ServerCallContext context) =>
         Serve(context, Consistency.Linearizable, request.Route,
             () => request.Route is { } route
                 ? ranges.Find(route.RangeId, route.Epoch) : ranges.Resolve(request.Keyspace, request.Key.Span, null),
@@ -221,6 +232,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             if (id.Sequence == 0)
                 throw new NodeException(
                     new NodeError(NodeErrorCode.InvalidArgument, "write_id.sequence: must be at least 1"));
+            if ((id.SessionGroup & NamedSessions.Marker) != 0) ranges.Map.Require(ClusterFeature.IdempotencyKeys);
             (batch.SessionGroup, batch.SessionIndex, batch.LowestAwaited, operation.Sequence) = (id.SessionGroup,
                 id.SessionIndex, id.LowestAwaited, id.Sequence);
         }

@@ -24,6 +24,11 @@ internal sealed class LowMemoryCallLimiter(MemoryPressure memory, int callsMax)
         return builder.Build();
     }
 
+    /// <summary>Counts a call that does not pass through a wrapped service.</summary>
+    /// <exception cref="RpcException">Too many calls are running.</exception>
+    public void Admit(ServerCallContext context, MethodType type) =>
+        (type == MethodType.Unary ? _calls : _streams).Admit(context);
+
     private static bool IsLimited(IMethod method) => method.ServiceName
         is "kvstore.v1.Kv" or "kvstore.v1.Watch" or "kvstore.v1.Backup" or "etcdserverpb.KV" or "etcdserverpb.Watch";
 

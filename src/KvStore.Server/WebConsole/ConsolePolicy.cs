@@ -1,6 +1,6 @@
 using System.Net;
 using KvStore.Server.Configuration;
-using KvStore.Server.Tls;
+using KvStore.Server.Hosting;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.WebConsole;
@@ -11,21 +11,13 @@ namespace KvStore.Server.WebConsole;
 /// </summary>
 internal sealed class ConsolePolicy(KvStoreServerOptions options, Func<bool> hasUsers)
 {
-    private readonly HashSet<string> _hosts = new(
-        [
-            "localhost", AddressText.HostOf(options.ClientAddress), AddressText.HostOf(options.HttpAddress),
-            .. options.ConsoleHosts.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
-        ], StringComparer.OrdinalIgnoreCase);
+    private readonly TrustedHosts _hosts = new(options);
 
-    /// <summary>
-    /// Refuses unknown host names, which another website could make resolve to this node (DNS rebinding). With TLS, the
-    /// browser has already checked the name against the node's certificate.
-    /// </summary>
     public void CheckHost(HttpRequest request)
     {
-        var host = request.Host.Host;
-        if (!request.HttpContext.HasTls() && !IPAddress.TryParse(host, out _) && !_hosts.Contains(host))
-            throw Forbidden($"The console does not answer to the name '{host}'. Add it to the setting ConsoleHosts.");
+        if (!_hosts.Allows(request))
+            throw Forbidden(
+                $"The console does not answer to the name '{request.Host.Host}'. Add it to the setting ConsoleHosts.");
     }
 
     /// <summary>Refuses API requests that were not made by the console's own page.</summary>

@@ -46,8 +46,11 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
             return;
         }
         _written.Add(range);
-        var session = batch.Session.IsNone ? null : sessions.Use(batch.Session, range, groupTime);
-        if (session is not null) sessions.Acknowledge(session, batch.LowestAwaited);
+        if (UseSession(batch.Session, batch.LowestAwaited, range, groupTime, out var session) is { } refusal)
+        {
+            foreach (var command in batch.Commands) Answer(command, refusal, results);
+            return;
+        }
         var result = default(CommandResult);
         foreach (var command in batch.Commands)
         {
@@ -68,9 +71,32 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     }
 
     /// <summary>
+    /// Finds and renews the session of a batch, and discards its acknowledged results. A named session is opened if it
+    /// does not exist. Returns the refusal of the whole batch, or null if its commands may proceed.
+    /// </summary>
+    public CommandResult? UseSession(SessionId id, ulong lowestAwaited, HostedRange range, ulong now,
+        out ClientSession? session)
+    {
+        session = id.IsNone ? null : sessions.Use(id, range, now);
+        if (id is { IsNamed: true, IsNone: false })
+        {
+            if (session is not null && NamedSessions.AreInConflict(session.LowestAwaited, lowestAwaited))
+                return entry.Refuse(
+                    CommandStatus.InvalidArgument, range.Revision, new(RefusalCode.IdempotencyKeyReused));
+            if (session is null && ClusterFeature.IdempotencyKeys.IsEnabledAt(entry.ClusterVersion))
+            {
+                if (sessions.IsFullOfNamed) return TooManyKeys(range);
+                session = sessions.OpenNamed(id, range.Descriptor.Id, now);
+            }
+        }
+        if (session is not null) sessions.Acknowledge(session, lowestAwaited);
+        return null;
+    }
+
+    /// <summary>
     /// Returns the result for a sequence number that must not be executed, or null if the number is new.
     /// </summary>
-    public static CommandResult? FindAnswer(HostedRange range, ClientSession? session, ulong sequence)
+    public CommandResult? FindAnswer(HostedRange range, ClientSession? session, ulong sequence)
     {
         if (session is null) return new CommandResult(CommandStatus.SessionExpired, range.Revision);
         switch (session.Find(sequence, out var answer))
@@ -80,7 +106,11 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
             case SequenceState.Acknowledged:
                 return new CommandResult(CommandStatus.SessionExpired, range.Revision);
             case SequenceState.TooFarAhead:
+            case SequenceState.New
+                when session.Id.IsNamed && sequence - session.LowestAwaited >= NamedSessions.WritesPerRequestMax:
                 return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
+            case SequenceState.New when session.Id.IsNamed && sessions.IsFullOfNamed:
+                return TooManyKeys(range);
             default:
                 return null;
         }
@@ -104,6 +134,9 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
 
     private CommandResult ResultsTooLarge(HostedRange range) =>
         entry.Refuse(CommandStatus.ResourceExhausted, range.Revision, new(RefusalCode.EntryResultsTooLarge));
+
+    private CommandResult TooManyKeys(HostedRange range) =>
+        entry.Refuse(CommandStatus.ResourceExhausted, range.Revision, new(RefusalCode.TooManyIdempotencyKeys));
 
     private void Answer(scoped in CommandView command, in CommandResult result, List<CommandResult>? results)
     {

@@ -43,11 +43,11 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         if (writes.IsBlocked
             || ranges.Find(new RangeRoute(new RangeId(command.Route.RangeId), command.Route.Epoch)) is not { } range)
             return new CommandResult(CommandStatus.EpochNotMatch, default);
-        var session =
-            sessions.Use(new SessionId(new GroupId(command.SessionGroup), command.SessionIndex), range, entry.Now);
-        if (session is not null) sessions.Acknowledge(session, command.LowestAwaited);
+        var id = new SessionId(new GroupId(command.SessionGroup), command.SessionIndex);
+        if (writes.UseSession(id, command.LowestAwaited, range, entry.Now, out var session) is { } refusal)
+            return refusal;
         if (command.Sequence == 0) return Execute(command, range, own);
-        if (RangeCommandsApplier.FindAnswer(range, session, command.Sequence) is { } earlier) return earlier;
+        if (writes.FindAnswer(range, session, command.Sequence) is { } earlier) return earlier;
         var result = Execute(command, range, own);
         if (result.IsFinal)
             sessions.Keep(session!, new StoredCommandResult(command.Sequence, range.Descriptor.Id, result));

@@ -77,6 +77,10 @@ internal enum RefusalCode
     CompactionOfFutureRevision = 220,
     AlreadyCompacted = 221,
 
+    // Idempotency keys
+    IdempotencyKeyReused = 290,
+    TooManyIdempotencyKeys = 291,
+
     // The cluster map and its nodes
     UnknownMapChange = 300,
     MapChangeBeforeVersion2 = 301,

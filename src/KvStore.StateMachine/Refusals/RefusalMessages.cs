@@ -42,6 +42,11 @@ internal static class RefusalMessages
         RefusalCode.TooManyPreparedParts => "the group holds too many prepared transactions; try again",
         RefusalCode.LeaseIdsExhausted =>
             "the group has used all of its lease ids; grant the lease near a key of another group",
+        RefusalCode.IdempotencyKeyReused =>
+            "the idempotency key was already used for a different request; nothing changed. Use a new key",
+        RefusalCode.TooManyIdempotencyKeys =>
+            "the stored idempotency keys have reached half of SessionMebibytesMax; nothing changed. Retry later, or "
+            + "reuse keys with the header Idempotency-Sequence",
         RefusalCode.UnknownMapChange => "the cluster does not support this change of the cluster map",
         RefusalCode.ReplicationFactorOutOfRange => "the number of replicas per group must be from 1 to {1}, not {0}",
         RefusalCode.UnknownBalancingMode => "the balancing mode must be on or paused",

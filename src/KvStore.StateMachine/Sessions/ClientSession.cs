@@ -35,15 +35,15 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     /// must evict the same sessions.
     /// </summary>
     public const long SessionBytes = 256, ResultBytes = 48;
-    private const int RingSlotsMin = 16, RingSlotsKept = 1024;
+    private const int RingSlotsKept = 1024;
 
     private StoredCommandResult[] _ring = [];
     private long _contentBytes;
 
     public SessionId Id { get; } = id;
     /// <summary>
-    /// If the session was copied from another group together with a range, the id of that range. The session is valid
-    /// only for that range. Zero if the session was opened in this group.
+    /// The only range for which the session is valid, if it is a named session or was copied from another group
+    /// together with that range. Zero for all other sessions.
     /// </summary>
     public RangeId Range { get; set; }
     public bool HasArrived => Range != default;
@@ -65,7 +65,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
 
     public bool Ended { get; private set; }
 
-    /// <summary>The links of the least-recently-used list, which <see cref="SessionTable"/> maintains.</summary>
+    /// <summary>The links of the least-recently-used list, which <see cref="SessionList"/> maintains.</summary>
     public ClientSession? Older, Newer;
 
     /// <summary>
@@ -163,8 +163,7 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     private void Grow(int slots)
     {
         var old = Answers().ToList();
-        _ring = new StoredCommandResult[Math.Max(RingSlotsMin,
-            (int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)slots))];
+        _ring = new StoredCommandResult[System.Numerics.BitOperations.RoundUpToPowerOf2((uint)slots)];
         foreach (var answer in old) _ring[SlotOf(answer.Sequence)] = answer;
     }
 }

@@ -13,6 +13,9 @@ public readonly record struct SessionId(GroupId Group, ulong Index) : IComparabl
 
     public bool IsNone => Index == 0;
 
+    /// <summary>Whether the id is derived from an idempotency key instead. See <see cref="NamedSessions"/>.</summary>
+    internal bool IsNamed => (Group.Value & NamedSessions.Marker) != 0;
+
     /// <summary>
     /// The id of the user who opened the session, or 0 for none. It is stored in the upper bits of the group number, so
     /// that a node can determine the session's owner without asking the group.

@@ -7,7 +7,9 @@ namespace KvStore.StateMachine.Sessions;
 /// <summary>
 /// The client sessions of a group. A session is always removed together with all its results. It expires when its TTL
 /// has passed in group time since its last write. Sessions are also evicted, least recently used first, when their
-/// total size exceeds <see cref="BytesMax"/>. Both happen at the same entry on every replica.
+/// total size exceeds <see cref="BytesMax"/>. Both happen at the same entry on every replica. Named sessions (see
+/// <see cref="NamedSessions"/>) have a separate limit and are never evicted, because a retry would open such a session
+/// again and be applied twice.
 /// </summary>
 internal sealed class SessionTable(StateHasher hash)
 {
@@ -24,7 +26,8 @@ internal sealed class SessionTable(StateHasher hash)
 
     private readonly Dictionary<SessionId, ClientSession> _sessions = [];
     /// <summary>
-    /// The copies of sessions that arrived with a range. Each is valid only for that range, and expires independently.
+    /// The named sessions, and the copies of sessions that arrived with a range. Each is valid only for its range, and
+    /// expires independently.
     /// </summary>
     private readonly Dictionary<(SessionId, RangeId), ClientSession> _arrived = [];
     /// <summary>
@@ -33,7 +36,8 @@ internal sealed class SessionTable(StateHasher hash)
     /// </summary>
     private readonly PriorityQueue<ClientSession, ulong> _deadlines = new();
     private readonly List<ClientSession> _expired = [];
-    private ClientSession? _oldest, _newest;
+    private readonly SessionList _evictable = new(), _named = new();
+    private long _namedBytes;
 
     public int Count => _sessions.Count + _arrived.Count;
     public long Bytes { get; private set; }
@@ -41,6 +45,8 @@ internal sealed class SessionTable(StateHasher hash)
     /// The limit on the total size of the sessions. It is replicated state, set by the most recent OpenSession.
     /// </summary>
     public ulong BytesMax { get; private set; } = BytesMaxDefault;
+    /// <summary>Whether the named sessions have reached their limit, which is half that of the others.</summary>
+    public bool IsFullOfNamed => (ulong)_namedBytes >= BytesMax / 2;
 
     public void Open(SessionId id, ulong timeToLive, ulong bytesMax, ulong now)
     {
@@ -48,6 +54,14 @@ internal sealed class SessionTable(StateHasher hash)
         if (bytesMax != 0) BytesMax = bytesMax;
         Insert(new ClientSession(id, timeToLive, now));
         hash.Change(StateChangeKind.SessionOpened, id.Group.Value, id.Index, timeToLive);
+    }
+
+    public ClientSession OpenNamed(SessionId id, RangeId range, ulong now)
+    {
+        var session = new ClientSession(id, NamedSessions.TimeToLiveMicroseconds, now) { Range = range };
+        Insert(session);
+        hash.Change(StateChangeKind.SessionOpened, id.Group.Value, id.Index, session.TimeToLive);
+        return session;
     }
 
     /// <summary>
@@ -73,17 +87,17 @@ internal sealed class SessionTable(StateHasher hash)
     public void Acknowledge(ClientSession session, ulong lowestAwaited)
     {
         if (lowestAwaited <= session.LowestAwaited) return;
-        Bytes -= session.Bytes;
+        AddBytes(session, -session.Bytes);
         session.Acknowledge(lowestAwaited);
-        Bytes += session.Bytes;
+        AddBytes(session, session.Bytes);
         hash.Change(StateChangeKind.SessionAcknowledged, session.Id.Group.Value, session.Id.Index, lowestAwaited);
     }
 
     public void Keep(ClientSession session, in StoredCommandResult answer)
     {
-        Bytes -= session.Bytes;
+        AddBytes(session, -session.Bytes);
         session.Keep(answer);
-        Bytes += session.Bytes;
+        AddBytes(session, session.Bytes);
     }
 
     /// <summary>Ends every session whose TTL has passed.</summary>
@@ -107,22 +121,16 @@ internal sealed class SessionTable(StateHasher hash)
     /// <summary>Evicts the least recently used sessions until the total size is within the limit.</summary>
     public void Evict()
     {
-        while ((ulong)Bytes > BytesMax && _oldest is { } session) End(session);
+        while ((ulong)(Bytes - _namedBytes) > BytesMax && _evictable.Oldest is { } session) End(session);
         if (_deadlines.Count <= 2 * Count + EndedDeadlinesMax) return;
         _deadlines.Clear();
-        for (var session = _oldest; session is not null;
-             session = session.Newer)
-            _deadlines.Enqueue(session, session.Deadline);
+        foreach (var session in All) _deadlines.Enqueue(session, session.Deadline);
     }
 
-    /// <summary>All sessions, least recently used first. This order is part of the replicated state.</summary>
-    public IEnumerable<ClientSession> All
-    {
-        get
-        {
-            for (var session = _oldest; session is not null; session = session.Newer) yield return session;
-        }
-    }
+    /// <summary>
+    /// All sessions, least recently used first and the named ones last. This order is part of the replicated state.
+    /// </summary>
+    public IEnumerable<ClientSession> All => _evictable.All.Concat(_named.All);
 
     public IEnumerable<SessionState> Capture() => All.Select(session => session.ToRecord(session.Answers()));
 
@@ -141,10 +149,7 @@ internal sealed class SessionTable(StateHasher hash)
         Invariant.That(session.HasArrived);
         Insert(session);
         hash.Change(StateChangeKind.SessionArrived, session.Id.Index, session.Range.Value, (ulong)session.Bytes);
-        if (session.Answers().Any() || session == _oldest) return;
-        Unlink(session);
-        (session.Older, session.Newer) = (null, _oldest);
-        _oldest = _oldest!.Older = session;
+        if (!session.Answers().Any()) ListOf(session).MakeOldest(session);
     }
 
     /// <summary>Updates the sessions and results that belong to a range when the range gets a new id.</summary>
@@ -170,9 +175,7 @@ internal sealed class SessionTable(StateHasher hash)
     {
         if (session is null) return null;
         session.LastUsed = now;
-        if (session == _newest) return session;
-        Unlink(session);
-        Link(session);
+        ListOf(session).MakeNewest(session);
         return session;
     }
 
@@ -180,35 +183,26 @@ internal sealed class SessionTable(StateHasher hash)
     {
         if (session.HasArrived) _arrived.Add((session.Id, session.Range), session);
         else _sessions.Add(session.Id, session);
-        Link(session);
+        ListOf(session).Add(session);
         _deadlines.Enqueue(session, session.Deadline);
-        Bytes += session.Bytes;
+        AddBytes(session, session.Bytes);
     }
 
     private void End(ClientSession session)
     {
         if (session.HasArrived) _arrived.Remove((session.Id, session.Range));
         else _sessions.Remove(session.Id);
-        Unlink(session);
-        Bytes -= session.Bytes;
+        ListOf(session).Remove(session);
+        AddBytes(session, -session.Bytes);
         session.End();
         hash.Change(StateChangeKind.SessionEnded, session.Id.Group.Value, session.Id.Index, session.Range.Value);
     }
 
-    private void Link(ClientSession session)
-    {
-        session.Older = _newest;
-        session.Newer = null;
-        if (_newest is null) _oldest = session;
-        else _newest.Newer = session;
-        _newest = session;
-    }
+    private SessionList ListOf(ClientSession session) => session.Id.IsNamed ? _named : _evictable;
 
-    private void Unlink(ClientSession session)
+    private void AddBytes(ClientSession session, long bytes)
     {
-        if (session.Older is null) _oldest = session.Newer;
-        else session.Older.Newer = session.Newer;
-        if (session.Newer is null) _newest = session.Older;
-        else session.Newer.Older = session.Older;
+        Bytes += bytes;
+        if (session.Id.IsNamed) _namedBytes += bytes;
     }
 }

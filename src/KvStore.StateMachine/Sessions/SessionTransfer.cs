@@ -37,15 +37,21 @@ internal sealed class SessionTransfer(SessionTable sessions)
 
     /// <summary>
     /// Merges the sessions of two ranges. A session is valid for the merged range only if it is valid for both ranges.
+    /// A named session is always kept, because its absence from a range means that it has not written there.
     /// </summary>
     public void Merge(HostedRange lower, HostedRange upper, HostedRange merged)
     {
         var others = Export(upper).ToDictionary(record => (record.SessionGroup, record.SessionIndex));
         var combined = new List<SessionState>();
         foreach (var record in Export(lower))
-            if (others.TryGetValue((record.SessionGroup, record.SessionIndex), out var other)
-                && (record.RangeId != 0 || other.RangeId != 0))
-                combined.Add(Combine(record, other));
+        {
+            if (others.Remove((record.SessionGroup, record.SessionIndex), out var other))
+            {
+                if (record.RangeId != 0 || other.RangeId != 0) combined.Add(Combine(record, other));
+            }
+            else if (IsNamed(record)) combined.Add(record);
+        }
+        combined.AddRange(others.Values.Where(IsNamed).OrderBy(record => (record.SessionGroup, record.SessionIndex)));
         foreach (var range in (ReadOnlySpan<HostedRange>)[lower, upper])
         {
             sessions.EndArrived(range.Descriptor.Id);
@@ -53,6 +59,8 @@ internal sealed class SessionTransfer(SessionTable sessions)
         }
         Import(combined, merged.Descriptor.Id);
     }
+
+    private static bool IsNamed(SessionState record) => (record.SessionGroup & NamedSessions.Marker) != 0;
 
     private static SessionState Combine(SessionState one, SessionState other)
     {

@@ -1,10 +1,13 @@
 using System.Globalization;
 using KvStore.Server.Configuration;
+using KvStore.Server.Http;
+using KvStore.Server.Http.Json;
 using KvStore.Server.Watches;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
+using KvStore.StateMachine.Sessions;
 using KvStore.StateMachine.Transactions;
 
 namespace KvStore.Server.Tests.Configuration;
@@ -88,6 +91,12 @@ public sealed class LimitsPageTests
         yield return ("Idle time of a client session",
             $"{settings.SessionTimeToLiveSeconds} s (`SessionTimeToLiveSeconds`)",
             "The session expires (`SESSION_EXPIRED`).");
+        yield return ("A request to the HTTP API",
+            $"{HttpApi.BodyBytesMax(settings) >> 20} MiB, or twice `ValueBytesMax` if that is more; "
+            + $"{JsonInput.DepthMax} levels of JSON; 32 KiB each of URL and headers",
+            "The request is refused with 413, 400, 414 or 431.");
+        yield return ("Idempotency keys and their results per group",
+            $"half of `SessionMebibytesMax`, each for {NamedSessions.TimeToLiveMicroseconds / 1_000_000} s", Exhausted);
     }
 
     private static string Count(double number) => number.ToString("N0", CultureInfo.InvariantCulture);

@@ -77,6 +77,8 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
 
     public void MarkFailing() => Interlocked.CompareExchange(ref _failingSince, time.GetTimestamp(), Never);
 
+    public void MarkAnswered() => _hasAnswered = true;
+
     public void MarkOtherCluster() => _isOtherCluster = true;
 
     public void MarkOwnCluster() => _isOtherCluster = false;

@@ -18,7 +18,7 @@ internal sealed class JsonGateway(GatewayMethods methods, EtcdProbes probes, Etc
     /// The minimum rate at which a client must read a response. Closing a slower HTTP/1.1 connection affects no other
     /// call, because it carries one request at a time.
     /// </summary>
-    private static readonly MinDataRate SlowestReader = new(bytesPerSecond: 240, TimeSpan.FromSeconds(30));
+    public static readonly MinDataRate SlowestReader = new(bytesPerSecond: 240, TimeSpan.FromSeconds(30));
 
     public void MapTo(IEndpointRouteBuilder routes, MetricReader reader, MetricsAccess access)
     {

@@ -19,13 +19,16 @@ internal sealed class JobLock
     private volatile bool _isFenceShared;
     private int _isReleased;
 
-    public JobLock(KvLock held) => (_fence, Lost, _safeFor, _release) =
-        (held.Fence, held.Lost, () => held.SafeFor, _ => held.DisposeAsync().AsTask());
+    public JobLock(KvLock held) =>
+        (_fence, Lease, Lost, _safeFor, _release) =
+            (held.Fence, held.Lease, held.Lost, () => held.SafeFor, _ => held.DisposeAsync().AsTask());
 
     public JobLock(KvFence fence, KvLease lease, Func<JobReleaseReason, Task> release) =>
-        (_fence, Lost, _safeFor, _release) = (fence, lease.Lost, () => lease.SafeFor, release);
+        (_fence, Lease, Lost, _safeFor, _release) = (fence, lease.Id, lease.Lost, () => lease.SafeFor, release);
 
     public ulong Token => _fence.Token;
+
+    public KvLeaseId Lease { get; }
 
     /// <summary>Whether the attempt runs although the cluster had no space to record its start.</summary>
     public bool IsUncounted { get; private set; }

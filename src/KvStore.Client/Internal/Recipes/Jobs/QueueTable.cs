@@ -72,7 +72,13 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     public KvRange DeadLetterKeys(string id) => KvRange.Prefix($"{FailedPrefix}{id}/");
 
-    public KvOperation[] WriteDeadLetter(string id, KvBytes payload, long attempts, string reason) =>
+    /// <summary>Returns the writes that delay a failed job, or make it a dead letter after its last attempt.</summary>
+    public KvOperation[] FailureWrites(string id, KvBytes payload, long attempts, string reason) =>
+        attempts < options.MaxAttempts
+            ? [KvOperation.Put(WaitingKey(id, options.DelayAfter(attempts), attempts), payload)]
+            : WriteDeadLetter(id, payload, attempts, reason);
+
+    private KvOperation[] WriteDeadLetter(string id, KvBytes payload, long attempts, string reason) =>
     [
         KvOperation.Put(DeadPayloadKey(id), payload),
         // If the truncation splits a surrogate pair, the encoder replaces the remaining half.

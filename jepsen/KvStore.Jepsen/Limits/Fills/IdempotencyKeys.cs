@@ -1,0 +1,44 @@
+using System.Diagnostics;
+using KvStore.Protocol.V1;
+using static KvStore.Jepsen.Limits.LimitClients;
+
+namespace KvStore.Jepsen.Limits.Fills;
+
+/// <summary>
+/// Fills a group's space for idempotency keys, with the write ids that the HTTP API derives from them. Each key stores
+/// the result of a failed compare-and-swap, which contains a 1 MiB value.
+/// </summary>
+internal sealed class IdempotencyKeys : ILimit
+{
+    private const ulong NamedSession = 1UL << 31, FirstSequence = 1UL << 40;
+
+    /// <summary>A key is certain to be stored for this long. It expires after five minutes.</summary>
+    private static readonly TimeSpan Retention = TimeSpan.FromMinutes(4);
+
+    private readonly Stopwatch _age = new();
+
+    public async Task FillAsync(LimitClients clients)
+    {
+        await clients.PutAsync(Key("idempotent"), Mebibyte);
+        _age.Start();
+        await Refusals.ExhaustAsync("idempotency keys", clients.Sizes.GroupMebibytes, 1, i => SwapAsync(clients, i));
+        await clients.PutAsync(Key("idempotent"), 0);
+    }
+
+    public async Task CheckAsync(LimitClients clients)
+    {
+        if (_age.Elapsed < Retention && (await SwapAsync(clients, 0)).Current?.Value.Length != Mebibyte)
+            throw new InvalidOperationException("A repeated write did not return the result of its idempotency key.");
+    }
+
+    private static Task<CompareAndSwapResponse> SwapAsync(LimitClients clients, int key) =>
+        clients.Kv.CompareAndSwapAsync(new CompareAndSwapRequest
+        {
+            Key = Key("idempotent"), NewValue = Key("new"),
+            WriteId = new WriteId
+            {
+                SessionGroup = NamedSession, SessionIndex = (ulong)key + 1, LowestAwaited = FirstSequence,
+                Sequence = FirstSequence + 1,
+            },
+        }).ResponseAsync;
+}

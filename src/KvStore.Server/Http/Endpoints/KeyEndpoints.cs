@@ -1,0 +1,155 @@
+using System.Globalization;
+using Google.Protobuf;
+using KvStore.Node;
+using KvStore.Protocol.V1;
+using KvStore.Server.Http.Json;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
+
+namespace KvStore.Server.Http.Endpoints;
+
+/// <summary>Reads and writes single keys. The entity tag of a key is the revision of its last write.</summary>
+internal static class KeyEndpoints
+{
+    /// <summary>Stands for the entity tag <c>*</c>, which matches any existing key.</summary>
+    private const ulong AnyRevision = ulong.MaxValue;
+
+    public static async Task GetAsync(HttpCall call)
+    {
+        var (target, conditions, headers) = (call.Target, call.Http.Request.Headers, call.Http.Response.Headers);
+        var request = new GetRequest
+        {
+            Keyspace = target.Keyspace, Key = KeyOf(call), Consistency = target.ReadConsistency(),
+            MaxStalenessMs = target.ReadMaxStaleness(), Revision = target.Number("revision") ?? 0,
+        };
+        var response = await call.CallAsync<GetRequest, GetResponse>("/kvstore.v1.Kv/Get", request)
+            .ConfigureAwait(false);
+        if (response.Kv is not { } entry)
+        {
+            // A missing key is a common result, so it is reported without the cost of an exception.
+            var error = new NodeError(NodeErrorCode.NotFound, "the key does not exist");
+            new Problem(error with { Reason = NodeErrorReason.KeyNotFound }).Send(call.Http.Response);
+            return;
+        }
+        SetTag(call, entry.ModRevision);
+        if (ParseTag(conditions.IfMatch) is { } wanted && !Matches(wanted, entry)) throw PreconditionFailed();
+        if (ParseTag(conditions.IfNoneMatch) is { } known && Matches(known, entry))
+        {
+            call.Http.Response.StatusCode = StatusCodes.Status304NotModified;
+            return;
+        }
+        headers["KvStore-Create-Revision"] = entry.CreateRevision.ToString(CultureInfo.InvariantCulture);
+        headers["KvStore-Version"] = entry.Version.ToString(CultureInfo.InvariantCulture);
+        if (entry.Lease != 0) headers["KvStore-Lease"] = entry.Lease.ToString("x", CultureInfo.InvariantCulture);
+        if (entry.TtlMs != 0) headers["KvStore-Ttl-Ms"] = entry.TtlMs.ToString(CultureInfo.InvariantCulture);
+        await call.SendAsync("application/octet-stream", entry.Value.Memory).ConfigureAwait(false);
+    }
+
+    public static async Task PutAsync(HttpCall call)
+    {
+        var target = call.Target;
+        var put = new PutRequest
+        {
+            Keyspace = target.Keyspace, Key = KeyOf(call), Fence = target.ReadFence(),
+            Lease = RequestTarget.ParseLease(target.Text("lease"), "lease"),
+            TtlMs = target.Number("ttlMs", min: 1) ?? 0, KeepTtl = target.Flag("keepTtl"),
+            Value = UnsafeByteOperations.UnsafeWrap(await call.ReadBodyAsync().ConfigureAwait(false)),
+        };
+        if (IsConditional(call))
+        {
+            var operation = new TransactionPut
+            {
+                Key = put.Key, Value = put.Value, Lease = put.Lease, TtlMs = put.TtlMs, KeepTtl = put.KeepTtl,
+            };
+            SetTag(call, (await CommitAsync(call, new() { Put = operation }).ConfigureAwait(false)).Revision);
+        }
+        else
+        {
+            put.WriteId = await call.BeginWriteAsync().ConfigureAwait(false);
+            var response =
+                await call.CallAsync<PutRequest, PutResponse>("/kvstore.v1.Kv/Put", put).ConfigureAwait(false);
+            SetTag(call, response.Revision);
+        }
+        call.SendNoContent();
+    }
+
+    public static async Task DeleteAsync(HttpCall call)
+    {
+        var response = await CommitAsync(call, new() { Delete = new() { Key = KeyOf(call) } }).ConfigureAwait(false);
+        await call.SendJsonAsync(json => json.WriteNumber("deleted", response.Results[0].Delete.Deleted))
+            .ConfigureAwait(false);
+    }
+
+    public static async Task PatchAsync(HttpCall call)
+    {
+        var body = await call.ReadBodyAsync().ConfigureAwait(false);
+        var put = new TransactionPut
+        {
+            Key = KeyOf(call), TtlMs = call.Target.Number("ttlMs", min: 1) ?? 0,
+            Lease = RequestTarget.ParseLease(call.Target.Text("lease"), "lease"),
+            Update = call.Http.Request.ContentType?.Split(';')[0].Trim().ToLowerInvariant() switch
+            {
+                "application/json-patch+json" => new() { JsonPatch = UnsafeByteOperations.UnsafeWrap(body) },
+                "application/merge-patch+json" => new() { JsonMergePatch = UnsafeByteOperations.UnsafeWrap(body) },
+                _ => JsonInput.Parse(body, UpdateJson.Read),
+            },
+        };
+        var response = await CommitAsync(call, new() { Put = put }).ConfigureAwait(false);
+        var result = response.Results[0].Put.Update;
+        if (result.Changed) SetTag(call, response.Revision);
+        await call.SendJsonAsync(json => UpdateJson.WriteResult(json, result)).ConfigureAwait(false);
+    }
+
+    private static ByteString KeyOf(HttpCall call) => UnsafeByteOperations.UnsafeWrap(call.Target.Key("{key}"));
+
+    private static bool IsConditional(HttpCall call) =>
+        call.Http.Request.Headers is { IfMatch.Count: > 0 } or { IfNoneMatch.Count: > 0 };
+
+    /// <summary>Runs a write under the request's conditions and fence.</summary>
+    /// <exception cref="ProblemException">A condition does not hold.</exception>
+    private static async Task<TransactionResponse> CommitAsync(HttpCall call, TransactionOperation write)
+    {
+        var (key, headers) = (KeyOf(call), call.Http.Request.Headers);
+        var request = new TransactionRequest
+        {
+            Fence = call.Target.ReadFence(), Success = { write },
+            AcrossRanges = write.Put?.Update?.NumberedPut is not null,
+        };
+        if (ParseTag(headers.IfMatch) is { } wanted)
+            request.Compares.Add(wanted == AnyRevision
+                ? new Compare { Key = key, Exists = true } : new Compare { Key = key, ModRevision = wanted });
+        if (ParseTag(headers.IfNoneMatch) is { } unwanted)
+            request.Compares.Add(unwanted == AnyRevision
+                ? new Compare { Key = key, Exists = false }
+                : new Compare { Key = key, ModRevision = unwanted, Relation = CompareRelation.NotEqual });
+        if (IsConditional(call))
+            request.Failure.Add(new TransactionOperation { Get = new() { Key = key, KeysOnly = true } });
+        request.WriteId = await call.BeginWriteAsync().ConfigureAwait(false);
+        var response = await TransactionEndpoints.SendAsync(call, request).ConfigureAwait(false);
+        if (response.Succeeded) return response;
+        if (response.Results[0].Get.Kvs is [var current]) SetTag(call, current.ModRevision);
+        throw PreconditionFailed();
+    }
+
+    private static void SetTag(HttpCall call, ulong revision) =>
+        call.Http.Response.Headers.ETag = string.Create(CultureInfo.InvariantCulture, $"\"{revision}\"");
+
+    /// <summary>Also accepts a weak tag, because a proxy that compresses a response marks its tag as weak.</summary>
+    private static ulong? ParseTag(StringValues header) => (string?)header switch
+    {
+        null => null,
+        "*" => AnyRevision,
+        var tag => long.TryParse(tag.AsSpan().TrimStart("W/").Trim('"'), NumberStyles.None,
+            CultureInfo.InvariantCulture, out var revision) ? (ulong)revision
+            : throw ProblemException.Invalid("If-Match and If-None-Match accept * or one ETag, such as \"7\""),
+    };
+
+    private static bool Matches(ulong tag, KeyValue entry) => tag == AnyRevision || tag == entry.ModRevision;
+
+    private static ProblemException PreconditionFailed() => new(
+        new Problem(NodeErrorCode.FailedPrecondition,
+            "the key does not satisfy If-Match or If-None-Match; nothing changed. Read the key again")
+        {
+            Status = StatusCodes.Status412PreconditionFailed,
+        });
+}

@@ -1,0 +1,71 @@
+extern alias sdk;
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Protocol.V1;
+using KvStore.Server.Http.Json;
+using KvStore.StateMachine.Locks;
+using sdk::KvStore.Client;
+
+namespace KvStore.Server.Http.Endpoints;
+
+/// <summary>Grants, renews, describes and revokes leases.</summary>
+internal static class LeaseEndpoints
+{
+    public static async Task GrantAsync(HttpCall call)
+    {
+        var request = await call.ReadJsonAsync(json =>
+        {
+            var grant = new LeaseGrantRequest { TtlMs = json.Number("ttlMs") ?? throw json.Missing("ttlMs") };
+            if (json.Text("lock") is { } name)
+                (grant.Keyspace, grant.NearKey) = ("system", UnsafeByteOperations.UnsafeWrap(LockKeys.KeyOf(name)));
+            return grant;
+        }).ConfigureAwait(false);
+        var response = await call.CallAsync<LeaseGrantRequest, LeaseGrantResponse>("/kvstore.v1.Lease/Grant", request)
+            .ConfigureAwait(false);
+        await call.SendJsonAsync(json =>
+        {
+            json.WriteLease(response.Lease);
+            json.WriteNumber("ttlMs", response.TtlMs);
+        }).ConfigureAwait(false);
+    }
+
+    public static async Task DescribeAsync(HttpCall call)
+    {
+        var response = await call.CallAsync<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>(
+            "/kvstore.v1.Lease/TimeToLive", new() { Lease = LeaseOf(call) }).ConfigureAwait(false);
+        await call.SendJsonAsync(json =>
+        {
+            json.WriteLease(response.Lease);
+            json.WriteNumber("ttlMs", response.TtlMs);
+            json.WriteNumber("remainingMs", response.RemainingMs);
+        }).ConfigureAwait(false);
+    }
+
+    public static async Task RenewAsync(HttpCall call)
+    {
+        await call.CreateLeaseClient().KeepAliveAsync(new KvLeaseId(LeaseOf(call)), call.Ended).ConfigureAwait(false);
+        call.SendNoContent();
+    }
+
+    public static async Task RevokeAsync(HttpCall call)
+    {
+        await RevokeAsync(call, LeaseOf(call)).ConfigureAwait(false);
+        call.SendNoContent();
+    }
+
+    /// <summary>Revokes a lease unless it has already expired or been revoked, so the call is safe to repeat.</summary>
+    public static async Task RevokeAsync(HttpCall call, ulong lease)
+    {
+        try
+        {
+            await call.CallAsync<LeaseRevokeRequest, LeaseRevokeResponse>(
+                "/kvstore.v1.Lease/Revoke", new() { Lease = lease }).ConfigureAwait(false);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.NotFound)
+        {
+            // The lease is gone, which is the requested state.
+        }
+    }
+
+    private static ulong LeaseOf(HttpCall call) => RequestTarget.ParseLease(call.Target.Text("{lease}"), "lease");
+}

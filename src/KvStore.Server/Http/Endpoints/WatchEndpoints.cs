@@ -1,0 +1,53 @@
+extern alias sdk;
+using System.Diagnostics;
+using System.Text.Json;
+using Grpc.Core;
+using KvStore.Server.Http.Json;
+using sdk::KvStore.Client;
+
+namespace KvStore.Server.Http.Endpoints;
+
+/// <summary>Streams the changes of keys. Each event is a batch of the SDK's watch, with its resume token.</summary>
+internal static class WatchEndpoints
+{
+    /// <summary>The buffer is small, because the memory budget counts only the event that is being sent.</summary>
+    private const int BufferBytes = 64 << 10;
+
+    /// <summary>Each range reports its own progress, so most reports are omitted if there are many ranges.</summary>
+    private static readonly TimeSpan ProgressIntervalMin = TimeSpan.FromSeconds(1);
+
+    public static async Task WatchAsync(HttpCall call)
+    {
+        var target = call.Target;
+        var keys = target.Key("key") is not { } key ? target.ReadInterval()
+            : target.ReadInterval() == KvRange.All ? KvRange.Single(key)
+            : throw ProblemException.Invalid("key cannot be combined with prefix, start or end");
+        var token = call.Http.Request.Headers["Last-Event-ID"] is [{ Length: > 0 } last] ? last : target.Text("after");
+        var options = new KvWatchOptions
+        {
+            ResumeFrom = token is null ? null : KvResumeToken.Parse(token),
+            FromRevision = token is null ? target.Number("fromRevision") ?? 0 : 0,
+            Previous = target.Flag("previous") ? KvWatchPrevious.Include : KvWatchPrevious.Omit,
+            Bookmarks = KvWatchBookmarks.Deliver, BufferBytes = BufferBytes,
+        };
+        var client = call.CreateClient(type: MethodType.ServerStreaming);
+        long? sentAt = null;
+        await foreach (var batch in client.WatchAsync(keys, options, call.Ended).ConfigureAwait(false))
+        {
+            if (batch.Events.Count == 0 && sentAt is { } at && Stopwatch.GetElapsedTime(at) < ProgressIntervalMin)
+                continue;
+            var name = batch.Events.Count > 0 ? "change" : sentAt is null ? "ready" : "progress";
+            await EventStream.SendAsync(call, name, batch.ResumeToken.ToString(),
+                json => json.WriteObjects("changes", batch.Events, change => Write(json, change)))
+                .ConfigureAwait(false);
+            sentAt = Stopwatch.GetTimestamp();
+        }
+    }
+
+    private static void Write(Utf8JsonWriter json, KvWatchEvent change)
+    {
+        json.WriteString("type", change.Kind == KvWatchEventKind.Put ? "put" : "delete");
+        json.WriteObject("entry", () => json.WriteEntry(change.Entry));
+        if (change.Previous is { } previous) json.WriteObject("previous", () => json.WriteEntry(previous));
+    }
+}

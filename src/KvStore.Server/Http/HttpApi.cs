@@ -1,0 +1,86 @@
+using KvStore.Node;
+using KvStore.Server.Access;
+using KvStore.Server.Configuration;
+using KvStore.Server.Etcd.Gateway;
+using KvStore.Server.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+
+namespace KvStore.Server.Http;
+
+/// <summary>
+/// The entry point of the HTTP API (docs/internals/decisions/http-api.md). It refuses web pages, authenticates the
+/// caller, runs the route's handler and reports its errors.
+/// </summary>
+internal sealed class HttpApi(KvStoreServerOptions options, CallerAuthenticator callers, HttpBackend backend)
+{
+    /// <summary>A header that no web page can send, because browsers reserve the prefix "Sec-".</summary>
+    private const string ClientHeader = "Sec-KvStore-Client";
+
+    private readonly TrustedHosts _hosts = new(options);
+
+    /// <summary>Returns the size limit of a request body, which allows for the base64 form of any write.</summary>
+    public static int BodyBytesMax(KvStoreServerOptions options) => Math.Max(6 << 20, 2 * options.ValueBytesMax);
+
+    /// <summary>
+    /// The middleware. It matches the request target as it was sent, because the web server's normalized path has lost
+    /// the segments "." and "..", which can be part of a key.
+    /// </summary>
+    public RequestDelegate Intercept(RequestDelegate next) => http =>
+        RequestTarget.Find(http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget) is { } target
+            ? ServeAsync(http, target) : next(http);
+
+    private async Task ServeAsync(HttpContext http, RequestTarget target)
+    {
+        BrowserGuard.ForbidEmbedding(http.Response);
+        http.Response.Headers.ContentSecurityPolicy = "default-src 'none'; sandbox";
+        http.Response.Headers.CacheControl = "no-store";
+        if (http.Features.Get<IHttpMinResponseDataRateFeature>() is { } rate)
+            rate.MinDataRate = JsonGateway.SlowestReader;
+        try
+        {
+            Admit(http.Request);
+            var route = HttpRoutes.Find(http, target);
+            if (!route.IsPublic && backend.Gate.IsOn) await AuthenticateAsync(http, route).ConfigureAwait(false);
+            target.ParseQuery(route.Query);
+            var bodyBytesMax = route.IsPublic ? EarlyAuthenticator.OpenRequestBytesMax : BodyBytesMax(options);
+            using var call = new HttpCall(http, target, backend, bodyBytesMax);
+            await route.Handler(call).ConfigureAwait(false);
+        }
+        catch (Exception e) when (!http.RequestAborted.IsCancellationRequested
+            && Problem.Of(e, http.Request, backend.Stopping) is { } problem)
+        {
+            problem.Send(http.Response);
+        }
+        catch (Exception e) when (http.RequestAborted.IsCancellationRequested
+            || e is IOException or OperationCanceledException)
+        {
+            // The client has disconnected or aborted its request, which is not an error of the node.
+            http.Abort();
+        }
+    }
+
+    private void Admit(HttpRequest request)
+    {
+        if (!options.HttpApiEnabled)
+            throw new ProblemException(new Problem(NodeErrorCode.NotFound,
+                "the HTTP API is switched off on this node; enable the setting HttpApiEnabled"));
+        if (BrowserGuard.IsFromWebPage(request))
+            throw new ProblemException(new Problem(NodeErrorCode.PermissionDenied,
+                "the HTTP API does not accept requests from web pages; remove the Origin and Sec-Fetch-Site headers"));
+        // A page that uses DNS rebinding sends neither of those headers with a GET request.
+        if (!_hosts.Allows(request) && !request.Headers.ContainsKey(ClientHeader))
+            throw new ProblemException(new Problem(NodeErrorCode.PermissionDenied,
+                $"without TLS, the HTTP API does not answer to the name '{request.Host.Host}'; add the name to the "
+                + $"setting ConsoleHosts, or send the header {ClientHeader}: 1"));
+    }
+
+    private async ValueTask AuthenticateAsync(HttpContext http, HttpRoute route)
+    {
+        var caller = await callers.IdentifyAsync(http).ConfigureAwait(false) with { UsesHttpApi = true };
+        await backend.Gate.RequireUserAsync(caller, route.Name, MetaGroupLossPolicy.Unavailable, http.RequestAborted)
+            .ConfigureAwait(false);
+        http.Features.Set(caller);
+    }
+}

@@ -1,0 +1,134 @@
+extern alias sdk;
+using System.Buffers;
+using System.Text.Json;
+using Grpc.Core;
+using KvStore.Protocol.V1;
+using KvStore.Server.Access;
+using KvStore.Server.Grpc;
+using KvStore.Server.Http.Json;
+using KvStore.Server.Memory;
+using Microsoft.AspNetCore.Http;
+using sdk::KvStore.Client;
+using sdk::KvStore.Client.Internal.Transport;
+using sdk::KvStore.Client.Leases;
+
+namespace KvStore.Server.Http;
+
+/// <summary>One request to the HTTP API: its input, its access to the cluster as its caller, and its output.</summary>
+internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBackend backend, int bodyBytesMax)
+    : IDisposable
+{
+    private ReadOnlyMemory<byte> _body;
+    private KvClient? _client;
+    private CancellationTokenSource? _ended;
+
+    public HttpContext Http => http;
+
+    public RequestTarget Target => target;
+
+    /// <summary>Cancelled when the client disconnects or the server stops.</summary>
+    public CancellationToken Ended =>
+        (_ended ??= CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, backend.Stopping)).Token;
+
+    /// <summary>Reads the whole body. A large body is counted against the memory budget.</summary>
+    public async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync()
+    {
+        const int smallBytes = EarlyAuthenticator.OpenRequestBytesMax;
+        var (reader, length) = (http.Request.BodyReader, http.Request.ContentLength);
+        var body = new ArrayBufferWriter<byte>((int)Math.Clamp(length ?? 1, 1, smallBytes));
+        Reservation? memory = null;
+        for (var isComplete = false; ;)
+        {
+            if (Math.Max(length ?? 0, body.WrittenCount) > bodyBytesMax)
+                throw ProblemException.Invalid($"the request body exceeds the limit of {bodyBytesMax} bytes",
+                    StatusCodes.Status413PayloadTooLarge);
+            if (isComplete) break;
+            if (memory is null && (length ?? body.WrittenCount) > smallBytes)
+            {
+                memory = CallMemory.Of(http).NewRequest();
+                await memory.HoldAsync(length ?? bodyBytesMax, http.RequestAborted).ConfigureAwait(false);
+                memory.Transfer(length ?? bodyBytesMax);
+            }
+            var read = await reader.ReadAsync().ConfigureAwait(false);
+            foreach (var segment in read.Buffer)
+                if (!segment.IsEmpty) body.Write(segment.Span);
+            reader.AdvanceTo(read.Buffer.End);
+            isComplete = read.IsCompleted;
+        }
+        memory?.Keep(body.WrittenCount);
+        return _body = body.WrittenMemory;
+    }
+
+    /// <summary>Reads a JSON object, whatever the content type is, because <c>curl -d</c> declares a form.</summary>
+    public async Task<T> ReadJsonAsync<T>(Func<JsonInput, T> read) =>
+        JsonInput.Parse(await ReadBodyAsync().ConfigureAwait(false), read);
+
+    /// <summary>Calls a unary gRPC method, such as <c>/kvstore.v1.Kv/Get</c>.</summary>
+    public Task<TResponse> CallAsync<TRequest, TResponse>(string method, TRequest request)
+        where TRequest : class where TResponse : class =>
+        ((UnaryServerMethod<TRequest, TResponse>)backend.Served[method])(request, new Context(http, method));
+
+    /// <summary>
+    /// Returns the id of the request's first write, or null if the request has no idempotency key. The body must have
+    /// been read.
+    /// </summary>
+    public async ValueTask<WriteId?> BeginWriteAsync()
+    {
+        if (IdempotencyKey.Of(http, target, _body.Span, backend.Gate) is not { } key) return null;
+        if (key.RegistrationIn(target.Keyspace) is { } registration)
+            await CallAsync<OpenSessionRequest, OpenSessionResponse>("/kvstore.v1.Kv/OpenSession", registration)
+                .ConfigureAwait(false);
+        return key.FirstWrite;
+    }
+
+    /// <summary>Returns an invoker for streaming calls, and for the calls of the SDK.</summary>
+    /// <param name="type">Whether the response to this request is a stream.</param>
+    public CallInvoker Connect(MethodType type)
+    {
+        if (type != MethodType.Unary) ConnectionStreamLimiter.Admit(http);
+        var token = CallerAuthenticator.BearerTokenOf(http.Request.Headers.Authorization.ToString());
+        return backend.Nested.For(http, token);
+    }
+
+    /// <summary>Creates an SDK client for leases, which are served even while the node's memory is full.</summary>
+    public KvLeases CreateLeaseClient() =>
+        (_client = InProcessChannel.CreateClient(new SdkInterceptor(Connect(MethodType.Unary), null).Invoker, new()))
+        .Leases;
+
+    /// <summary>Creates an SDK client for the keyspace in the path, which is disposed with this request.</summary>
+    /// <param name="firstWrite">The result of <see cref="BeginWriteAsync"/>.</param>
+    /// <param name="type">Whether the response is a stream.</param>
+    /// <param name="lockScope">Whether the names of the client's locks include the keyspace.</param>
+    public KvClient CreateClient(WriteId? firstWrite = null, MethodType type = MethodType.Unary,
+        KvLockScope lockScope = KvLockScope.Cluster)
+    {
+        backend.WhenFull.Admit(new Context(http, target.Original), type);
+        return _client = InProcessChannel.CreateClient(new SdkInterceptor(Connect(type), firstWrite).Invoker,
+            new KvClientOptions { DefaultKeyspace = target.Keyspace, LockScope = lockScope });
+    }
+
+    /// <summary>Sends a JSON object with the members that the callback writes.</summary>
+    public Task SendJsonAsync(Action<Utf8JsonWriter> members) =>
+        SendAsync("application/json", JsonOutput.Serialize(members));
+
+    public Task SendAsync(string contentType, ReadOnlyMemory<byte> body)
+    {
+        CallMemory.Of(http).Response.Transfer(body.Length);
+        (http.Response.ContentType, http.Response.ContentLength) = (contentType, body.Length);
+        return http.Response.Body.WriteAsync(body).AsTask();
+    }
+
+    public void SendNoContent() => http.Response.StatusCode = StatusCodes.Status204NoContent;
+
+    public void Dispose()
+    {
+        _client?.Dispose();
+        _ended?.Dispose();
+    }
+
+    private sealed class Context(HttpContext http, string method)
+        : InProcessCall(http, method, DateTime.MaxValue, http.RequestAborted)
+    {
+        protected override Metadata RequestHeadersCore => Metadata.Empty;
+    }
+}

@@ -1,0 +1,17 @@
+namespace KvStore.Server.Http;
+
+/// <summary>One operation of the HTTP API.</summary>
+/// <param name="Method">The HTTP method.</param>
+/// <param name="Template">The path after <c>/v1/</c>. A parameter matches one segment, but <c>{key}</c> matches the
+/// rest of the path.</param>
+/// <param name="Handler">Serves a request.</param>
+/// <param name="Query">The names of the query parameters. Any other parameter is refused.</param>
+internal sealed record HttpRoute(string Method, string Template, Func<HttpCall, Task> Handler, params string[] Query)
+{
+    /// <summary>Whether callers need not be authenticated.</summary>
+    public bool IsPublic { get; init; }
+
+    public string Name { get; } = $"{Method} {RequestTarget.Root}{Template}";
+
+    public string[] Segments { get; } = Template.Split('/');
+}

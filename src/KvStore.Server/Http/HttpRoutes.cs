@@ -1,0 +1,68 @@
+using KvStore.Node;
+using KvStore.Server.Http.Endpoints;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Http;
+
+/// <summary>The operations of the HTTP API. A test compares them with openapi.json.</summary>
+internal static class HttpRoutes
+{
+    private const string Keyspace = "keyspaces/{keyspace}", Key = $"{Keyspace}/keys/{{key}}";
+    private const string Queue = $"{Keyspace}/queues/{{name}}";
+
+    private static readonly string[] Read = ["keyEncoding", "consistency", "maxStalenessMs"];
+    private static readonly string[] Write = ["keyEncoding", "fenceLock", "fenceToken"];
+    private static readonly string[] Interval = ["prefix", "start", "end"];
+
+    public static HttpRoute[] All { get; } =
+    [
+        new("GET", Key, KeyEndpoints.GetAsync, [.. Read, "revision"]),
+        new("PUT", Key, KeyEndpoints.PutAsync, [.. Write, "ttlMs", "keepTtl", "lease"]),
+        new("PATCH", Key, KeyEndpoints.PatchAsync, [.. Write, "ttlMs", "lease"]),
+        new("DELETE", Key, KeyEndpoints.DeleteAsync, Write),
+        new("HEAD", Key, KeyEndpoints.GetAsync, [.. Read, "revision"]),
+        new("GET", $"{Keyspace}/keys", ListEndpoints.ListAsync,
+            [.. Read, .. Interval, "reverse", "limit", "delimiter", "keysOnly", "cursor"]),
+        new("GET", $"{Keyspace}/count", ListEndpoints.CountAsync, [.. Read, .. Interval]),
+        new("POST", $"{Keyspace}/transactions", TransactionEndpoints.CommitAsync),
+        new("GET", $"{Keyspace}/watch", WatchEndpoints.WatchAsync,
+            ["keyEncoding", "key", .. Interval, "previous", "after", "fromRevision"]),
+        new("POST", $"{Keyspace}/rate-limiters/{{name}}/acquire", RateLimiterEndpoints.AcquireAsync),
+        new("GET", Queue, QueueEndpoints.CountAsync),
+        new("POST", $"{Queue}/jobs", QueueEndpoints.EnqueueAsync, "notBeforeMs"),
+        new("POST", $"{Queue}/take", QueueEndpoints.TakeAsync),
+        new("POST", $"{Queue}/complete", QueueEndpoints.CompleteAsync),
+        new("POST", $"{Queue}/fail", QueueEndpoints.FailAsync),
+        new("POST", "leases", LeaseEndpoints.GrantAsync),
+        new("GET", "leases/{lease}", LeaseEndpoints.DescribeAsync),
+        new("DELETE", "leases/{lease}", LeaseEndpoints.RevokeAsync),
+        new("POST", "leases/{lease}/renew", LeaseEndpoints.RenewAsync),
+        new("GET", "locks/{name}", LockEndpoints.DescribeAsync),
+        new("POST", "locks/{name}/acquire", call => LockEndpoints.ClaimAsync(call, "/kvstore.v1.Lock/Acquire")),
+        new("POST", "locks/{name}/release", call => LockEndpoints.ReleaseAsync(call, "/kvstore.v1.Lock/Release")),
+        new("GET", "elections/{name}", LockEndpoints.GetLeaderAsync),
+        new("GET", "elections/{name}/watch", LockEndpoints.WatchLeaderAsync),
+        new("POST", "elections/{name}/campaign",
+            call => LockEndpoints.ClaimAsync(call, "/kvstore.v1.Election/Campaign")),
+        new("POST", "elections/{name}/proclaim", LockEndpoints.ProclaimAsync),
+        new("POST", "elections/{name}/resign", call => LockEndpoints.ReleaseAsync(call, "/kvstore.v1.Election/Resign")),
+        new("POST", "tokens", PublicEndpoints.SignInAsync) { IsPublic = true },
+        new("GET", "openapi.json", PublicEndpoints.DescribeApiAsync) { IsPublic = true },
+    ];
+
+    /// <summary>Returns the request's route, and stores its path parameters in the target.</summary>
+    /// <exception cref="ProblemException">No route has the path and the method.</exception>
+    public static HttpRoute Find(HttpContext http, RequestTarget target)
+    {
+        var method = http.Request.Method;
+        foreach (var route in All)
+            if (route.Method == method && target.Match(route)) return route;
+        var allowed = string.Join(", ", All.Where(target.Match).Select(route => route.Method));
+        if (allowed.Length == 0)
+            throw new ProblemException(new Problem(NodeErrorCode.NotFound,
+                "the HTTP API has no such path; /v1/openapi.json lists all paths"));
+        http.Response.Headers.Allow = allowed;
+        throw ProblemException.Invalid(
+            $"this path does not accept {method}; use one of {allowed}", StatusCodes.Status405MethodNotAllowed);
+    }
+}

@@ -1,0 +1,70 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using Google.Protobuf;
+using KvStore.Protocol.V1;
+using KvStore.Server.Access;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Sessions;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Http;
+
+/// <summary>
+/// Translates the headers Idempotency-Key and Idempotency-Sequence to write ids in a named session (see
+/// <see cref="NamedSessions"/>). The hashes must not change, because a retry can reach a node of another release.
+/// </summary>
+/// <param name="Session">The session, which is derived from the user and the key.</param>
+/// <param name="FirstSequence">The sequence number of the registration. The request's writes follow it.</param>
+/// <param name="IsNumbered">Whether the request has an Idempotency-Sequence.</param>
+internal readonly record struct IdempotencyKey(SessionId Session, ulong FirstSequence, bool IsNumbered)
+{
+    public const int LengthMax = 255, SequenceMax = 1_000_000;
+
+    private const string KeyHeader = "Idempotency-Key", SequenceHeader = "Idempotency-Sequence";
+
+    public WriteId FirstWrite => WriteAt(FirstSequence + 1);
+
+    /// <summary>Returns null if the request has no key.</summary>
+    /// <exception cref="ProblemException">A header is malformed.</exception>
+    public static IdempotencyKey? Of(HttpContext http, RequestTarget target, ReadOnlySpan<byte> body, AccessGate gate)
+    {
+        var headers = http.Request.Headers;
+        var number = (string?)headers[SequenceHeader];
+        if (!headers.TryGetValue(KeyHeader, out var keys) && number is null) return null;
+        if (keys is not [{ Length: > 0 and <= LengthMax } key])
+            throw ProblemException.Invalid($"{KeyHeader}: expected one key of 1 to {LengthMax} characters");
+        var request = number is null ? 1 : (uint)RequestTarget.ParseNumber(number, SequenceHeader, SequenceMax, 1);
+
+        // The name separates the callers of a cluster that has certificates but no users.
+        var caller = http.Features.Get<Caller>();
+        var name = caller?.Name ?? "";
+        var session = NamedSessions.IdOf(
+            caller is null ? 0 : gate.UserIdOf(caller), Hash(1, name, key), Hash(2, name, key));
+        var patchType = HttpMethods.IsPatch(http.Request.Method) ? http.Request.ContentType : null;
+        var head = Hash(0, http.Request.Method, target.Original, headers.IfMatch, headers.IfNoneMatch, patchType);
+        var fingerprint = (uint)StableHash.Compute(body, head);
+        return new(session, NamedSessions.FirstSequenceOf(request, fingerprint), number is not null);
+    }
+
+    /// <summary>
+    /// Returns the call that records the request in a range chosen by the idempotency key. It detects a different
+    /// request even if that writes to another range. A numbered request omits this second consensus round.
+    /// </summary>
+    public OpenSessionRequest? RegistrationIn(string keyspace) => IsNumbered ? null : new()
+    {
+        Keyspace = keyspace, WriteId = WriteAt(FirstSequence),
+        Key = ByteString.CopyFrom(MemoryMarshal.AsBytes<ulong>([Session.Index])),
+    };
+
+    private static ulong Hash(ulong seed, params ReadOnlySpan<string?> parts)
+    {
+        foreach (var part in parts) seed = StableHash.Compute(Encoding.UTF8.GetBytes(part ?? ""), seed);
+        return seed;
+    }
+
+    private WriteId WriteAt(ulong sequence) => new()
+    {
+        SessionGroup = Session.Group.Value, SessionIndex = Session.Index, LowestAwaited = FirstSequence,
+        Sequence = sequence,
+    };
+}

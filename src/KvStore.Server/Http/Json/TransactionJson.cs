@@ -1,0 +1,136 @@
+extern alias sdk;
+using System.Text.Json;
+using Google.Protobuf;
+using KvStore.Protocol.V1;
+using sdk::KvStore.Client;
+using sdk::KvStore.Client.Internal.Watching;
+using sdk::KvStore.Client.Transactions;
+
+namespace KvStore.Server.Http.Json;
+
+/// <summary>Converts transactions from JSON, and their results to JSON.</summary>
+internal sealed class TransactionJson(string keyspace)
+{
+    /// <summary>Whether any operation that has been read is a write.</summary>
+    public bool HasWrites { get; private set; }
+
+    public TransactionRequest Read(JsonInput json) => new()
+    {
+        Compares = { ReadConditions(json) },
+        Success = { json.Objects("then", ReadOperation) },
+        Failure = { json.Objects("else", ReadOperation) },
+    };
+
+    public List<Compare> ReadConditions(JsonInput json) =>
+        [.. json.Objects("if", ReadCondition).SelectMany(conditions => conditions)];
+
+    public TransactionOperation ReadOperation(JsonInput json)
+    {
+        // The first member that is present ends the search, so any other member is refused as unknown.
+        if (json.Object("get", ReadGet) is { } get) return new() { Get = get };
+        if (json.Object("transaction", Read) is { } nested) return new() { Transaction = nested };
+        HasWrites = true;
+        if (json.Object("put", ReadPut) is { } put) return new() { Put = put };
+        if (json.Object("delete", ReadDelete) is { } delete) return new() { Delete = delete };
+        if (json.Object("update", ReadUpdate) is { } update) return new() { Put = update };
+        throw json.Invalid("expected one of the members get, put, delete, update and transaction");
+    }
+
+    /// <summary>Writes one result for each operation that ran. The request shows which gets omit values.</summary>
+    public static void WriteResults(Utf8JsonWriter json, TransactionRequest request, TransactionResponse response)
+    {
+        json.WriteBoolean("succeeded", response.Succeeded);
+        var operations = response.Succeeded ? request.Success : request.Failure;
+        json.WriteObjects("results", operations.Zip(response.Results), pair =>
+        {
+            var (operation, result) = pair;
+            if (result.Transaction is { } nested) WriteResults(json, operation.Transaction, nested);
+            else if (result.Delete is { } delete) json.WriteNumber("deleted", delete.Deleted);
+            else if (result.Put?.Update is { } update) UpdateJson.WriteResult(json, update);
+            else if (result.Get is { } get)
+            {
+                var content = operation.Get.KeysOnly ? KvScanContent.KeysOnly : KvScanContent.KeysAndValues;
+                json.WriteObjects("items", get.Kvs, entry => json.WriteEntry(KvEntry.From(entry), content));
+                json.WriteNumber("count", get.Count);
+                json.WriteBoolean("more", get.More);
+            }
+        });
+    }
+
+    /// <summary>Reads a key, a prefix or an interval. The end is null for a single key.</summary>
+    private static (ByteString Key, ByteString? End) ReadKeys(JsonInput json)
+    {
+        if (json.Bytes("key") is { } key) return (key, null);
+        if (json.Bytes("prefix") is { } prefix)
+            return (prefix, ByteString.CopyFrom(KvRange.Prefix(prefix.Memory).End.Span));
+        var (start, end) = (json.Bytes("start"), json.Bytes("end"));
+        return (start ?? end) is null ? throw json.Invalid("expected one of the members key, prefix, start and end")
+            : (start ?? ByteString.Empty, end ?? ByteString.Empty);
+    }
+
+    private IEnumerable<Compare> ReadCondition(JsonInput json)
+    {
+        if (json.Text("unchanged") is { } token)
+            return WatchPositions.Parse(token) is { } read && read.Keyspace == keyspace
+                ? read.Entries.Select(part => KvCompare.UnchangedSince(part.Interval, part.Revision).Message)
+                : throw json.Invalid("unchanged: expected the readToken of a list in this keyspace");
+        var (key, end) = ReadKeys(json);
+        var compare = new Compare
+        {
+            Key = key,
+            Relation = json.Text("op") switch
+            {
+                null or "eq" => CompareRelation.Equal,
+                "ne" => CompareRelation.NotEqual,
+                "lt" => CompareRelation.Less,
+                "le" => CompareRelation.LessOrEqual,
+                "gt" => CompareRelation.Greater,
+                "ge" => CompareRelation.GreaterOrEqual,
+                _ => throw json.Invalid("op: expected eq, ne, lt, le, gt or ge"),
+            },
+        };
+        if (end is not null) compare.End = end;
+        if (json.Bytes("value") is { } value) compare.Value = value;
+        else if (json.Integer("integer") is { } integer) compare.Integer = integer;
+        else if (json.Number("modRevision") is { } modified) compare.ModRevision = modified;
+        else if (json.Number("createRevision") is { } created) compare.CreateRevision = created;
+        else if (json.Number("version") is { } version) compare.Version = version;
+        else if (json.Lease("lease") is { } lease) compare.Lease = lease;
+        else compare.Exists = json.Flag("exists") ?? throw json.Invalid(
+            "expected one of the members value, integer, modRevision, createRevision, version, lease and exists");
+        return [compare];
+    }
+
+    private static TransactionGet ReadGet(JsonInput json)
+    {
+        var (key, end) = ReadKeys(json);
+        var get = new TransactionGet
+        {
+            Key = key, Limit = (uint)(json.Number("limit", int.MaxValue) ?? 0),
+            KeysOnly = json.Flag("keysOnly") ?? false, CountOnly = json.Flag("countOnly") ?? false,
+            Descending = json.Flag("reverse") ?? false,
+        };
+        if (end is not null) get.End = end;
+        return get;
+    }
+
+    private static TransactionPut ReadPut(JsonInput json) => new()
+    {
+        Key = json.Bytes("key") ?? throw json.Missing("key"),
+        Value = json.Bytes("value") ?? throw json.Missing("value"),
+        Lease = json.Lease("lease") ?? 0, TtlMs = json.Number("ttlMs", min: 1) ?? 0,
+        KeepTtl = json.Flag("keepTtl") ?? false,
+    };
+
+    private static TransactionPut ReadUpdate(JsonInput json) => new()
+    {
+        Key = json.Bytes("key") ?? throw json.Missing("key"), Update = UpdateJson.Read(json),
+        Lease = json.Lease("lease") ?? 0, TtlMs = json.Number("ttlMs", min: 1) ?? 0,
+    };
+
+    private static TransactionDelete ReadDelete(JsonInput json)
+    {
+        var (key, end) = ReadKeys(json);
+        return end is null ? new() { Key = key } : new() { Key = key, End = end };
+    }
+}

@@ -1,0 +1,39 @@
+using System.Text.Json;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Server.Http.Json;
+
+/// <summary>Converts atomic updates from JSON, and their results to JSON.</summary>
+internal static class UpdateJson
+{
+    public static AtomicUpdate Read(JsonInput json)
+    {
+        var update = new AtomicUpdate { InitialTtlMs = json.Number("initialTtlMs", min: 1) ?? 0 };
+        if (json.Integer("increment") is { } delta)
+        {
+            update.Increment = new BoundedIncrement { Delta = delta };
+            if (json.Integer("min") is { } min) update.Increment.Minimum = min;
+            if (json.Integer("max") is { } max) update.Increment.Maximum = max;
+        }
+        else if (json.Integer("keepMin") is { } least) update.KeepMinimum = least;
+        else if (json.Integer("keepMax") is { } greatest) update.KeepMaximum = greatest;
+        else if (json.Object("append", ReadNumberedPut) is { } put) update.NumberedPut = put;
+        else if (json.Raw("jsonPatch") is { } patch) update.JsonPatch = patch;
+        else update.JsonMergePatch = json.Raw("mergePatch") ?? throw json.Invalid(
+            "expected one of the members increment, keepMin, keepMax, append, jsonPatch and mergePatch");
+        return update;
+    }
+
+    public static void WriteResult(Utf8JsonWriter json, UpdateResult result)
+    {
+        json.WriteBytes("key", result.Key.Span);
+        json.WriteBytes("value", result.Value.Span);
+        json.WriteBoolean("changed", result.Changed);
+    }
+
+    private static NumberedPut ReadNumberedPut(JsonInput json) => new()
+    {
+        Prefix = json.Bytes("prefix") ?? throw json.Missing("prefix"),
+        Values = { json.Bytes("value") ?? throw json.Missing("value") },
+    };
+}

@@ -1,0 +1,136 @@
+extern alias sdk;
+using System.Buffers;
+using System.Globalization;
+using System.Text.Json;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Server.Http.Json;
+using KvStore.Server.Requests;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.WebUtilities;
+using sdk::KvStore.Client;
+
+namespace KvStore.Server.Http;
+
+/// <summary>An error in the form of RFC 9457, Problem Details for HTTP APIs.</summary>
+internal sealed record Problem(NodeError Error)
+{
+    public Problem(NodeErrorCode code, string message) : this(new NodeError(code, message))
+    {
+    }
+
+    public int Status { get; init; } = StatusOf(Error);
+
+    /// <summary>Returns the problem for an exception, or null if the exception is not an expected failure.</summary>
+    public static Problem? Of(Exception failure, HttpRequest request, CancellationToken stopping)
+    {
+        var mayWrite = !HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method);
+        return failure switch
+        {
+            ProblemException own => own.Problem,
+            BadHttpRequestException bad => new(NodeErrorCode.InvalidArgument, bad.Message) { Status = bad.StatusCode },
+            NodeException node => Of(node.Error),
+            RpcException rpc when rpc.Trailers.GetValueBytes(Errors.Trailer) is { } details =>
+                Of(Errors.FromProto(Protocol.V1.Error.Parser.ParseFrom(details))),
+            RpcException rpc =>
+                new(new NodeError(CodeOf(rpc.StatusCode), rpc.Status.Detail) { OutcomeUnknown = mayWrite }),
+            KvException client => new(new NodeError(CodeOf(client), client.Message)
+            {
+                Reason = (NodeErrorReason)client.Reason, OutcomeUnknown = client.OutcomeUnknown,
+            }),
+            OperationCanceledException when stopping.IsCancellationRequested =>
+                new(NodeError.Stopping with { OutcomeUnknown = mayWrite }),
+            _ => null,
+        };
+    }
+
+    /// <summary>Writes the problem as the response, or as the last event of a stream that has started.</summary>
+    public void Send(HttpResponse response)
+    {
+        var body = JsonOutput.Serialize(WriteMembers);
+        if (response.HasStarted)
+        {
+            EventStream.Write(response, "error", id: null, body.Span);
+            return;
+        }
+        (response.StatusCode, response.ContentType, response.ContentLength) =
+            (Status, "application/problem+json", body.Length);
+        if (Status == StatusCodes.Status401Unauthorized) response.Headers.WWWAuthenticate = "Bearer";
+        if (Status is StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable)
+            response.Headers.RetryAfter =
+                Math.Max(1, Math.Ceiling(Error.RetryAfter.TotalSeconds)).ToString(CultureInfo.InvariantCulture);
+        if (!HttpMethods.IsHead(response.HttpContext.Request.Method)) response.BodyWriter.Write(body.Span);
+    }
+
+    /// <summary>Replaces the errors that concern ranges, groups and sessions, which HTTP clients do not know.</summary>
+    private static Problem Of(NodeError error) => new(error.Code switch
+    {
+        NodeErrorCode.NotLeader or NodeErrorCode.EpochNotMatch => error with { Code = NodeErrorCode.Unavailable },
+        NodeErrorCode.SessionExpired => new NodeError(NodeErrorCode.FailedPrecondition,
+            "the idempotency key has been used with a higher Idempotency-Sequence, so the result of this request is "
+            + "no longer stored") { OutcomeUnknown = true },
+        NodeErrorCode.LeaseElsewhere => new NodeError(NodeErrorCode.FailedPrecondition,
+            "the lease cannot hold this lock; grant a lease with the lock's name in the member \"lock\""),
+        _ => error,
+    });
+
+    private static NodeErrorCode CodeOf(StatusCode status) => status switch
+    {
+        StatusCode.InvalidArgument => NodeErrorCode.InvalidArgument,
+        StatusCode.ResourceExhausted => NodeErrorCode.ResourceExhausted,
+        StatusCode.DeadlineExceeded => NodeErrorCode.DeadlineExceeded,
+        StatusCode.Unavailable or StatusCode.Cancelled => NodeErrorCode.Unavailable,
+        _ => NodeErrorCode.Internal,
+    };
+
+    private static NodeErrorCode CodeOf(KvException failure) => failure switch
+    {
+        KvInvalidArgumentException => NodeErrorCode.InvalidArgument,
+        KvNotFoundException => NodeErrorCode.NotFound,
+        KvLeaseNotFoundException => NodeErrorCode.LeaseNotFound,
+        KvLockNotFoundException => NodeErrorCode.LockNotFound,
+        KvFencedException => NodeErrorCode.Fenced,
+        KvPreconditionFailedException or KvSessionExpiredException => NodeErrorCode.FailedPrecondition,
+        KvCompactedException => NodeErrorCode.Compacted,
+        KvFutureRevisionException => NodeErrorCode.FutureRevision,
+        KvPermissionDeniedException => NodeErrorCode.PermissionDenied,
+        KvQuotaExceededException => NodeErrorCode.QuotaExceeded,
+        KvResourceExhaustedException => NodeErrorCode.ResourceExhausted,
+        KvTimeoutException => NodeErrorCode.DeadlineExceeded,
+        { IsTransient: true } => NodeErrorCode.Unavailable,
+        _ => NodeErrorCode.Internal,
+    };
+
+    private static int StatusOf(NodeError error) => error.Code switch
+    {
+        _ when error.Reason == NodeErrorReason.IdempotencyKeyReused => StatusCodes.Status422UnprocessableEntity,
+        NodeErrorCode.InvalidArgument or NodeErrorCode.NotColocated => StatusCodes.Status400BadRequest,
+        NodeErrorCode.Unauthenticated or NodeErrorCode.TokenExpired => StatusCodes.Status401Unauthorized,
+        NodeErrorCode.PermissionDenied => StatusCodes.Status403Forbidden,
+        NodeErrorCode.NotFound or NodeErrorCode.LeaseNotFound or NodeErrorCode.LockNotFound =>
+            StatusCodes.Status404NotFound,
+        NodeErrorCode.FailedPrecondition or NodeErrorCode.Fenced or NodeErrorCode.FutureRevision =>
+            StatusCodes.Status409Conflict,
+        NodeErrorCode.Compacted => StatusCodes.Status410Gone,
+        NodeErrorCode.ResourceExhausted
+            when error.Reason is not (NodeErrorReason.DiskFull or NodeErrorReason.MemoryFull) =>
+            StatusCodes.Status429TooManyRequests,
+        NodeErrorCode.ResourceExhausted or NodeErrorCode.Unavailable => StatusCodes.Status503ServiceUnavailable,
+        NodeErrorCode.DeadlineExceeded => StatusCodes.Status504GatewayTimeout,
+        NodeErrorCode.QuotaExceeded => StatusCodes.Status507InsufficientStorage,
+        _ => StatusCodes.Status500InternalServerError,
+    };
+
+    private void WriteMembers(Utf8JsonWriter json)
+    {
+        json.WriteString("title", ReasonPhrases.GetReasonPhrase(Status));
+        json.WriteNumber("status", Status);
+        json.WriteString("detail", Error.Message);
+        json.WriteString("code", JsonNamingPolicy.SnakeCaseUpper.ConvertName(Error.Code.ToString()));
+        if (Error.Reason > NodeErrorReason.Other)
+            json.WriteString("reason", JsonNamingPolicy.SnakeCaseUpper.ConvertName(Error.Reason.ToString()));
+        json.WriteBoolean("outcomeUnknown", Error.OutcomeUnknown);
+        if (Error.RetryAfter > TimeSpan.Zero) json.WriteMilliseconds("retryAfterMs", Error.RetryAfter);
+        if (Error.CurrentValue is { } current) json.WriteInteger("currentValue", current);
+    }
+}
