@@ -1,0 +1,37 @@
+using System.Text.Json;
+using KvStore.Client;
+
+namespace KvStore.Collections.Internal;
+
+/// <summary>
+/// The stored list of a collection's indexes (docs/internals/formats/collections.md). Every write and every index query
+/// reads it in its transaction, so none of them can commit on the basis of an outdated list.
+/// </summary>
+internal sealed record Catalog(int Format, Dictionary<string, StoredIndex> Indexes)
+{
+    public const int CurrentFormat = 1;
+
+    /// <summary>False for the catalog of a collection that has not been written yet.</summary>
+    internal bool IsStored { get; private init; }
+
+    public static Catalog Parse(KvKey key, string json)
+    {
+        try
+        {
+            if (JsonSerializer.Deserialize(json, CatalogJson.Default.Catalog) is { Format: CurrentFormat } catalog)
+                return catalog with { IsStored = true };
+        }
+        catch (JsonException e)
+        {
+            throw Unreadable(key, e);
+        }
+        throw Unreadable(key, null);
+    }
+
+    public KvBytes ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, CatalogJson.Default.Catalog);
+
+    private static KvPreconditionFailedException Unreadable(KvKey key, Exception? cause) => new(
+        $"The key '{key}' does not hold a list of indexes in format {CurrentFormat}. If a later version of "
+        + "KvStore.Collections wrote it, upgrade the package. Otherwise, choose another name for the collection.",
+        inner: cause);
+}

@@ -1,0 +1,112 @@
+using KvStore.Client;
+
+namespace KvStore.Collections.Internal;
+
+/// <summary>The declaration of a collection, and the keys that follow from it.</summary>
+internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPart[]> primaryKey, KvIndex<T>[] indexes)
+    where T : class
+{
+    public IReadOnlyList<KvIndex<T>> Indexes { get; } =
+        indexes.CountBy(index => index.Name).FirstOrDefault(names => names.Value > 1).Key is { } repeated
+            ? throw new KvInvalidArgumentException($"The collection '{name}' declares the index '{repeated}' twice.")
+            : [.. indexes];
+
+    public KvKey Records { get; } = KvKey.Of(name);
+
+    public KvKey CatalogKey { get; } = KvKey.Of($"{name}.catalog");
+
+    public KvKey EntriesOf(string index) => KvKey.Of($"{name}.index.{index}");
+
+    public string Describe(string index) => $"The index '{index}' of the collection '{name}'";
+
+    public KvIndex<T> Declared(KvIndex<T> index)
+    {
+        ArgumentNullException.ThrowIfNull(index);
+        return Indexes.FirstOrDefault(declared => declared.Name == index.Name) ?? throw new KvInvalidArgumentException(
+            $"{Describe(index.Name)} is not declared. Pass it to the constructor of the collection.");
+    }
+
+    public KvBytes Serialize(T record) => keys.Serialize(record);
+
+    public T Deserialize(KvEntry entry) => keys.Deserialize<T>(entry).Value;
+
+    public KvKeyPart[] PrimaryKeyOf(T record) => Select(primaryKey, record, null);
+
+    public KvBytes KeyOf(KvKeyPart[] values) => values is { Length: > 0 }
+        ? Records.Append(values)
+        : throw new KvInvalidArgumentException($"A primary key of the collection '{name}' needs at least one field.");
+
+    /// <summary>Returns the key of a record's entry in an index, or null if the index leaves the record out.</summary>
+    public KvBytes? EntryOf(KvIndex<T> index, KvBytes key, T? record)
+    {
+        if (record is null || Select(index.Fields, record, index.Name) is not { Length: > 0 } values) return null;
+        var entry = EntriesOf(index.Name).Append(values).Bytes;
+        return index.IsUnique ? entry : new KvBytes((byte[])[.. entry.Span, .. key.Span[Records.Bytes.Length..]]);
+    }
+
+    /// <summary>
+    /// Reads the catalog, or returns the initial one. Without records, the declared indexes are complete from the
+    /// start. Records without a catalog were written as plain keys, so their indexes need a build.
+    /// </summary>
+    public async Task<Catalog> ReadCatalogAsync(IKvReader reader, CancellationToken cancellationToken)
+    {
+        if (await reader.GetStringAsync(CatalogKey, cancellationToken).ConfigureAwait(false) is { } json)
+            return Catalog.Parse(CatalogKey, json);
+        var first = new KvScanOptions { Limit = 1, Content = KvScanContent.KeysOnly };
+        var hasRecords = await reader.ScanAsync(Records.Range, first, cancellationToken).AnyAsync(cancellationToken)
+            .ConfigureAwait(false);
+        return new Catalog(Catalog.CurrentFormat, (hasRecords ? [] : Indexes)
+            .ToDictionary(index => index.Name, index => new StoredIndex(index.IsUnique, IndexState.Ready)));
+    }
+
+    /// <summary>Returns the state of a declared index, or null if the catalog does not list it.</summary>
+    public IndexState? StateOf(KvIndex<T> index, Catalog catalog)
+    {
+        if (!catalog.Indexes.TryGetValue(index.Name, out var stored)) return null;
+        return stored.IsUnique == index.IsUnique || stored.State == IndexState.Dropping
+            ? stored.State
+            : throw new KvPreconditionFailedException(
+                $"{Describe(index.Name)} is stored as {(stored.IsUnique ? "a unique" : "an ordinary")} index, but is "
+                + "declared otherwise. Declare the changed index under a new name, and drop the old one.");
+    }
+
+    /// <summary>Returns the indexes that a write must maintain, and throws if one of them is not declared.</summary>
+    public List<KvIndex<T>> MaintainedIndexes(Catalog catalog)
+    {
+        foreach (var (index, stored) in catalog.Indexes)
+        {
+            if (stored.State != IndexState.Dropping && Indexes.All(declared => declared.Name != index))
+                throw new KvPreconditionFailedException(
+                    $"{Describe(index)} is not declared by this writer, so the write would leave it incomplete. "
+                    + "Upgrade this application, or remove the index with DropIndexAsync.");
+        }
+        return [.. Indexes.Where(index => StateOf(index, catalog) is IndexState.Building or IndexState.Ready)];
+    }
+
+    public KvUniqueViolationException DuplicateKey(KvKeyPart[] values) =>
+        new($"The collection '{name}' already has a record with the primary key {Show(values)}.", null, values);
+
+    public KvUniqueViolationException DuplicateEntry(KvIndex<T> index, KvBytes key, T record, KvBytes owner)
+    {
+        var values = index.Fields(record);
+        return new($"{Describe(index.Name)} is unique, but the record '{key}' has the same value {Show(values)} as "
+            + $"the record '{owner}'.", index.Name, values);
+    }
+
+    private static string Show(KvKeyPart[] values) => $"({string.Join(", ", values)})";
+
+    private KvKeyPart[] Select(Func<T, KvKeyPart[]> fields, T record, string? index)
+    {
+        try
+        {
+            return fields(record);
+        }
+        catch (ArgumentNullException e)
+        {
+            throw new KvInvalidArgumentException(index is null
+                ? $"The primary key of a record of the collection '{name}' has a null field."
+                : $"{Describe(index)} cannot hold a null field. Return no fields to leave such a record out.",
+                inner: e);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using KvStore.Client;
+
+namespace KvStore.Collections;
+
+/// <summary>
+/// Selects a page of records by the leading fields of an index or of the primary key, and by a range of the next
+/// field. Each value must have the same <see cref="KvKeyPartKind"/> as its field.
+/// </summary>
+public sealed class KvCollectionQuery
+{
+    /// <summary>The values of the leading fields. By default there are none, so all records match.</summary>
+    public IReadOnlyList<KvKeyPart> Equal { get; init; } = [];
+
+    /// <summary>The inclusive lower bound of the next field.</summary>
+    public KvKeyPart? From { get; init; }
+
+    /// <summary>The exclusive lower bound of the next field.</summary>
+    public KvKeyPart? After { get; init; }
+
+    /// <summary>The inclusive upper bound of the next field.</summary>
+    public KvKeyPart? Through { get; init; }
+
+    /// <summary>The exclusive upper bound of the next field.</summary>
+    public KvKeyPart? Before { get; init; }
+
+    /// <summary>The order by the fields and then by the primary key. The default is ascending.</summary>
+    public KvScanOrder Order { get; init; }
+
+    /// <summary>The maximum number of records in the page, at least 1. The default is 100.</summary>
+    public int Size { get; init; } = 100;
+
+    /// <summary>
+    /// The <see cref="KvPage{T}.NextCursor"/> of the previous page, or null or an empty string for the first page. The
+    /// values, the bounds and the order must be the same as for that page.
+    /// </summary>
+    public string? Cursor { get; init; }
+
+    /// <summary>Reads the selected page of the tuple keys under a name.</summary>
+    internal Task<KvPage<KvEntry>> ScanAsync(IKvReader reader, KvKey name, CancellationToken cancellationToken)
+    {
+        var prefix = name.Append([.. Equal]);
+        if ((From is not null && After is not null) || (Through is not null && Before is not null))
+            throw new KvInvalidArgumentException(
+                "A query can have only one lower bound (From or After) and one upper bound (Through or Before).");
+        var range = prefix.Range;
+        if (From is { } from) range = range with { Start = prefix.Append(from) };
+        if (After is { } after) range = range with { Start = prefix.Append(after).Range.End };
+        if (Through is { } through) range = range with { End = prefix.Append(through).Range.End };
+        if (Before is { } before) range = range with { End = prefix.Append(before) };
+        return reader.ScanPageAsync(range, Size, Cursor, new KvScanOptions { Order = Order }, cancellationToken);
+    }
+}

@@ -1,0 +1,20 @@
+using KvStore.Client;
+
+namespace KvStore.Collections;
+
+/// <summary>
+/// Two records would have the same value in a unique index or in the primary key. The call has written nothing, so the
+/// body of a transaction may catch this exception and continue.
+/// </summary>
+/// <param name="message">The message.</param>
+/// <param name="index">The name of the index, or null for the primary key.</param>
+/// <param name="values">The values of the fields.</param>
+public sealed class KvUniqueViolationException(string message, string? index, IReadOnlyList<KvKeyPart> values)
+    : Exception(message)
+{
+    /// <summary>The name of the index, or null for the primary key.</summary>
+    public string? Index { get; } = index;
+
+    /// <summary>The values of the fields that the two records share.</summary>
+    public IReadOnlyList<KvKeyPart> Values { get; } = values;
+}

@@ -1,0 +1,171 @@
+using KvStore.Client;
+using KvStore.Collections;
+using static KvStore.Testing.Tests.Member;
+
+namespace KvStore.Testing.Tests;
+
+public sealed class CollectionTests(OneNode node) : IClassFixture<OneNode>
+{
+    private readonly KvClient _client = node.Cluster.Client.WithPrefix($"{Guid.NewGuid()}/");
+
+    [Fact]
+    public async Task WritesStoreTheDocumentedKeys()
+    {
+        var members = Collection(_client, ByEmail, ByCity);
+        Assert.Null(await members.FindAsync(ByEmail, ["ann"]));
+        await members.InsertAsync(new(7, "old", "Rome"));
+        await members.PutAsync(new(7, "ann"));
+        await members.PutAsync(new(8, null));
+        Assert.True(await members.DeleteAsync([8]));
+        Assert.False(await members.DeleteAsync([8]));
+
+        Assert.Equal(
+            [
+                """members.catalog/ {"format":1,"indexes":{"email":{"isUnique":true,"state":"Ready"},"city":{"isUnique":false,"state":"Ready"}}}""",
+                "members.index.city/s:Oslo#i:a0#i:a7# members/i:a7#",
+                "members.index.email/s:ann# members/i:a7#",
+                """members/i:a7# {"id":7,"email":"ann","city":"Oslo","age":0}""",
+            ],
+            await _client.ScanAsync(KvRange.All).Select(entry => $"{entry.Key} {entry.Value}").ToListAsync());
+        Assert.Equal(await members.GetAsync([7]), await members.FindAsync(ByEmail, ["ann"]));
+    }
+
+    [Fact]
+    public async Task QueriesSelectByLeadingFieldsAndARange()
+    {
+        var members = Collection(_client, ByCity);
+        Member[] all = [new(1, null, Age: 9), new(2, null, Age: 10), new(3, null, Age: 10), new(4, null, Age: 11),
+            new(5, null, "Oslo East", 10)];
+        await _client.RunAsync(tx => Task.WhenAll(all.Select(member => members.PutAsync(tx, member))));
+
+        Assert.Equal("1 2 3 4", await IdsAsync(new() { Equal = ["Oslo"] }));
+        Assert.Equal("2 3", await IdsAsync(new() { Equal = ["Oslo"], From = 10, Through = 10 }));
+        Assert.Equal("2 3", await IdsAsync(new() { Equal = ["Oslo"], After = 9, Before = 11 }));
+        Assert.Equal("", await IdsAsync(new() { Equal = ["Oslo"], From = 11, Before = 9 }));
+        Assert.Equal("5", await IdsAsync(new() { After = "Oslo" }));
+        var first = await members.QueryAsync(ByCity, new() { Order = KvScanOrder.Descending, Size = 3 });
+        Assert.Equal("2 1", await IdsAsync(new() { Order = KvScanOrder.Descending, Cursor = first.NextCursor }));
+        Assert.Equal(all[3..], (await members.ListAsync(new() { After = 3 })).Items);
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => IdsAsync(new() { From = "a", After = "b" }));
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => members.QueryAsync(ByEmail));
+
+        async Task<string> IdsAsync(KvCollectionQuery query) =>
+            string.Join(' ', (await members.QueryAsync(ByCity, query)).Items.Select(member => member.Id));
+    }
+
+    [Fact]
+    public async Task ARefusedWriteLeavesItsTransactionUnchanged()
+    {
+        var members = Collection(_client, ByEmail, ByCity);
+        await members.PutAsync(new(1, "ann"));
+        await members.PutAsync(new(2, "bob"));
+        var before = await ContentAsync();
+
+        await _client.RunAsync(async tx =>
+        {
+            var taken = await Assert.ThrowsAsync<KvUniqueViolationException>(
+                () => members.PutAsync(tx, new(2, "ann", "Rome")));
+            Assert.Equal(("email", "ann"), (taken.Index, taken.Values.Single().AsString()));
+            Assert.Matches(@"'email' of the collection 'members'.*\(ann\)", taken.Message);
+            await Assert.ThrowsAsync<KvUniqueViolationException>(() => members.InsertAsync(tx, new(2, "new")));
+            foreach (var city in new[] { new string('x', 5000), null! })
+                await Assert.ThrowsAsync<KvInvalidArgumentException>(() => members.PutAsync(tx, new(2, "new", city)));
+        });
+
+        Assert.Equal(before, await ContentAsync());
+
+        ValueTask<List<(KvBytes, KvBytes)>> ContentAsync() =>
+            _client.ScanAsync(KvRange.All).Select(entry => (entry.Key, entry.Value)).ToListAsync();
+    }
+
+    [Fact]
+    public async Task ConcurrentWritesOfOneTransactionCannotShareAUniqueValue()
+    {
+        var members = Collection(_client, ByEmail);
+        await members.PutAsync(new(1, "ann"));
+        await members.PutAsync(new(2, "bob"));
+
+        await Assert.ThrowsAsync<KvUniqueViolationException>(() => _client.RunAsync(
+            tx => Task.WhenAll(members.PutAsync(tx, new(1, "same")), members.PutAsync(tx, new(2, "same")))));
+    }
+
+    [Fact]
+    public async Task AnIndexIsBuiltInResumableStepsAndThenBindsOlderWriters()
+    {
+        var (older, newer) = (Collection(_client), Collection(_client, ByEmail));
+        await _client.RunAsync(async tx =>
+        {
+            for (var id = 0; id < 250; id++) tx.Put(KvKey.Of("members", id), new Member(id, id == 5 ? "249" : $"{id}"));
+            await older.PutAsync(tx, new(250, null));
+        });
+        await newer.PutAsync(new(251, "251"));
+        await Assert.ThrowsAsync<KvPreconditionFailedException>(() => newer.QueryAsync(ByEmail));
+
+        var duplicate = await Assert.ThrowsAsync<KvUniqueViolationException>(() => newer.BuildIndexesAsync());
+        Assert.Matches("members/i:a5#.*members/i:c249#", duplicate.Message);
+        await Assert.ThrowsAsync<KvPreconditionFailedException>(() => newer.QueryAsync(ByEmail));
+        await Assert.ThrowsAsync<KvPreconditionFailedException>(() => older.DeleteAsync([1]));
+        await newer.PutAsync(new(5, "5"));
+        var visited = new HashSet<int>();
+        await Collection(_client, new KvIndex<Member>("email", member =>
+        {
+            visited.Add(member.Id);
+            return [member.Email!];
+        }) { IsUnique = true }).BuildIndexesAsync();
+
+        Assert.Equal(Enumerable.Range(0, 52), visited.Order());
+        Assert.Equal(251, (await newer.QueryAsync(ByEmail, new() { Size = 300 })).Items.Count);
+        await older.DropIndexAsync("email");
+        Assert.True(await older.DeleteAsync([1]));
+        Assert.Equal(0, await _client.CountAsync("members.index."));
+    }
+
+    [Fact]
+    public async Task AWriteThatBeganBeforeABuildCannotCommitAfterIt()
+    {
+        var older = Collection(_client);
+        await older.PutAsync(new(1, "ann"));
+
+        await Assert.ThrowsAsync<KvPreconditionFailedException>(() => _client.RunAsync(async tx =>
+        {
+            await older.PutAsync(tx, new(2, "bob"));
+            await Collection(_client, ByEmail).BuildIndexesAsync();
+        }));
+
+        Assert.Null(await older.GetAsync([2]));
+    }
+
+    [Fact]
+    public async Task ABuildFinishesAnInterruptedDropFirst()
+    {
+        var members = Collection(_client, ByCity);
+        await members.PutAsync(new(1, null));
+        await _client.RunAsync(async tx =>
+        {
+            for (var id = 0; id < 1500; id++) tx.Put(KvKey.Of("members.index.city", "gone", id), "members/gone");
+            tx.Put("members.catalog/", (await tx.GetStringAsync("members.catalog/"))!.Replace("Ready", "Dropping"));
+        });
+
+        await members.BuildIndexesAsync();
+
+        Assert.Equal(1, (await members.QueryAsync(ByCity)).Items.Single().Id);
+    }
+
+    [Fact]
+    public async Task AChangedIndexAndAnUnknownCatalogAreRefused()
+    {
+        await Collection(_client, ByCity).PutAsync(new(1, "ann"));
+        var otherFields = new KvIndex<Member>("city", member => [member.City]);
+        var unique = new KvIndex<Member>("city", member => [member.City, member.Age]) { IsUnique = true };
+
+        await RefusedAsync("does not match", Collection(_client, otherFields).QueryAsync(otherFields));
+        await RefusedAsync("declared otherwise", Collection(_client, unique).DeleteAsync([1]));
+        await _client.PutAsync("members.catalog/", """{"format":2,"indexes":{}}""");
+        await RefusedAsync("upgrade the package", Collection(_client).DeleteAsync([1]));
+        Assert.Throws<KvInvalidArgumentException>(() => Collection(_client, ByCity, unique));
+        Assert.Throws<KvInvalidArgumentException>(() => new KvIndex<Member>("a.b", _ => []));
+
+        static async Task RefusedAsync(string cause, Task call) =>
+            Assert.Contains(cause, (await Assert.ThrowsAsync<KvPreconditionFailedException>(() => call)).Message);
+    }
+}
