@@ -11,6 +11,8 @@ public sealed class FailingCluster : IAsyncLifetime
 
     public KvClient Client => _cluster.Client;
 
+    public string ConnectionString => _cluster.ConnectionString;
+
     public async Task InitializeAsync() => _cluster = await KvTestCluster.StartAsync(nodes: 3);
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();

@@ -5,8 +5,9 @@ namespace KvStore.Samples.Tests;
 
 public sealed class ProgramTests
 {
+    /// <summary>The shop is a web service that does not exit, so <see cref="ShopTests"/> checks its README.</summary>
     public static TheoryData<string> Names =>
-        [.. new DirectoryInfo(SamplesFolder()).GetDirectories().Select(folder => folder.Name)];
+        [.. new DirectoryInfo(SamplesFolder()).GetDirectories().Select(folder => folder.Name).Except(["Shop"])];
 
     [Theory]
     [MemberData(nameof(Names))]
@@ -25,6 +26,6 @@ public sealed class ProgramTests
         Assert.Equal(readme.Split("```")[1], "text\n" + output);
     }
 
-    private static string SamplesFolder([CallerFilePath] string source = "") =>
+    internal static string SamplesFolder([CallerFilePath] string source = "") =>
         Path.Combine(Path.GetDirectoryName(source)!, "../../samples");
 }

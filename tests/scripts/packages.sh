@@ -12,7 +12,7 @@ cleanup() {
   local pid
   for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null && wait "$pid" || true; done
   "$kvctl" local down --wipe --directory "$directory/cluster" >/dev/null 2>&1 || true
-  rm -rf "$directory" "$packages"/{kvstore.client,kvstore.server,kvstore.backup,kvstore.testing,kvctl}/{"$version","$newer"}
+  rm -rf "$directory" "$packages"/{kvstore.client,kvstore.server,kvstore.backup,kvstore.collections,kvstore.testing,kvctl}/{"$version","$newer"}
 }
 trap cleanup EXIT
 cd "$directory"
@@ -97,10 +97,10 @@ service $version
 with_node "packages" service/out/app
 tour "packages, three nodes" "$KVCTL_ENDPOINTS" service/out/app
 
-project small "$(package KvStore.Client $version)"
+project small "$(package KvStore.Client $version)" "$(package KvStore.Collections $version)"
 features=$root/tests/scripts/packages/Features.cs
-client_program | sed '/^await using var client/a await Features.CheckAsync(client);' >small/Program.cs
-cp "$features" small/
+client_program | sed '/^await using var client/a await Features.CheckAsync(client); await CollectionFeatures.CheckAsync(client);' >small/Program.cs
+cp "$features" "$root/tests/scripts/packages/CollectionFeatures.cs" small/
 for kind in Trimmed Aot; do
   [ $kind = Trimmed ] || command -v clang >/dev/null || command -v gcc >/dev/null || { echo "skipped native: neither clang nor gcc is installed"; continue; }
   quietly dotnet publish small -c Release --use-current-runtime -p:Publish$kind=true -p:CppCompilerAndLinker="$(command -v clang || command -v gcc)" -o small/$kind

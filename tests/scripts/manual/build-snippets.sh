@@ -16,8 +16,10 @@ cat >snippets.csproj <<END
   <ItemGroup>
     <ProjectReference Include="$root/src/KvStore.Backup/KvStore.Backup.csproj" />
     <ProjectReference Include="$root/src/KvStore.Client/KvStore.Client.csproj" />
+    <ProjectReference Include="$root/src/KvStore.Collections/KvStore.Collections.csproj" />
     <ProjectReference Include="$root/src/KvStore.Server/KvStore.Server.csproj" />
     <ProjectReference Include="$root/src/KvStore.Testing/KvStore.Testing.csproj" />
+    <PackageReference Include="Microsoft.AspNetCore.Mvc.Testing" Version="10.0.0" />
     <PackageReference Include="OpenTelemetry.Extensions.Hosting" Version="1.21.0" />
     <PackageReference Include="OpenTelemetry.Exporter.Console" Version="1.21.0" />
   </ItemGroup>

@@ -1,0 +1,3 @@
+namespace Samples;
+
+public sealed record Customer(string Id, string Email);

@@ -1,0 +1,38 @@
+using KvStore.Client;
+using KvStore.Collections;
+
+namespace Samples;
+
+public sealed class Shop(IKvClient client)
+{
+    public const string Outbox = "outbox/order/";
+
+    private static readonly KvIndex<Customer> ByEmail =
+        new("email", customer => [customer.Email.ToLowerInvariant()]) { IsUnique = true };
+    private static readonly KvIndex<Order> ByCustomer = new("customer", order => [order.Customer]);
+
+    private readonly KvCollection<Customer> _customers = new(client, "customers", customer => [customer.Id], ByEmail);
+    private readonly KvCollection<Order> _orders = new(client, "orders", order => [order.Id], ByCustomer);
+
+    public Task SaveAsync(Customer customer) => _customers.PutAsync(customer);
+
+    public Task<Customer?> FindCustomerAsync(string email) => _customers.FindAsync(ByEmail, [email.ToLowerInvariant()]);
+
+    public async Task<long> AddStockAsync(string product, int count) =>
+        (await client.UpdateAsync(KvKey.Of("stock", product), KvUpdate.Increment(count, minimum: 0))).Number;
+
+    /// <summary>Stores the order, takes its stock and queues its confirmation, or does none of these.</summary>
+    public Task<Order> PlaceAsync(Order order) => client.RunAsync(async tx =>
+    {
+        if (await _orders.GetAsync(tx, [order.Id]) is { } placed) return placed;
+        if (order.Count < 1 || await _customers.GetAsync(tx, [order.Customer]) is null)
+            throw new KvInvalidArgumentException("An order needs a known customer and a count of at least 1.");
+        await _orders.PutAsync(tx, order);
+        await tx.UpdateAsync(KvKey.Of("stock", order.Product), KvUpdate.Increment(-order.Count, minimum: 0));
+        await tx.UpdateAsync("outbox/last", KvUpdate.NumberedPut(Outbox, client.Serialize(order)));
+        return order;
+    });
+
+    public Task<KvPage<Order>> ListOrdersAsync(string customer, int size, string? cursor) => _orders.QueryAsync(
+        ByCustomer, new() { Equal = [customer], Order = KvScanOrder.Descending, Size = size, Cursor = cursor });
+}
