@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using KvStore.Server.Requests;
 using KvStore.StateMachine.Transactions;
 
 namespace KvStore.Server.Memory;
@@ -15,6 +16,12 @@ internal sealed class ForwardedMessageStream(Stream body, Reservation memory) : 
     /// write has already taken effect.
     /// </summary>
     private const long WriteResultBytesMax = TransactionLimits.EtcdResponseBytesMax + (1 << 20);
+    /// <summary>A message of this size may exceed the memory that a full node keeps free.</summary>
+    private const long LargeBytes = 8 << 20;
+    /// <summary>
+    /// A message is received into a pooled buffer of up to twice its size, and is then parsed and serialized again.
+    /// </summary>
+    private const int PeakCopies = 4;
 
     private readonly byte[] _header = new byte[HeaderBytes];
     private int _headerRead;
@@ -49,6 +56,10 @@ internal sealed class ForwardedMessageStream(Stream body, Reservation memory) : 
             throw ResponseSizeTracker.TooLarge(max);
         // The gRPC client reads the message into a buffer of its own, which is a further copy.
         await memory.HoldAsync(_messageLeft + _messageLeft / memory.Copies, cancellationToken).ConfigureAwait(false);
+        if (_messageLeft >= LargeBytes && memory.Call.Budget?.Pressure is { } pressure
+            && !pressure.HasRoomToCopy(PeakCopies * _messageLeft))
+            throw Errors.ToRpc(pressure.Error($"it cannot relay a response of {_messageLeft >> 20} MiB from another "
+                + "node; send the request to the leader, or raise the memory limit") with { OutcomeUnknown = true });
         return count;
     }
 
