@@ -17,7 +17,11 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     /// <summary>Standard input.</summary>
     /// <exception cref="CommandException">Standard input is closed, which must not be mistaken for an empty
     /// value.</exception>
-    public Stream Input => input ?? throw new CommandException(ExitCode.Error, "standard input is closed");
+    public Stream Input => input ?? throw new CommandException(ExitCode.Error, IsInShell
+        ? "a command in kvctl shell cannot read standard input; pass arguments, or run it outside the shell"
+        : "standard input is closed");
+
+    private bool IsInShell { get; init; }
 
     /// <summary>Whether standard input is an interactive terminal.</summary>
     public Func<bool> IsTerminal { get; private init; } = static () => false;
@@ -60,6 +64,12 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
             IsTerminal = static () => !Console.IsInputRedirected,
             IsErrorTerminal = !Console.IsErrorRedirected,
         };
+
+    /// <summary>Creates the console of one command in a shell, which keeps standard input for its own lines.</summary>
+    public CliConsole ForShellCommand() => new(output, error, input: null, environment)
+    {
+        Program = Program, IsTerminal = IsTerminal, IsErrorTerminal = IsErrorTerminal, IsInShell = true,
+    };
 
     public void WriteLine(string line) => Write(line + "\n");
 

@@ -25,5 +25,5 @@ internal static class EmptyPaths
         }
     }
 
-    private static bool IsPath(string? placeholder) => placeholder is "FILE" or "PATH" or "DIR";
+    public static bool IsPath(string? placeholder) => placeholder is "FILE" or "PATH" or "DIR";
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using KvStore.Cli.Interactive;
 using KvStore.Cli.Output;
 using KvStore.Client;
 using KvStore.Client.Diagnostics;
@@ -99,7 +100,7 @@ internal sealed class GlobalOptions
         root.Add(Keys);
     }
 
-    public CommandContext Read(ParseResult parsed, CliConsole console)
+    public CommandContext Read(ParseResult parsed, CliConsole console, SharedConnections? connections = null)
     {
         var profile = Profile.Read(Of(ProfileFile, ProfileVariable));
         var endpoints = Of(Endpoints, EndpointsVariable) ?? profile.Endpoints ?? DefaultEndpoints;
@@ -121,7 +122,7 @@ internal sealed class GlobalOptions
                 User = user is null ? null : (user, new Lazy<Password>(() => PasswordOf(user))),
             },
             Durations.Parse(parsed.GetValue(Timeout)!, "--timeout"), parsed.GetValue(Keyspace)!,
-            parsed.GetValue(Output), parsed.GetValue(Keys));
+            parsed.GetValue(Output), parsed.GetValue(Keys)) { Connections = connections };
 
         Password PasswordOf(string name)
         {
@@ -143,17 +144,27 @@ internal sealed class GlobalOptions
 internal sealed record CommandContext(CliConsole Console, string Endpoints, CredentialPaths Credentials,
     TimeSpan Timeout, string Keyspace, OutputFormat Format, KeyEncoding Keys)
 {
-    public Task<KvClient> ConnectAsync(CancellationToken cancellationToken,
-        KvTransport transport = KvTransport.Unary) =>
-        SignInAsync(transport, options => KvClient.ConnectAsync([Endpoints], options, cancellationToken));
+    /// <summary>The connections of the shell that runs the command, or null outside a shell.</summary>
+    public SharedConnections? Connections { get; init; }
+
+    /// <summary>Returns a client that the caller disposes. In a shell, its connection stays open after that.</summary>
+    public async Task<KvClient> ConnectAsync(CancellationToken cancellationToken,
+        KvTransport transport = KvTransport.Unary)
+    {
+        if (Connections?.Find(this, transport) is { } shared) return shared;
+        var client =
+            await SignInAsync(transport, options => KvClient.ConnectAsync([Endpoints], options, cancellationToken));
+        return Connections?.Add(this, transport, client) ?? client;
+    }
 
     /// <summary>Collects a report from all nodes. In contrast to other commands, it needs no cluster map.</summary>
     public Task<T> DiagnoseAsync<T>(Func<KvDiagnostics, Task<T>> collect) =>
-        SignInAsync(KvTransport.Unary, async options =>
-        {
-            await using var client = KvClient.Create([Endpoints], options);
-            return await collect(client.Cluster.Diagnostics);
-        });
+        Connections?.Find(this, KvTransport.Unary) is { } shared ? collect(shared.Cluster.Diagnostics)
+            : SignInAsync(KvTransport.Unary, async options =>
+            {
+                await using var client = KvClient.Create([Endpoints], options);
+                return await collect(client.Cluster.Diagnostics);
+            });
 
     /// <summary>Connects, runs the action with the client, and returns success unless the action throws.</summary>
     public async Task<ExitCode> WithClientAsync(Func<KvClient, Task> work, CancellationToken cancellationToken)

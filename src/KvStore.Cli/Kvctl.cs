@@ -1,6 +1,7 @@
 using System.CommandLine;
 using KvStore.Backup;
 using KvStore.Cli.Commands;
+using KvStore.Cli.Interactive;
 using KvStore.Cli.Streams;
 using KvStore.Client;
 
@@ -21,14 +22,32 @@ internal static class Kvctl
     /// <param name="console">The standard streams and environment.</param>
     /// <param name="interrupted">Interrupts the command, in addition to SIGINT and SIGTERM, which this method
     /// handles.</param>
-    public static async Task<int> RunAsync(string[] args, CliConsole console, CancellationToken interrupted = default)
+    public static Task<int> RunAsync(string[] args, CliConsole console, CancellationToken interrupted = default) =>
+        args is [var directive, var line] && directive.StartsWith("[suggest", StringComparison.Ordinal)
+            ? GuardAsync(console, () => CompletionCommand.SuggestAsync(line, console, interrupted))
+            : RunAsync(args, console, connections: null, interrupted);
+
+    /// <param name="connections">The connections of the shell that runs the command, or null outside a shell.</param>
+    /// <inheritdoc cref="RunAsync(string[], CliConsole, CancellationToken)"/>
+    public static async Task<int> RunAsync(string[] args, CliConsole console, SharedConnections? connections,
+        CancellationToken interrupted)
     {
-        var parsed = Build(console).Parse(args, Parser);
-        if (!Examples.IsHelp(parsed) && Mistakes(parsed) is { Count: > 0 } mistakes)
+        var root = Build(console, new GlobalOptions(), connections);
+        var parsed = Parse(root, args);
+        var unknown = UnknownCommand.In(parsed, args, words => Parse(root, words));
+        if (unknown?.Translate(args) is { } translated)
+            return await RunAsync(translated, console, connections, interrupted);
+        if (!Examples.IsHelp(parsed))
         {
+            var mistakes = unknown is null ? Mistakes(parsed) : [unknown.Message(console.Program)];
             foreach (var mistake in mistakes) console.Error.WriteLine($"kvctl: {mistake}");
-            console.Error.WriteLine($"Try: {CommandLine(parsed, console.Program)} --help");
-            return (int)ExitCode.Usage;
+            if (UsageHints.For(parsed, console.Program) is { } hint) console.Error.WriteLine($"kvctl: {hint}");
+            if (mistakes.Count > 0)
+            {
+                var command = unknown?.Parent ?? parsed.CommandResult.Command;
+                console.Error.WriteLine($"Try: {PathOf(command, console.Program)} --help");
+                return (int)ExitCode.Usage;
+            }
         }
         if (!Examples.IsHelp(parsed) && EmptyPaths.In(parsed).FirstOrDefault() is { } empty)
         {
@@ -38,7 +57,8 @@ internal static class Kvctl
         var invocation = new InvocationConfiguration
         {
             EnableDefaultExceptionHandler = false,
-            ProcessTerminationTimeout = TerminationTime,
+            // The shell handles signals itself, because it outlives an interrupt.
+            ProcessTerminationTimeout = parsed.CommandResult.Command.Name == ShellCommand.Name ? null : TerminationTime,
             Output = new StreamWriter(console.Output) { AutoFlush = true },
             Error = console.Error,
         };
@@ -61,17 +81,21 @@ internal static class Kvctl
     {
         List<string> unknown = [.. UnknownOptions.In(parsed)];
         return unknown.Count > 0
-            ? unknown : [.. parsed.Errors.Select(error => error.Message), .. RawByteArguments.Misplaced(parsed)];
+            ? unknown
+            : [.. parsed.Errors.Select(error => error.Message).Distinct(), .. RawByteArguments.Misplaced(parsed)];
     }
 
-    public static RootCommand Build(CliConsole console)
+    public static ParseResult Parse(Command root, string[] args) => root.Parse(args, Parser);
+
+    public static RootCommand Build(CliConsole console) => Build(console, new GlobalOptions(), connections: null);
+
+    public static RootCommand Build(CliConsole console, GlobalOptions globals, SharedConnections? connections)
     {
         var root = new RootCommand("Reads and writes keys, and administers a KvStore cluster.");
         Examples.Remember(root, "kvctl put greeting hello && kvctl get greeting");
         Examples.ShowInHelp(root);
-        var globals = new GlobalOptions();
         globals.AddTo(root);
-        var builder = new CommandBuilder(globals, console);
+        var builder = new CommandBuilder(globals, console, connections);
 
         var group = new CommandGroup(root, "Read and write keys");
         group.Add(GetCommand.Build(builder));
@@ -96,7 +120,9 @@ internal static class Kvctl
         group = new CommandGroup(root, "Coordinate applications");
         group.Add(LeaseCommand.Build(builder));
         group.Add(LockCommand.Build(builder));
+        group.Add(LocksCommand.Build(builder));
         group.Add(ElectCommand.Build(builder));
+        group.Add(QueueCommand.Build(builder));
 
         group = new CommandGroup(root, "Operate the cluster");
         group.Add(ClusterCommand.Build(builder));
@@ -122,8 +148,32 @@ internal static class Kvctl
         group = new CommandGroup(root, "Set up and use tools");
         group.Add(LocalCommand.Build(builder));
         group.Add(KubernetesCommand.Build(builder));
+        group.Add(ShellCommand.Build(builder));
         group.Add(CompletionCommand.Build(builder));
+        GuardValidators(root);
         return root;
+    }
+
+    /// <summary>
+    /// A validator that reads an option with an invalid value, such as <c>--limit many</c>, gets an exception from the
+    /// parser. This reports it as a usage error.
+    /// </summary>
+    private static void GuardValidators(Command command)
+    {
+        foreach (var inner in command.Subcommands) GuardValidators(inner);
+        var validators = command.Validators.ToList();
+        command.Validators.Clear();
+        command.Validators.Add(result =>
+        {
+            try
+            {
+                foreach (var validate in validators) validate(result);
+            }
+            catch (InvalidOperationException e)
+            {
+                result.AddError(e.Message);
+            }
+        });
     }
 
     /// <summary>
@@ -152,13 +202,7 @@ internal static class Kvctl
         }
     }
 
-    private static string CommandLine(ParseResult parsed, string program)
-    {
-        var names = new List<string>();
-        for (System.CommandLine.Parsing.SymbolResult? at = parsed.CommandResult;
-             at is System.CommandLine.Parsing.CommandResult command;
-             at = at.Parent)
-            names.Insert(0, command.Command is RootCommand ? program : command.Command.Name);
-        return string.Join(' ', names);
-    }
+    /// <summary>Returns the words that invoke a command, such as "kvctl node drain".</summary>
+    public static string PathOf(Command command, string program) =>
+        command.Parents.FirstOrDefault() is Command parent ? $"{PathOf(parent, program)} {command.Name}" : program;
 }

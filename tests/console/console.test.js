@@ -252,6 +252,35 @@ describe("a cluster without users", () => {
     }
   });
 
+  test("dead letters are listed, requeued and deleted", async () => {
+    /** @param {number} id @returns {[string, string][]} */
+    const letter = id => [[`queue/mails/jobs.failed/${id}/payload`, `<b>mail ${id}`],
+      [`queue/mails/jobs.failed/${id}/reason/5`, "no such address"]];
+    await cluster.import([["queue/mails/sequence", "3"], ...[1, 2, 3].flatMap(letter)]);
+    const page = await cluster.open("queues");
+    await page.getByRole("row", { name: "mails 0 0 3" }).getByRole("link").click();
+    await page.getByRole("row", { name: /^1 5 no such address <b>mail 1/ }).getByRole("button", { name: "Requeue" }).click();
+    await page.getByRole("row", { name: "1 0 now <b>mail 1" }).waitFor();
+    await click(page, "Delete all");
+    await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+    await page.getByText("Dead letters deleted: 2.").waitFor();
+    assert.equal(await cluster.kvctl("scan", "queue/mails/jobs"), "queue/mails/jobs/1\t<b>mail 1");
+    await page.close();
+  });
+
+  test("a problem links to its runbook", async () => {
+    const page = await cluster.browser.newPage();
+    await page.route("**/api/overview", async route => route.fulfill({ json: {
+      ...await (await route.fetch()).json(),
+      problems: [{ isCritical: true, text: "A disk is full.", remedy: "", runbook: "KvStoreDiskFull", node: 1 }],
+    } }));
+    await page.goto(cluster.origin);
+    await page.getByRole("link", { name: "Runbook: KvStoreDiskFull" }).click({ timeout: 90_000 });
+    await page.getByText("docs/operating/recovery.md#a-full-disk").waitFor({ timeout: 90_000 });
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+    await page.close();
+  });
+
   test("another website can neither read nor write", async () => {
     const other = createServer((_, response) => response.end("another website")).listen(0, "127.0.0.1");
     await once(other, "listening");
@@ -312,7 +341,7 @@ describe("a cluster with TLS", () => {
       await listed(page).waitFor();
       assert.deepEqual(await listed(page).allTextContents(), ["app/"]);
       assert.deepEqual(await page.getByRole("navigation", { name: "Pages" }).getByRole("link").allTextContents(),
-        ["Keys", "Locks"]);
+        ["Keys", "Locks", "Queues"]);
 
       await page.goto(`${cluster.origin}/#/keys?prefix=app/&key=app/colour`);
       await click(page, "Edit");

@@ -1,9 +1,10 @@
 using System.CommandLine;
+using KvStore.Cli.Interactive;
 
 namespace KvStore.Cli.Commands;
 
 /// <summary>Creates commands and connects their handlers to the global options and the shared error handling.</summary>
-internal sealed class CommandBuilder(GlobalOptions globals, CliConsole console)
+internal sealed class CommandBuilder(GlobalOptions globals, CliConsole console, SharedConnections? connections)
 {
     public CliConsole Console => console;
 
@@ -38,8 +39,8 @@ internal sealed class CommandBuilder(GlobalOptions globals, CliConsole console)
     public Command Runs(Command command, Func<ParseResult, CommandContext, CancellationToken, Task<ExitCode>> run)
     {
         command.SetAction(
-            (parsed, cancellationToken) =>
-                Kvctl.GuardAsync(console, () => run(parsed, globals.Read(parsed, console), cancellationToken)));
+            (parsed, cancellationToken) => Kvctl.GuardAsync(console,
+                () => run(parsed, globals.Read(parsed, console, connections), cancellationToken)));
         return command;
     }
 }

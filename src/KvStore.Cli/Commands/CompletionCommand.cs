@@ -1,4 +1,5 @@
 using System.CommandLine;
+using KvStore.Cli.Interactive;
 
 namespace KvStore.Cli.Commands;
 
@@ -11,21 +12,23 @@ internal static class CompletionCommand
         Fish,
     }
 
+    // Each script offers file names if kvctl suggests nothing, so that the shell quotes and expands paths itself.
     private const string Bash = """
         _kvctl() {
           local line="${COMP_LINE:0:COMP_POINT}"
-          mapfile -t COMPREPLY < <(compgen -W "$(kvctl "[suggest:${#line}]" "$line" 2>/dev/null)" -- "${COMP_WORDS[COMP_CWORD]}")
+          mapfile -t COMPREPLY < <(kvctl "[suggest:${#line}]" "$line" 2>/dev/null)
+          COMPREPLY=("${COMPREPLY[@]#--*=}")
         }
-        complete -F _kvctl kvctl
+        complete -o default -F _kvctl kvctl
         """;
 
     private const string Zsh = """
         #compdef kvctl
         _kvctl() {
-          local line="${BUFFER[1,CURSOR]}"
+          local line="${(j: :)words[1,CURRENT-1]} $PREFIX"
           local -a found
-          found=("${(@f)$(kvctl "[suggest:${#line}]" "$line" 2>/dev/null)}")
-          compadd -a found
+          found=(${(f)"$(kvctl "[suggest:${#line}]" "$line" 2>/dev/null)"})
+          if (( $#found )); then compadd -a found; else compset -P '--*='; _files; fi
         }
         compdef _kvctl kvctl
         """;
@@ -33,7 +36,12 @@ internal static class CompletionCommand
     private const string Fish = """
         function __kvctl
           set -l line (commandline -cp)
-          kvctl "[suggest:"(string length -- "$line")"]" "$line" 2>/dev/null
+          set -l found (kvctl "[suggest:"(string length -- "$line")"]" "$line" 2>/dev/null)
+          if set -q found[1]
+            printf '%s\n' $found
+          else
+            __fish_complete_path (commandline -ct)
+          end
         end
         complete -f -c kvctl -a '(__kvctl)'
         """;
@@ -43,7 +51,9 @@ internal static class CompletionCommand
         var shell = new Argument<Shell>("SHELL") { HelpName = "bash|zsh|fish", Description =
             "The shell to print the script for" };
         var command =
-            CommandBuilder.New("completion", "Prints a shell completion script for kvctl's commands and options.",
+            CommandBuilder.New("completion",
+                "Prints a shell completion script for commands, options, values and files. Names of keyspaces, queues, "
+                + "users and roles are looked up in the cluster.",
                 "source <(kvctl completion bash)");
         command.Add(shell);
         return builder.Runs(command, (parsed, context, _) =>
@@ -51,6 +61,18 @@ internal static class CompletionCommand
             context.Console.WriteLine(Script(parsed.GetValue(shell)));
             return Task.FromResult(ExitCode.Ok);
         });
+    }
+
+    /// <summary>Answers a script's call: prints the completions of the last word of a line, one per line.</summary>
+    public static async Task<ExitCode> SuggestAsync(string line, CliConsole console,
+        CancellationToken cancellationToken)
+    {
+        console.ReportsProgress = true;
+        var (words, last) = Completer.Split(line);
+        var completer = new Completer(console, connections: null);
+        foreach (var word in await completer.CompleteAsync([.. words.Skip(1)], last, cancellationToken) ?? [])
+            console.WriteLine(word);
+        return ExitCode.Ok;
     }
 
     internal static string Script(Shell shell) => shell switch

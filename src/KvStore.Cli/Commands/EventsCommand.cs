@@ -24,6 +24,7 @@ internal static class EventsCommand
         {
             Description = $"List only these kinds, separated by commas: {KindNames}", HelpName = "KINDS",
         };
+        kind.CompletionSources.Add([.. Kinds.Select(EventTable.NameOf)]);
         var node = new Option<ulong?>("--node") { Description = "List only events about this node", HelpName = "ID" };
         var group = new Option<ulong?>("--group")
         {

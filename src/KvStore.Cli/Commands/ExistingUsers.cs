@@ -30,7 +30,7 @@ internal static class ExistingUsers
         CancellationToken cancellationToken)
     {
         var user = (name, new Lazy<Password>(new Password(password)));
-        var asUser = context with { Credentials = context.Credentials with { User = user } };
+        var asUser = context with { Credentials = context.Credentials with { User = user }, Connections = null };
         try
         {
             await using var client = await asUser.ConnectAsync(cancellationToken);

@@ -16,10 +16,7 @@ internal static class ExportCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var prefix = new BytesArgument<string?>("PREFIX")
-        {
-            Description = "Export only keys with this prefix", Arity = ArgumentArity.ZeroOrOne,
-        };
+        var prefix = new PrefixArgument("Export only keys with this prefix");
         var all = new Option<bool>("--all-keyspaces")
         {
             Description = "Export all keyspaces, and include the keyspace in each line",
@@ -33,12 +30,12 @@ internal static class ExportCommand
             CommandBuilder.New("export",
                 "Prints keys and values as JSON Lines, one key per line, in the format that kvctl import reads. All "
                 + "keys are read from one snapshot.", "kvctl export user/");
-        command.Add(prefix);
+        prefix.AddTo(command);
         command.Add(all);
         command.Add(file);
         return builder.Runs(command, (parsed, context, token) =>
         {
-            var range = KvRange.Prefix(context.Keys.Read(parsed.GetValue(prefix) ?? ""));
+            var range = KvRange.Prefix(context.Keys.Read(prefix.Read(parsed) ?? ""));
             var keyspaces = parsed.GetValue(all) ? Keyspaces.All : Keyspaces.One;
             return parsed.GetValue(file) is { } path ? RunToFileAsync(range, keyspaces, path, context, token)
                 : RunAsync(range, keyspaces, context.Console.Output, context, token);

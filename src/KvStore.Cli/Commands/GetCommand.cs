@@ -59,12 +59,18 @@ internal static class GetCommand
 
     internal static CommandOutput Describe(KvEntry entry, ValueEnding ending, KeyEncoding keys)
     {
-        var result =
-            CommandOutput.One(("key", keys.Write(entry.Key)), ("value", entry.Value.Memory),
-                ("create_revision", entry.CreateRevision), ("mod_revision", entry.ModRevision),
-                ("version", entry.Version));
         byte[] text = ending == ValueEnding.NewLine
             ? [.. entry.Value.Memory.Span, (byte)'\n'] : entry.Value.Memory.ToArray();
-        return new CommandOutput { Columns = result.Columns, Rows = result.Rows, IsList = false, Text = text };
+        return new CommandOutput
+        {
+            Columns = ["key", "value", "create_revision", "mod_revision", "version", .. ExpiryCells.Columns],
+            Rows =
+            [
+                [keys.Write(entry.Key), entry.Value.Memory, entry.CreateRevision, entry.ModRevision, entry.Version,
+                    .. ExpiryCells.Of(entry)],
+            ],
+            IsList = false,
+            Text = text,
+        };
     }
 }

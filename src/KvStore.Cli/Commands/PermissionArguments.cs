@@ -38,6 +38,8 @@ internal sealed class PermissionArguments
 
     public void AddTo(Command command)
     {
+        _right.CompletionSources.Add("read", "write", "readwrite", Admin);
+        _on.CompletionSources.Add("cluster", "users", "backups", "metrics");
         command.Add(_right);
         foreach (var option in (Option[])[_prefix, _only, _start, _end, _all, _locks, _on]) command.Add(option);
     }

@@ -25,10 +25,7 @@ internal static class ScanCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var prefix = new BytesArgument<string?>("PREFIX")
-        {
-            Description = "Scan only keys with this prefix", Arity = ArgumentArity.ZeroOrOne,
-        };
+        var prefix = new PrefixArgument("Scan only keys with this prefix");
         var start = new BytesOption<string?>("--start")
         {
             Description = "Start at this key (inclusive)", HelpName = "KEY",
@@ -46,14 +43,13 @@ internal static class ScanCommand
         var command =
             CommandBuilder.New("scan", "Prints keys and values in key order, separated by a tab.",
                 "kvctl scan user/ --limit 10");
-        command.Add(prefix);
+        prefix.AddTo(command);
         foreach (var option in (Option[])[start, end, limit, keysOnly, count, reverse, snapshot]) command.Add(option);
         queryFlags.AddTo(command);
         flags.AddTo(command);
         command.Validators.Add(result =>
         {
-            if (result.GetValue(prefix) is not null
-                && (result.GetValue(start) is not null || result.GetValue(end) is not null))
+            if (prefix.IsGiven(result) && (result.GetValue(start) is not null || result.GetValue(end) is not null))
                 result.AddError("PREFIX cannot be combined with --start or --end");
             if (result.GetValue(limit) < 0) result.AddError("--limit must not be negative");
         });
@@ -71,7 +67,7 @@ internal static class ScanCommand
                 Content = parsed.GetValue(keysOnly) ? KvScanContent.KeysOnly : KvScanContent.KeysAndValues,
                 Order = parsed.GetValue(reverse) ? KvScanOrder.Descending : KvScanOrder.Ascending,
             };
-            var range = parsed.GetValue(prefix) is { Length: > 0 } p
+            var range = prefix.Read(parsed) is { Length: > 0 } p
                 ? KvRange.Prefix(context.Keys.Read(p))
                 : new KvRange(context.Keys.Read(parsed.GetValue(start) ?? ""),
                     context.Keys.Read(parsed.GetValue(end) ?? ""));
@@ -143,10 +139,11 @@ internal static class ScanCommand
     {
         var rows = new List<object?[]>();
         await foreach (var entry in entries)
-            rows.Add(content == KvScanContent.KeysAndValues
-                ? [keys.Write(entry.Key), entry.Value.Memory, entry.ModRevision, entry.Version]
-                : [keys.Write(entry.Key), entry.ModRevision, entry.Version]);
-        return CommandOutput.List(content == KvScanContent.KeysAndValues
-            ? ["key", "value", "mod_revision", "version"] : ["key", "mod_revision", "version"], rows);
+        {
+            object[] value = content == KvScanContent.KeysAndValues ? [entry.Value.Memory] : [];
+            rows.Add([keys.Write(entry.Key), .. value, entry.ModRevision, entry.Version, .. ExpiryCells.Of(entry)]);
+        }
+        string[] first = content == KvScanContent.KeysAndValues ? ["key", "value"] : ["key"];
+        return CommandOutput.List([.. first, "mod_revision", "version", .. ExpiryCells.Columns], rows);
     }
 }

@@ -140,8 +140,8 @@ internal static class TransactionCommand
             $"  {shown.Field(Printers.Show(keys.Write(e.Key)))}\t{shown.Field(Printers.Show(e.Value.Memory))}\n"));
 
     private static CommandOutput Entries(IEnumerable<KvEntry> entries, KeyEncoding keys) =>
-        CommandOutput.List(["key", "value", "mod_revision", "version"],
-            entries.Select(e => (object?[])[keys.Write(e.Key), e.Value.Memory, e.ModRevision, e.Version]));
+        CommandOutput.List(["key", "value", "mod_revision", "version", .. ExpiryCells.Columns], entries.Select(e =>
+            (object?[])[keys.Write(e.Key), e.Value.Memory, e.ModRevision, e.Version, .. ExpiryCells.Of(e)]));
 
     private static BytesOption<string[]> Lines(string name, string what, string does) =>
         new(name) { Description = does, HelpName = what, AllowMultipleArgumentsPerToken = false };

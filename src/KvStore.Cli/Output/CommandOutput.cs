@@ -5,6 +5,9 @@ namespace KvStore.Cli.Output;
 /// </summary>
 internal sealed class CommandOutput
 {
+    /// <summary>A cell that is empty in a table, and whose field is left out in JSON.</summary>
+    public static readonly object Omitted = DBNull.Value;
+
     /// <summary>Creates a single record, which the JSON format prints as an object.</summary>
     public static CommandOutput One(params (string Name, object? Value)[] fields) => new()
     {

@@ -40,11 +40,18 @@ internal static class JsonPrinter
     private static void WriteRow(Utf8JsonWriter json, string[] columns, object?[] row)
     {
         json.WriteStartObject();
+        WriteFields(json, columns, row);
+        json.WriteEndObject();
+    }
+
+    public static void WriteFields(Utf8JsonWriter json, string[] columns, object?[] row)
+    {
         for (var c = 0; c < columns.Length; c++)
         {
             switch (row[c])
             {
                 case null: json.WriteNull(columns[c]); break;
+                case var cell when cell == CommandOutput.Omitted: break;
                 case CommandOutput inner:
                     json.WritePropertyName(columns[c]);
                     Write(json, inner);
@@ -58,6 +65,5 @@ internal static class JsonPrinter
                 case var other: json.WriteString(columns[c], Printers.Show(other)); break;
             }
         }
-        json.WriteEndObject();
     }
 }

@@ -46,6 +46,7 @@ internal static class WatchPrinter
                 JsonPrinter.WriteBytes(json, "value", happened.Entry.Value.Span);
                 json.WriteNumber("create_revision", happened.Entry.CreateRevision);
                 json.WriteNumber("version", happened.Entry.Version);
+                JsonPrinter.WriteFields(json, ExpiryCells.Columns, ExpiryCells.Of(happened.Entry));
             }
             if (happened.Previous is { } before)
             {

@@ -3,9 +3,9 @@ using System.Text;
 namespace KvStore.Cli.Transactions;
 
 /// <summary>
-/// Splits one line of a transaction script into words, quoted texts and the operators of comparisons. Double quotes
-/// allow the escapes \\, \", \n, \t and \xHH, and single quotes allow none. A quoted text is never an option or an
-/// operator. An apostrophe within a word is an ordinary character.
+/// Splits one line of a transaction script or of kvctl shell into words, quoted texts and the operators of comparisons.
+/// Double quotes allow the escapes \\, \", \n, \t and \xHH, and single quotes allow none. A quoted text is never an
+/// option or an operator. An apostrophe within a word is an ordinary character.
 /// </summary>
 internal sealed class ScriptTokens
 {
@@ -19,9 +19,11 @@ internal sealed class ScriptTokens
     private const string Signs = "(),=!<>";
     private readonly string _line;
     private readonly OperatorMode _mode;
+    private readonly string _command;
     private int _at;
 
-    private ScriptTokens(string line, OperatorMode mode) => (_line, _mode) = (line, mode);
+    private ScriptTokens(string line, OperatorMode mode, string command) =>
+        (_line, _mode, _command) = (line, mode, command);
 
     /// <summary>
     /// Whether operator characters separate tokens. They do in comparisons, but in operations they are part of keys and
@@ -29,11 +31,12 @@ internal sealed class ScriptTokens
     /// </summary>
     internal enum OperatorMode { Apart, PartOfWords }
 
+    /// <param name="command">The command that error messages name.</param>
     /// <exception cref="CommandException">A quote is missing or misplaced, or an escape is unknown.</exception>
-    public static List<Token> Read(string line, OperatorMode mode)
+    public static List<Token> Read(string line, OperatorMode mode, string command = "txn")
     {
         var tokens = new List<Token>();
-        var reader = new ScriptTokens(line, mode);
+        var reader = new ScriptTokens(line, mode, command);
         while (reader.Next() is { } token) tokens.Add(token);
         return tokens;
     }
@@ -46,7 +49,7 @@ internal sealed class ScriptTokens
         var token = _line[_at] is '"' or '\'' ? Quoted() : Word();
         // Reject input such as a"z". A shell would read it as one argument, and reading it as two would turn a key into
         // an interval.
-        return IsAtBoundary ? token : throw TransactionScript.Bad(_line, "quotes must enclose a whole argument");
+        return IsAtBoundary ? token : throw Bad("quotes must enclose a whole argument");
     }
 
     private bool IsAtBoundary => _at == _line.Length || char.IsWhiteSpace(_line[_at]) || IsSign(_line[_at]);
@@ -79,7 +82,7 @@ internal sealed class ScriptTokens
                 _at += length;
             }
         }
-        if (_at >= _line.Length) throw TransactionScript.Bad(_line, "the closing quote is missing");
+        if (_at >= _line.Length) throw Bad("the closing quote is missing");
         _at++;
         return new Token([.. bytes], Quoted: true);
     }
@@ -97,9 +100,11 @@ internal sealed class ScriptTokens
                 && byte.TryParse(_line.AsSpan(_at, 2), System.Globalization.NumberStyles.HexNumber, null, out var b):
                 _at += 2;
                 return b;
-            default: throw new CommandException(ExitCode.Usage, $"txn: unknown escape \\{c}: {_line}");
+            default: throw Bad($"unknown escape \\{c}");
         }
     }
+
+    private CommandException Bad(string why) => new(ExitCode.Usage, $"{_command}: {why}: {_line}");
 
     private bool IsSign(char c) => _mode == OperatorMode.Apart && Signs.Contains(c, StringComparison.Ordinal);
 }

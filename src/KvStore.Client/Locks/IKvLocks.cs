@@ -14,4 +14,8 @@ public interface IKvLocks
     /// <inheritdoc cref="KvLocks.DescribeAsync"/>
     Task<KvLockDescription> DescribeAsync(string name, int waitingMax = 100,
         CancellationToken cancellationToken = default);
+
+    /// <inheritdoc cref="KvLocks.ListAsync"/>
+    IAsyncEnumerable<KvLockDescription> ListAsync(CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(ListAsync)}.");
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Locks;
 using KvStore.Client.Internal.Recipes;
@@ -70,6 +71,26 @@ public sealed class KvLocks : IKvLocks
 
         async Task<KvLockDescription> RenamedAsync(Task<KvLockDescription> described) =>
             await described.ConfigureAwait(false) with { Name = name };
+    }
+
+    /// <summary>
+    /// Lists the locks and elections in use that the caller may read, in the order of their names. Each description
+    /// has the first five waiters. A client with a prefix lists only the locks under that prefix.
+    /// </summary>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
+    public async IAsyncEnumerable<KvLockDescription> ListAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var (after, more) = (_client.Prefix, true);
+        while (more && after.StartsWith(_client.Prefix, StringComparison.Ordinal))
+        {
+            (var page, more) = await _calls.ListAsync(after, cancellationToken).ConfigureAwait(false);
+            foreach (var description in page)
+            {
+                after = description.Name;
+                if (_client.RelativeLockName(after) is { } name) yield return description with { Name = name };
+            }
+        }
     }
 
     internal async Task<KvLock?> ClaimAsync(string relativeName, KvLockOptions options, TimeSpan? wait,

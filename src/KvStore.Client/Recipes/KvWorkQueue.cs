@@ -1,9 +1,9 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Locks;
 using KvStore.Client.Transactions;
+using KvStore.Protocol.Queues;
 
 namespace KvStore.Client.Recipes;
 
@@ -43,6 +43,7 @@ public sealed class KvWorkQueue
 
     private readonly IKvClient _client;
     private readonly QueueTable _table;
+    private readonly QueueAdministration _administration;
 
     /// <summary>Creates a handle to a queue whose workers retry a job without an attempt limit.</summary>
     /// <param name="client">The client whose default keyspace holds the queue.</param>
@@ -66,6 +67,7 @@ public sealed class KvWorkQueue
         ArgumentNullException.ThrowIfNull(options);
         (_client, Name) = (client, RecipeNames.Part(name, "queue name"));
         _table = new QueueTable(client, Name, options.Checked());
+        _administration = new QueueAdministration(new ClientQueueStore(client), _table.Keys);
     }
 
     /// <inheritdoc cref="KvWorkQueue(IKvClient, string)"/>
@@ -76,6 +78,17 @@ public sealed class KvWorkQueue
 
     /// <summary>The queue's name.</summary>
     public string Name { get; }
+
+    /// <summary>Lists the names of the queues in a client's default keyspace.</summary>
+    /// <param name="client">The client, which needs permission to read all keys under <c>queue/</c>.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public static IAsyncEnumerable<string> ListNamesAsync(IKvClient client,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        return QueueAdministration.ListNamesAsync(new ClientQueueStore(client), prefix: "",
+            QueueInterval.Under(QueueKeys.Root), cancellationToken);
+    }
 
     /// <summary>Adds a job at the end of the queue.</summary>
     /// <param name="payload">The job's data, which has the size limit of a value (see
@@ -126,6 +139,23 @@ public sealed class KvWorkQueue
     public Task<long> CountAsync(CancellationToken cancellationToken = default) =>
         _client.CountAsync(_table.Interval, cancellationToken: cancellationToken);
 
+    /// <summary>Counts the ready jobs, the delayed jobs and the dead letters.</summary>
+    /// <returns>The counts, or null if no job was ever added to the queue.</returns>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
+    public async Task<KvQueueStatus?> GetStatusAsync(CancellationToken cancellationToken = default) =>
+        await _administration.CountAsync(_table.Clock.GetUtcNow(), cancellationToken).ConfigureAwait(false)
+            is { } counts ? new KvQueueStatus(counts) : null;
+
+    /// <summary>
+    /// Reads the job with the lowest id without taking it. The job may be delayed or in progress. Of the jobs with a
+    /// delay, only the 1,000 that are due first are considered.
+    /// </summary>
+    /// <returns>The job, or null if the queue is empty.</returns>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
+    public async Task<KvQueuedJob?> PeekOldestAsync(CancellationToken cancellationToken = default) =>
+        await _administration.FindOldestAsync(cancellationToken).ConfigureAwait(false) is { } job
+            ? new KvQueuedJob(job) : null;
+
     /// <summary>Takes one of the oldest jobs that no worker holds, without waiting.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -154,44 +184,42 @@ public sealed class KvWorkQueue
     public async IAsyncEnumerable<KvDeadLetter> ListDeadLettersAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        KvEntry? previous = null;
-        await foreach (var entry in _client.ScanAsync(KvRange.Prefix(_table.FailedPrefix), null, cancellationToken)
+        await foreach (var letter in _administration.ListDeadLettersAsync(limit: 0, cancellationToken)
             .ConfigureAwait(false))
-        {
-            if (entry.KeyText[_table.FailedPrefix.Length..].Split('/') is [var id, "reason", var attempts]
-                && previous is { } payload && payload.KeyText == _table.DeadPayloadKey(id))
-                yield return new KvDeadLetter(id, payload.Value, long.Parse(attempts, CultureInfo.InvariantCulture),
-                    entry.ValueText);
-            previous = entry;
-        }
+            yield return new KvDeadLetter(letter.Id, letter.Payload, letter.Attempts, letter.Reason);
     }
 
     /// <summary>Returns a dead letter to the queue. The job keeps its id, and its attempts count from 1.</summary>
     /// <returns>False if the queue has no dead letter with this id.</returns>
-    public async Task<bool> RetryDeadLetterAsync(string id, CancellationToken cancellationToken = default)
-    {
-        var key = _table.DeadPayloadKey(RecipeNames.Part(id, "job id"));
-        if (await _client.GetAsync(key, null, cancellationToken).ConfigureAwait(false) is not { } letter) return false;
-        var move = _client.Transaction().When(KvCompare.ModRevision(key).EqualTo(letter.ModRevision))
-            .Then(KvOperation.Delete(_table.DeadLetterKeys(id)), KvOperation.Put(_table.ReadyKey(id), letter.Value));
-        return (await _table.CommitAsync(move, null, cancellationToken).ConfigureAwait(false)).Succeeded;
-    }
+    public async Task<bool> RetryDeadLetterAsync(string id, CancellationToken cancellationToken = default) =>
+        await _administration.RequeueAsync(RecipeNames.Part(id, "job id"), cancellationToken).ConfigureAwait(false);
+
+    /// <summary>
+    /// Returns all dead letters to the queue, each in its own transaction. After an error, repeat the call to return
+    /// the rest.
+    /// </summary>
+    /// <returns>The number of jobs that this call returned.</returns>
+    public Task<long> RetryAllDeadLettersAsync(CancellationToken cancellationToken = default) =>
+        _administration.ChangeAllAsync(_administration.RequeueAsync, cancellationToken);
 
     /// <summary>Deletes a dead letter.</summary>
     /// <returns>False if the queue has no dead letter with this id.</returns>
-    public async Task<bool> DeleteDeadLetterAsync(string id, CancellationToken cancellationToken = default)
-    {
-        var delete = KvOperation.Delete(_table.DeadLetterKeys(RecipeNames.Part(id, "job id")));
-        return (await _table.CommitAsync(_client.Transaction().Then(delete), null, cancellationToken)
-            .ConfigureAwait(false)).Delete(0).Deleted > 0;
-    }
+    public async Task<bool> DeleteDeadLetterAsync(string id, CancellationToken cancellationToken = default) =>
+        await _administration.DeleteAsync(RecipeNames.Part(id, "job id"), cancellationToken).ConfigureAwait(false);
+
+    /// <summary>
+    /// Deletes all dead letters, each in its own transaction. After an error, repeat the call to delete the rest.
+    /// </summary>
+    /// <returns>The number of dead letters that this call deleted.</returns>
+    public Task<long> DeleteAllDeadLettersAsync(CancellationToken cancellationToken = default) =>
+        _administration.ChangeAllAsync(_administration.DeleteAsync, cancellationToken);
 
     private async Task<(string Id, string Key)> NewJobAsync(TimeSpan delay, CancellationToken cancellationToken)
     {
         if (delay < TimeSpan.Zero)
             throw new KvInvalidArgumentException($"The delay is {delay}; it must not be negative.");
         var id = RecipeNames.DecimalKey(
-            (await _client.IncrementAsync(_table.SequenceKey, cancellationToken: cancellationToken)
+            (await _client.IncrementAsync(_table.Keys.Sequence, cancellationToken: cancellationToken)
                 .ConfigureAwait(false)).Value);
         return (id, delay == TimeSpan.Zero ? _table.ReadyKey(id) : _table.WaitingKey(id, delay, attempts: 0));
     }

@@ -15,7 +15,7 @@ internal sealed class LoadHistory : IDisposable
     private readonly ITimeSource _time;
     private readonly Timer _timer;
     private readonly Queue<(MonotonicTime Time, LoadSample Sample)> _samples = new();
-    private (MonotonicTime Time, long[] Durations, long Errors) _previous;
+    private (MonotonicTime Time, long[] Durations, long Errors, TimeSpan Cpu) _previous;
 
     public LoadHistory(OperationCounts operations, Func<double> diskFreeBytes, ITimeSource time)
     {
@@ -47,6 +47,7 @@ internal sealed class LoadHistory : IDisposable
             {
                 OperationsPerSecond = counts.Sum() / seconds, P99Seconds = P99(counts),
                 ErrorsPerSecond = (current.Errors - _previous.Errors) / seconds, DiskFreeBytes = diskFreeBytes,
+                CpuCores = (current.Cpu - _previous.Cpu).TotalSeconds / seconds, ResidentBytes = Environment.WorkingSet,
             }));
             _previous = current;
             while (current.Time - _samples.Peek().Time > Length) _samples.Dequeue();
@@ -80,11 +81,11 @@ internal sealed class LoadHistory : IDisposable
         return DurationHistogram.Bounds[^1];
     }
 
-    private (MonotonicTime Time, long[] Durations, long Errors) Totals()
+    private (MonotonicTime Time, long[] Durations, long Errors, TimeSpan Cpu) Totals()
     {
         var totals = new long[DurationHistogram.Bounds.Length + 1];
         foreach (var (_, durations) in _operations.Durations)
             foreach (var (bucket, count) in durations.Read().Index()) totals[bucket] += count;
-        return (_time.Now, totals, _operations.Failures.Sum(failure => failure.Count));
+        return (_time.Now, totals, _operations.Failures.Sum(failure => failure.Count), Environment.CpuUsage.TotalTime);
     }
 }

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.WebConsole;
 
-/// <summary>Serves the files of the folder Assets, which are embedded in the program.</summary>
+/// <summary>Serves the files of the folder Assets and the runbooks, which are embedded in the program.</summary>
 internal static class ConsoleAssets
 {
     /// <summary>Returns the resource name for a path, or null if the path is not a file of the console.</summary>
@@ -18,6 +18,7 @@ internal static class ConsoleAssets
         {
             ".html" => "text/html; charset=utf-8",
             ".css" => "text/css; charset=utf-8",
+            ".md" => "text/markdown; charset=utf-8",
             _ => "text/javascript; charset=utf-8",
         };
         await content.CopyToAsync(response.Body).ConfigureAwait(false);

@@ -14,10 +14,13 @@ namespace KvStore.Server.WebConsole;
 /// <param name="Order">The order of the rows of a top report.</param>
 /// <param name="Kind">Limits a list of events to one kind.</param>
 /// <param name="Minutes">The period of a list of slow calls.</param>
+/// <param name="Prefix">The key prefix of the application that owns a queue.</param>
+/// <param name="Id">The dead letter to change.</param>
+/// <param name="All">Whether to change all dead letters of the queue instead.</param>
 internal sealed record ConsoleQuery(string Keyspace = "default", ReadOnlyMemory<byte> Key = default,
     ReadOnlyMemory<byte> From = default, byte[]? Value = null, ulong Revision = 0, string Name = "",
     string Password = "", ulong? TtlMs = null, ulong? Node = null, TopOrder Order = TopOrder.Operations,
-    ClusterEventKind? Kind = null, ushort Minutes = 15);
+    ClusterEventKind? Kind = null, ushort Minutes = 15, string Prefix = "", string Id = "", bool All = false);
 
 /// <summary>The JSON of the console's API, which Assets/types.d.ts mirrors. Bytes are base64.</summary>
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, RespectNullableAnnotations = true,
@@ -31,6 +34,8 @@ internal sealed record ConsoleQuery(string Keyspace = "default", ReadOnlyMemory<
 [JsonSerializable(typeof(KeyHistory))]
 [JsonSerializable(typeof(ChangeView[]))]
 [JsonSerializable(typeof(LocksView))]
+[JsonSerializable(typeof(QueuesView))]
+[JsonSerializable(typeof(QueueView))]
 [JsonSerializable(typeof(UsersView))]
 [JsonSerializable(typeof(TopView))]
 [JsonSerializable(typeof(SlowView))]

@@ -10,6 +10,8 @@ internal sealed record ConsoleRequest(HttpContext Http, ConsoleQuery Query, Cons
 {
     public KeyBrowser Keys => new(Calls, Query.Keyspace);
 
+    public QueueListing Queues => new(this);
+
     /// <inheritdoc cref="ConsoleSessions.ReadableAsync"/>
     public Task<IReadOnlyList<KeyBounds>> ReadableAsync() =>
         Sessions.ReadableAsync(Calls, Query.Keyspace);

@@ -74,9 +74,10 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
         return new KeyHistory(versions);
     }
 
-    public async Task<long> CountAsync(ReadOnlyMemory<byte> prefix)
+    public Task<long> CountAsync(ReadOnlyMemory<byte> prefix) => CountAsync(prefix, KeyBounds.Prefix(prefix.Span).End);
+
+    public async Task<long> CountAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
     {
-        var (start, end) = KeyBounds.Prefix(prefix.Span);
         var request = new ScanRequest { Keyspace = keyspace, Start = Bytes(start), End = Bytes(end), CountOnly = true };
         var count = 0L;
         do

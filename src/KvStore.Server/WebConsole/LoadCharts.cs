@@ -34,13 +34,17 @@ internal static class LoadCharts
             Draw("Requests", "per second", sample => sample.OperationsPerSecond, Enumerable.Sum),
             Draw("Latency, 99th percentile", "ms", sample => sample.P99Seconds * 1000, Enumerable.Max),
             Draw("Errors", "per second", sample => sample.ErrorsPerSecond, Enumerable.Sum),
+            Draw("CPU time", "% of a core", sample => sample.HasCpuCores ? sample.CpuCores * 100 : null,
+                Enumerable.Max),
+            Draw("Memory", "MiB", sample => sample.HasResidentBytes ? sample.ResidentBytes / (1 << 20) : null,
+                Enumerable.Max),
             Draw("Free disk space", "GiB", sample => sample.DiskFreeBytes / (1 << 30), Enumerable.Min),
         ];
 
-        ChartView Draw(string title, string unit, Func<LoadSample, double> value,
+        ChartView Draw(string title, string unit, Func<LoadSample, double?> value,
             Func<IEnumerable<double>, double> combine)
         {
-            var peak = nodes.SelectMany(node => node.Samples).Select(value).DefaultIfEmpty().Max();
+            var peak = nodes.SelectMany(node => node.Samples).Max(value) ?? 0;
             var model = Frame(minutes, top: Math.Max(1, peak) * 1.15);
             foreach (var (id, samples) in nodes)
             {
@@ -48,12 +52,13 @@ internal static class LoadCharts
                 {
                     Color = OxyColor.Parse(NodeColours[id % (ulong)NodeColours.Length]), StrokeThickness = 1.5,
                 };
-                line.Points.AddRange(samples.Select(sample => new DataPoint(sample.AgeMs / -60_000.0, value(sample))));
+                line.Points.AddRange(samples.Where(sample => value(sample) is not null)
+                    .Select(sample => new DataPoint(sample.AgeMs / -60_000.0, value(sample)!.Value)));
                 model.Series.Add(line);
             }
-            var newest = nodes.SelectMany(node => node.Samples.TakeLast(1)).Select(value).ToList();
+            var newest = nodes.SelectMany(node => node.Samples.TakeLast(1)).Select(value).OfType<double>().ToList();
             return new ChartView(title, newest.Count == 0 ? "no data yet" : $"{Format(combine(newest))} {unit}",
-                SvgExporter.ExportToString(model, width: 300, height: 120, isDocument: false));
+                SvgExporter.ExportToString(model, width: 380, height: 100, isDocument: false));
         }
     }
 

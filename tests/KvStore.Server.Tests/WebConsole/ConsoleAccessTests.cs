@@ -30,6 +30,10 @@ public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
     [InlineData("events", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.OK)]
     [InlineData("write", null, null, HttpStatusCode.Forbidden)]
     [InlineData("delete-prefix", null, null, HttpStatusCode.Forbidden)]
+    [InlineData("queues", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
+    [InlineData("queue", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
+    [InlineData("requeue-dead-letters", null, null, HttpStatusCode.Forbidden)]
+    [InlineData("delete-dead-letters", null, null, HttpStatusCode.Forbidden)]
     [InlineData("unknown", null, null, HttpStatusCode.NotFound)]
     public async Task A_call_is_allowed_by_its_origin_host_and_address(string call, string? header, string? value,
         HttpStatusCode expected)
@@ -146,6 +150,17 @@ public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
         Assert.Equal("text/html", response.Content.Headers.ContentType?.MediaType);
         Assert.StartsWith("default-src 'none';", response.Headers.GetValues("Content-Security-Policy").Single());
         Assert.True(response.Headers.Contains("KvStore-Client-Port"));
+    }
+
+    [Fact]
+    public async Task Every_problem_has_a_runbook_in_the_console()
+    {
+        var page = await fixture.Http.GetStringAsync($"http://{fixture.Node.Options.HttpAddress}/console/runbooks.md");
+        var source = await File.ReadAllTextAsync(
+            Path.Combine(TestPaths.Root, "src/KvStore.Server/WebConsole/ClusterProblems.cs"));
+        var names = source.Split('"').Where(text => text.StartsWith("KvStore", StringComparison.Ordinal)).ToList();
+        Assert.NotEmpty(names);
+        Assert.All(names, name => Assert.Contains($"\n### {name}\n\n", page, StringComparison.Ordinal));
     }
 
     [Fact]

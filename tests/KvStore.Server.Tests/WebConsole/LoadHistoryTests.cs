@@ -14,5 +14,6 @@ public sealed class LoadHistoryTests
         operations.Of("get").Add(TimeSpan.FromSeconds(1));
         history.Record();
         Assert.Contains(history.Read(), sample => sample is { P99Seconds: 0.001, DiskFreeBytes: 0 });
+        Assert.All(history.Read(), sample => Assert.True(sample is { HasCpuCores: true, ResidentBytes: > 0 }));
     }
 }

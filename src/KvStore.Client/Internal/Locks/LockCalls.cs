@@ -95,9 +95,18 @@ internal sealed class LockCalls(KvClient client)
             await CallAsync("describe", $"describe lock '{name}'", name,
                 (locks, options) => locks.DescribeAsync(request, options).ResponseAsync, cancellationToken)
                 .ConfigureAwait(false);
-        return new KvLockDescription(name, answer.Holder is { } holder ? ToClaim(holder) : null, answer.Token,
-            [.. answer.Waiting.Select(ToClaim)], (long)answer.WaitingCount,
-            answer.Group, [.. answer.RegisteredGroups], [.. answer.PendingGroups]);
+        return ToDescription(name, answer);
+    }
+
+    /// <summary>Returns the next locks after a name, and whether more follow.</summary>
+    public async Task<(IEnumerable<KvLockDescription> Locks, bool More)> ListAsync(string after,
+        CancellationToken cancellationToken)
+    {
+        var request = new ListLocksRequest { After = after };
+        var page = await CallAsync("list", "list locks", after,
+            (locks, options) => locks.ListAsync(request, options).ResponseAsync, cancellationToken)
+            .ConfigureAwait(false);
+        return (page.Locks.Select(listed => ToDescription(listed.Name, listed.State)), page.More);
     }
 
     public Task ProclaimAsync(string name, ulong token, ulong number, KvBytes value,
@@ -136,6 +145,10 @@ internal sealed class LockCalls(KvClient client)
 
     private ulong GroupOf(string name) =>
         client.Dispatcher.Topology.Current.Find(Keyspace, KeyOf(name).Memory.Span)?.Group.GroupId ?? 0;
+
+    private static KvLockDescription ToDescription(string name, DescribeLockResponse state) =>
+        new(name, state.Holder is { } holder ? ToClaim(holder) : null, state.Token, [.. state.Waiting.Select(ToClaim)],
+            (long)state.WaitingCount, state.Group, [.. state.RegisteredGroups], [.. state.PendingGroups]);
 
     private static KvLockClaim ToClaim(Claimant claimant) =>
         new(new KvLeaseId(claimant.Lease), new KvBytes(claimant.Value.Memory));

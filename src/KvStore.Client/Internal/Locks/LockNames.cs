@@ -20,4 +20,12 @@ internal sealed class LockNames(KvLockScope? scope, ILogger log)
         if (scope is null && Interlocked.Exchange(ref _hasWarned, 1) == 0) Log.LockShared(log, prefix + name, keyspace);
         return prefix + name;
     }
+
+    /// <summary>Reverses <see cref="FullName"/>. Returns null if the lock is outside the prefix or the scope.</summary>
+    public string? RelativeName(string prefix, string fullName, string keyspace)
+    {
+        var suffix = scope == KvLockScope.Keyspace && keyspace != "default" ? $"@{keyspace}" : "";
+        return fullName.Length > prefix.Length + suffix.Length && fullName.StartsWith(prefix, StringComparison.Ordinal)
+            && fullName.EndsWith(suffix, StringComparison.Ordinal) ? fullName[prefix.Length..^suffix.Length] : null;
+    }
 }

@@ -36,6 +36,9 @@ export async function call(name, query = {}) {
     : JSON.parse(await response.text().catch(reportNoResponse));
 }
 
+/** Returns the Markdown page that has a section for each problem. */
+export const runbooks = () => fetch("/console/runbooks.md").then(response => response.text()).catch(reportNoResponse);
+
 /**
  * Reports the changes under a prefix until the stream ends. The first report marks the start of the watch.
  * @param {Query} query @param {AbortSignal} signal @param {(changes: Change[]) => void} report

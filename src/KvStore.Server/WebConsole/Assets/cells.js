@@ -21,7 +21,15 @@ export const problemsBanner = problems =>
   h("div", `banner ${problems[0]?.isCritical ? "critical" : "warning"}`, ...problems.map(problem =>
     h("p", {}, h("strong", {}, visible(problem.text)), " ",
       ...problem.remedy.split("`").map((part, index) => index % 2 ? h("code", {}, part) : part),
-      h("span", "muted", ` Runbook: ${problem.runbook}`))));
+      " ", h("a", { href: addressOf("runbook", { name: problem.runbook }) }, `Runbook: ${problem.runbook}`))));
+
+/** @param {Session} session @param {string} keyspace @param {string} path The page to open in another keyspace. */
+export function keyspaceChooser(session, keyspace, path) {
+  const chooser = h("select", { ariaLabel: "Keyspace" },
+    ...session.keyspaces.map(name => h("option", { value: name, selected: name === keyspace }, visible(name))));
+  chooser.onchange = () => location.hash = addressOf(path, { keyspace: chooser.value });
+  return chooser;
+}
 
 /** @param {MissingNode[]} missing */
 export const missingBanner = missing => missing.length > 0 && h("div", "banner warning", ...missing.map(

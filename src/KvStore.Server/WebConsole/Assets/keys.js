@@ -1,9 +1,9 @@
 // The key browser: one level of the tree on the left, and the selected key on the right.
 import { addressOf, addressOfKey, folderOf } from "./address.js";
 import { call, follow, pause } from "./api.js";
-import { prefixPath } from "./cells.js";
+import { keyspaceChooser, prefixPath } from "./cells.js";
 import { button, card, confirmAction, h, note, show } from "./dom.js";
-import { count, readable, toBinary, visible } from "./format.js";
+import { count, readable, toBinary } from "./format.js";
 import { KeyPanel } from "./key-panel.js";
 
 const changesShown = 12;
@@ -104,9 +104,6 @@ export function keysPage(view) {
     while (changes.children.length > changesShown) changes.lastChild?.remove();
   }
 
-  const chooser = h("select", { ariaLabel: "Keyspace" },
-    ...session.keyspaces.map(name => h("option", { value: name, selected: name === keyspace }, visible(name))));
-  chooser.onchange = () => location.hash = addressOf("keys", { keyspace: chooser.value });
   const box = h("input", {
     type: "search", placeholder: "Go to a key or prefix", ariaLabel: "Go to a key or prefix", spellcheck: false,
   });
@@ -115,7 +112,7 @@ export function keysPage(view) {
   refresh();
   if (isLive) Promise.all([followPrefix(), refreshWhileStale()]);
   return h("div", "stack",
-    h("div", "toolbar", chooser, prefixPath(prefix, folderLink), search,
+    h("div", "toolbar", keyspaceChooser(session, keyspace, "keys"), prefixPath(prefix, folderLink), search,
       h("label", {}, h("input", {
         type: "checkbox", checked: isLive, onchange: () => location.hash = link({ live: isLive ? "" : "1" }),
       }), " Follow live"),

@@ -8,7 +8,9 @@ import { keysPage } from "./keys.js";
 import { locksPage } from "./locks.js";
 import { nodePage } from "./node.js";
 import { overviewPage } from "./overview.js";
+import { queuesPage } from "./queues.js";
 import { rangesPage } from "./ranges.js";
+import { runbookPage } from "./runbook.js";
 import { slowPage } from "./slow.js";
 import { topPage } from "./top.js";
 import { usersPage } from "./users.js";
@@ -17,12 +19,14 @@ import { usersPage } from "./users.js";
 const pages = [
   { path: "overview", title: "Overview", open: overviewPage, allowed: session => session.maySeeCluster },
   { path: "node", title: "Node", parent: "overview", open: nodePage, allowed: session => session.maySeeCluster },
+  { path: "runbook", title: "Runbook", parent: "overview", open: runbookPage, allowed: session => session.maySeeCluster },
   { path: "top", title: "Top", open: topPage, allowed: session => session.maySeeCluster },
   { path: "slow", title: "Slow calls", open: slowPage, allowed: session => session.maySeeCluster },
   { path: "events", title: "Events", open: eventsPage, allowed: session => session.maySeeCluster },
   { path: "ranges", title: "Ranges", open: rangesPage, allowed: session => session.maySeeCluster },
   { path: "keys", title: "Keys", open: keysPage, allowed: () => true },
   { path: "locks", title: "Locks", open: locksPage, allowed: () => true },
+  { path: "queues", title: "Queues", open: queuesPage, allowed: () => true },
   { path: "users", title: "Users", open: usersPage, allowed: session => session.maySeeUsers },
 ];
 

@@ -4,6 +4,7 @@ type Base64 = string;
 interface Query {
   keyspace?: string; key?: Base64; from?: Base64; value?: Base64; revision?: string; name?: string; password?: string;
   ttlMs?: number | null; node?: string; order?: TopOrder; kind?: string; minutes?: number;
+  prefix?: string; id?: string; all?: boolean;
 }
 interface Session {
   node: number; user: string | null; maySignOut: boolean; maySeeCluster: boolean; maySeeUsers: boolean;
@@ -34,6 +35,9 @@ interface LeaseInfo { id: string; ttlMs: number | null; remainingMs: number | nu
 interface ListedLock {
   name: string; holder: LeaseInfo | null; value: Base64; token: string; waitingCount: number; waiting: string[];
 }
+interface QueueCounts { ready: number; delayed: number; deadLetters: number }
+interface QueuedJob { id: string; payload: Base64; attempts: number; dueAt: string | null }
+interface DeadLetter { id: string; payload: Base64; attempts: number; reason: string }
 interface Role {
   name: string; admin: string[]; permissions: { keyspace: string; start: Base64; end: Base64; access: string }[];
 }
@@ -76,6 +80,10 @@ interface Responses {
   "write": boolean;
   "delete-prefix": number;
   "locks": { locks: ListedLock[]; leases: LeaseInfo[]; isTruncated: boolean };
+  "queues": { queues: { name: string; counts: QueueCounts | null }[]; isTruncated: boolean };
+  "queue": { counts: QueueCounts | null; oldest: QueuedJob | null; deadLetters: DeadLetter[] };
+  "requeue-dead-letters": number;
+  "delete-dead-letters": number;
   "users": { users: { name: string; roles: string[]; hasPassword: boolean }[]; roles: Role[] };
 }
 

@@ -1,23 +1,12 @@
 using System.Globalization;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
+using KvStore.Protocol.Queues;
 using KvStore.Shared.Versions;
 
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
-/// <summary>The keys of one work queue under <c>queue/NAME/</c>.</summary>
-/// <remarks>
-/// <para>
-/// <c>jobs/ID</c> is a job that can start immediately, and <c>jobs.waiting/MILLISECONDS/ATTEMPTS/ID</c> is a job that
-/// must not start before that Unix time, after that many earlier attempts. Both values are the payload. Each attempt
-/// writes its key once, so the key's version counts the attempts. Either job has the lock <c>jobs/ID</c>. Releases up
-/// to 0.3.0 know only <c>jobs/</c> and use it in the same way.
-/// </para>
-/// <para>
-/// A dead letter consists of <c>jobs.failed/ID/payload</c> and <c>jobs.failed/ID/reason/ATTEMPTS</c>, because a payload
-/// may have the full size of a value.
-/// </para>
-/// </remarks>
+/// <summary>Starts the jobs of one work queue, which are stored as <see cref="QueueKeys"/> describes.</summary>
 internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptions options) : IJobSource<KvWorkItem>
 {
     private const int ReasonLengthMax = 4000;
@@ -28,7 +17,7 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
     /// </summary>
     private readonly KvWriteOptions _start = new() { FailsWithoutSpace = options.MaxAttempts > 1 };
 
-    private readonly string _ready = $"queue/{name}/jobs/", _waiting = $"queue/{name}/jobs.waiting/";
+    public QueueKeys Keys { get; } = new(name);
 
     public IKvClient Client => client;
 
@@ -40,19 +29,15 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     public TimeProvider Clock => options.Clock ?? Environment.Time;
 
-    public IReadOnlyList<string> Lists => [_waiting, _ready];
+    public IReadOnlyList<string> Lists => [Keys.Waiting, Keys.Ready];
 
-    public KvRange Interval => new(_waiting, KvRange.Prefix(_ready).End);
+    public KvRange Interval => new(Keys.Waiting, KvRange.Prefix(Keys.Ready).End);
 
     public KvScanContent Content => KvScanContent.KeysOnly;
 
     public bool ReusesLockNames => false;
 
-    public string SequenceKey { get; } = $"queue/{name}/sequence";
-
-    public string FailedPrefix { get; } = $"queue/{name}/jobs.failed/";
-
-    public string ReadyKey(string id) => _ready + id;
+    public string ReadyKey(string id) => Keys.Ready + id;
 
     public string WaitingKey(string id, TimeSpan delay, long attempts)
     {
@@ -68,10 +53,6 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         WaitingKey(id, DateTimeOffset.UnixEpoch, attempts) is var key && key != current ? key
             : WaitingKey(id, DateTimeOffset.UnixEpoch.AddMilliseconds(1), attempts);
 
-    public string DeadPayloadKey(string id) => $"{FailedPrefix}{id}/payload";
-
-    public KvRange DeadLetterKeys(string id) => KvRange.Prefix($"{FailedPrefix}{id}/");
-
     /// <summary>Returns the writes that delay a failed job, or make it a dead letter after its last attempt.</summary>
     public KvOperation[] FailureWrites(string id, KvBytes payload, long attempts, string reason) =>
         attempts < options.MaxAttempts
@@ -80,9 +61,9 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     private KvOperation[] WriteDeadLetter(string id, KvBytes payload, long attempts, string reason) =>
     [
-        KvOperation.Put(DeadPayloadKey(id), payload),
+        KvOperation.Put(Keys.DeadPayload(id), payload),
         // If the truncation splits a surrogate pair, the encoder replaces the remaining half.
-        KvOperation.Put(string.Create(CultureInfo.InvariantCulture, $"{FailedPrefix}{id}/reason/{attempts}"),
+        KvOperation.Put(Keys.DeadReason(id, attempts),
             System.Text.Encoding.UTF8.GetBytes(reason[..Math.Min(reason.Length, ReasonLengthMax)])),
     ];
 
@@ -120,12 +101,16 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     public Task PutBackAsync(KvWorkItem job) => job.PutBackAsync();
 
+    /// <inheritdoc cref="CommitAsync(IKvClient, KvTransaction, KvWriteOptions?, CancellationToken)"/>
+    public Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvWriteOptions? write,
+        CancellationToken cancellationToken) => CommitAsync(client, transaction, write, cancellationToken);
+
     /// <summary>
     /// Commits a transaction. Its keys may span ranges if the cluster version supports that. Otherwise they must share
     /// the prefix up to the first '/' (one colocation unit).
     /// </summary>
-    public async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvWriteOptions? write,
-        CancellationToken cancellationToken)
+    public static async Task<KvTransactionResult> CommitAsync(IKvClient client, KvTransaction transaction,
+        KvWriteOptions? write, CancellationToken cancellationToken)
     {
         // Only a KvClient exposes the cluster version. If support for cross-range transactions is not known, try an
         // ordinary commit first, and commit across ranges only if its keys are not colocated.
@@ -178,17 +163,10 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
     }
 
     private string WaitingKey(string id, DateTimeOffset due, long attempts) =>
-        string.Create(CultureInfo.InvariantCulture, $"{_waiting}{RecipeNames.TimeKey(due)}/{attempts}/{id}");
+        string.Create(CultureInfo.InvariantCulture, $"{Keys.Waiting}{RecipeNames.TimeKey(due)}/{attempts}/{id}");
 
-    private (string Id, DateTimeOffset Due, long Attempts)? TryParse(string key)
-    {
-        if (key.StartsWith(_ready, StringComparison.Ordinal)) return (key[_ready.Length..], DateTimeOffset.MinValue, 0);
-        if (!key.StartsWith(_waiting, StringComparison.Ordinal)) return null;
-        return key[_waiting.Length..].Split('/', 3) is [var time, var count, var id]
-            && long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds)
-            && milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
-            && long.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out var attempts)
-            ? (id, DateTimeOffset.FromUnixTimeMilliseconds(milliseconds), attempts)
-            : throw new KvPreconditionFailedException($"The key '{key}' was not written by a work queue. Delete it.");
-    }
+    private (string Id, DateTimeOffset Due, long Attempts)? TryParse(string key) =>
+        Keys.ParseJob(key) ?? (key.StartsWith(Keys.Waiting, StringComparison.Ordinal)
+            ? throw new KvPreconditionFailedException($"The key '{key}' was not written by a work queue. Delete it.")
+            : null);
 }

@@ -1,0 +1,83 @@
+using System.CommandLine;
+using System.Runtime.InteropServices;
+using KvStore.Cli.Interactive;
+using KvStore.Cli.Streams;
+using KvStore.Protocol.Text;
+
+namespace KvStore.Cli.Commands;
+
+internal static class ShellCommand
+{
+    public const string Name = "shell";
+
+    private const string Does = $"""
+        Runs kvctl commands over one connection, with history and completion.
+        The global options of the shell apply to each line that does not set them. Quote text as in kvctl txn.
+        Tab completes, Ctrl-C interrupts the running command, and exit or Ctrl-D ends the shell.
+        The history is saved in ${LineEditor.HistoryVariable}, by default ~/.kvctl_history.
+        If standard input is not a terminal, the shell stops at the first command that fails, with its exit code.
+        Commands in the shell cannot read standard input or start processes.
+        """;
+
+    public static Command Build(CommandBuilder builder) => builder.Runs(
+        CommandBuilder.New(Name, Does, "kvctl shell --timeout 30s"),
+        (parsed, context, token) => RunAsync(parsed, context.Console, token));
+
+    private static async Task<ExitCode> RunAsync(ParseResult parsed, CliConsole console, CancellationToken hungUp)
+    {
+        console.ReportsProgress = true;
+        var isInteractive = console.IsTerminal();
+        // Never disposed, because a handler may still be running when its registration is removed.
+        var ending = CancellationTokenSource.CreateLinkedTokenSource(hungUp);
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
+        using var session = new ShellSession(parsed, console);
+        var canEdit = isInteractive && console.Output is IOutputDevice { IsTerminal: true }
+            && console.Environment("TERM") is not (null or "" or "dumb") && Console.WindowWidth > 0;
+        var lines = (canEdit ? new LineEditor(session).ReadAsync(console) : ReadPlainAsync(console, isInteractive))
+            .GetAsyncEnumerator(CancellationToken.None);
+        // A read from a terminal or a pipe cannot be cancelled, so a signal abandons it, along with the enumerator.
+        while (await lines.MoveNextAsync().AsTask().WaitAsync(ending.Token))
+        {
+            var code = await session.RunAsync(lines.Current, ending.Token);
+            ending.Token.ThrowIfCancellationRequested();
+            if (code is not null && (code == 0 || isInteractive)) continue;
+            await lines.DisposeAsync();
+            return (ExitCode)(code ?? 0);
+        }
+        return ExitCode.Ok;
+
+        // On a terminal, Ctrl-C interrupts only the running command, which has its own handler.
+        void OnSignal(PosixSignalContext signal)
+        {
+            signal.Cancel = true;
+            if (signal.Signal == PosixSignal.SIGTERM || !isInteractive) ending.Cancel();
+        }
+    }
+
+    private static async IAsyncEnumerable<string> ReadPlainAsync(CliConsole console, bool prompts)
+    {
+        var input = new BufferedStream(console.Input);
+        while (true)
+        {
+            if (prompts) console.Error.Write("kvctl> ");
+            if (await Task.Run(() => ReadLine(input)) is not { } line) yield break;
+            yield return line;
+        }
+    }
+
+    /// <summary>Reads one line in any encoding, without a byte order mark. Returns null at the end.</summary>
+    private static string? ReadLine(BufferedStream input)
+    {
+        var bytes = new List<byte>();
+        int next;
+        while ((next = input.ReadByte()) is not (-1 or '\n'))
+        {
+            if (bytes.Count == InputLimits.ScriptBytesMax)
+                throw new CommandException(ExitCode.Usage,
+                    $"a line cannot be read: {InputLimits.Exceeded(InputLimits.ScriptBytesMax)}");
+            bytes.Add((byte)next);
+        }
+        return next == -1 && bytes.Count == 0 ? null : ByteText.Of([.. bytes]).TrimStart('\uFEFF');
+    }
+}

@@ -1,0 +1,50 @@
+using System.Runtime.CompilerServices;
+using KvStore.Client.Transactions;
+using KvStore.Protocol.Queues;
+
+namespace KvStore.Client.Internal.Recipes.Jobs;
+
+/// <summary>Gives <see cref="QueueAdministration"/> access to the default keyspace of a client.</summary>
+internal sealed class ClientQueueStore(IKvClient client) : IQueueStore
+{
+    public async IAsyncEnumerable<QueueEntry> ScanAsync(QueueInterval keys, int limit,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await foreach (var entry in client.ScanAsync(RangeOf(keys), new() { Limit = limit }, cancellationToken)
+            .ConfigureAwait(false))
+            yield return EntryOf(entry);
+    }
+
+    public async Task<List<QueueEntry>> ListKeysAsync(QueueInterval keys, int limit,
+        CancellationToken cancellationToken)
+    {
+        var entries = new List<QueueEntry>();
+        var options = new KvScanOptions { Limit = limit, Content = KvScanContent.KeysOnly };
+        await foreach (var entry in client.ScanAsync(RangeOf(keys), options, cancellationToken).ConfigureAwait(false))
+            entries.Add(EntryOf(entry));
+        return entries;
+    }
+
+    public Task<long> CountAsync(QueueInterval keys, CancellationToken cancellationToken) =>
+        client.CountAsync(RangeOf(keys), cancellationToken: cancellationToken);
+
+    public async Task<bool> DeleteAsync(QueueInterval keys, CancellationToken cancellationToken)
+    {
+        var delete = client.Transaction().Then(KvOperation.Delete(RangeOf(keys)));
+        return (await QueueTable.CommitAsync(client, delete, null, cancellationToken).ConfigureAwait(false))
+            .Delete(0).Deleted > 0;
+    }
+
+    public async Task<bool> MoveAsync(QueueEntry source, QueueInterval deleted, string target,
+        CancellationToken cancellationToken)
+    {
+        var move = client.Transaction().When(KvCompare.ModRevision(source.Key).EqualTo(source.ModRevision))
+            .Then(KvOperation.Delete(RangeOf(deleted)), KvOperation.Put(target, new KvBytes(source.Value)));
+        return (await QueueTable.CommitAsync(client, move, null, cancellationToken).ConfigureAwait(false)).Succeeded;
+    }
+
+    private static KvRange RangeOf(QueueInterval keys) => new(keys.Start, keys.End);
+
+    private static QueueEntry EntryOf(KvEntry entry) =>
+        new(entry.Key.Memory, entry.Value.Memory, entry.ModRevision, entry.Version);
+}

@@ -1,0 +1,18 @@
+using KvStore.Protocol.Queues;
+
+namespace KvStore.Client.Recipes;
+
+/// <summary>The depth of a <see cref="KvWorkQueue"/>. The counts are read separately, not from one snapshot.</summary>
+public sealed class KvQueueStatus
+{
+    internal KvQueueStatus(QueueCounts counts) => (Ready, Delayed, DeadLetters) = counts;
+
+    /// <summary>The number of jobs that are due, including those in progress.</summary>
+    public long Ready { get; }
+
+    /// <summary>The number of jobs that wait for their delay or for their next attempt.</summary>
+    public long Delayed { get; }
+
+    /// <summary>The number of jobs that have used all their attempts.</summary>
+    public long DeadLetters { get; }
+}

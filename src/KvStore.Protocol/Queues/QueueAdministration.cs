@@ -1,0 +1,136 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Unicode;
+
+namespace KvStore.Protocol.Queues;
+
+/// <summary>Inspects a work queue, and requeues or deletes its dead letters, for the SDK and the web console.</summary>
+internal sealed class QueueAdministration(IQueueStore store, QueueKeys keys)
+{
+    private const int PageKeys = 64;
+    /// <summary>Limits the memory of a bulk change, because each requeue holds a whole payload.</summary>
+    private const int ConcurrentChanges = 8;
+    /// <summary>Delayed jobs are ordered by due time, so the oldest job is only sought among this many.</summary>
+    private const int WaitingExaminedMax = 1000;
+
+    /// <summary>Lists the names of the queues in key order. It skips their jobs, so a backlog costs nothing.</summary>
+    /// <param name="prefix">As for <see cref="QueueKeys"/>.</param>
+    /// <param name="within">The keys to search, all under the prefix and <see cref="QueueKeys.Root"/>.</param>
+    public static async IAsyncEnumerable<string> ListNamesAsync(IQueueStore store, string prefix, QueueInterval within,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        while (!within.IsEmpty
+            && await store.ListKeysAsync(within, PageKeys, cancellationToken).ConfigureAwait(false) is [_, ..] page)
+        {
+            foreach (var entry in page.Where(entry => entry.KeyText == KeysOf(entry).Sequence))
+                yield return NameOf(entry);
+            if (page.Count < PageKeys) break;
+            var last = page[^1];
+            // The jobs of a queue sort before its sequence key, so the search continues there.
+            var isJob = Utf8.IsValid(last.Key.Span) && (KeysOf(last).ParseJob(last.KeyText) is not null
+                || last.KeyText.StartsWith(KeysOf(last).Failed, StringComparison.Ordinal));
+            within = isJob
+                ? within with { Start = Encoding.UTF8.GetBytes(KeysOf(last).Sequence) } : within.After(last.Key);
+        }
+
+        string NameOf(QueueEntry entry) => entry.KeyText[(prefix.Length + QueueKeys.Root.Length)..].Split('/')[0];
+
+        QueueKeys KeysOf(QueueEntry entry) => new(NameOf(entry), prefix);
+    }
+
+    /// <summary>Returns null if no job was ever enqueued. The three counts are not one snapshot.</summary>
+    public async Task<QueueCounts?> CountAsync(DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        var due = QueueInterval.Between(keys.Waiting, keys.FirstDelayed(now));
+        QueueInterval[] intervals =
+        [
+            QueueInterval.Under(keys.Ready), due, QueueInterval.Under(keys.Waiting) with { Start = due.End },
+            QueueInterval.Under(keys.Failed), QueueInterval.OfKey(keys.Sequence),
+        ];
+        var counts = await Task.WhenAll(intervals.Select(each => store.CountAsync(each, cancellationToken)))
+            .ConfigureAwait(false);
+        // A dead letter has two keys.
+        return counts.Sum() == 0 ? null : new QueueCounts(counts[0] + counts[1], counts[2], counts[3] / 2);
+    }
+
+    /// <summary>Returns the job with the lowest id, or null if the queue is empty.</summary>
+    public async Task<QueuedJob?> FindOldestAsync(CancellationToken cancellationToken)
+    {
+        var ready = await ReadJobAsync(QueueInterval.Under(keys.Ready), cancellationToken).ConfigureAwait(false);
+        var waiting = await store
+            .ListKeysAsync(QueueInterval.Under(keys.Waiting), WaitingExaminedMax, cancellationToken)
+            .ConfigureAwait(false);
+        var older = waiting.Select(entry => (entry.KeyText, keys.ParseJob(entry.KeyText)?.Id))
+            .Where(job => job.Id is not null && (ready is null || string.CompareOrdinal(job.Id, ready.Id) < 0))
+            .OrderBy(job => job.Id, StringComparer.Ordinal);
+        // A worker may have completed a job since its key was listed.
+        foreach (var (key, _) in older)
+            if (await ReadJobAsync(QueueInterval.OfKey(key), cancellationToken).ConfigureAwait(false) is { } job)
+                return job;
+        return ready;
+    }
+
+    /// <param name="limit">The maximum number of dead letters, or 0 for all.</param>
+    public async IAsyncEnumerable<DeadLetter> ListDeadLettersAsync(int limit,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        QueueEntry? previous = null;
+        await foreach (var entry in store.ScanAsync(QueueInterval.Under(keys.Failed), 2 * limit, cancellationToken)
+            .ConfigureAwait(false))
+        {
+            if (keys.ParseDeadReason(entry.KeyText) is var (id, attempts) && previous?.KeyText == keys.DeadPayload(id))
+                yield return new DeadLetter(id, previous.Value, attempts, Encoding.UTF8.GetString(entry.Value.Span));
+            previous = entry;
+        }
+    }
+
+    /// <summary>Returns a dead letter to the queue, or returns false if it does not exist.</summary>
+    public async Task<bool> RequeueAsync(string id, CancellationToken cancellationToken)
+    {
+        var letter = await FirstAsync(QueueInterval.OfKey(keys.DeadPayload(id)), cancellationToken)
+            .ConfigureAwait(false);
+        return letter is not null && await store
+            .MoveAsync(letter, KeysOfDeadLetter(id), keys.Ready + id, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Deletes a dead letter, or returns false if it does not exist.</summary>
+    public Task<bool> DeleteAsync(string id, CancellationToken cancellationToken) =>
+        store.DeleteAsync(KeysOfDeadLetter(id), cancellationToken);
+
+    /// <summary>
+    /// Changes each dead letter in its own transaction, and returns how many changes succeeded. The ids only ascend, so
+    /// a requeued job that fails again meanwhile is not changed twice.
+    /// </summary>
+    public async Task<long> ChangeAllAsync(Func<string, CancellationToken, Task<bool>> change,
+        CancellationToken cancellationToken)
+    {
+        var (rest, changed) = (QueueInterval.Under(keys.Failed), 0L);
+        while (await store.ListKeysAsync(rest, PageKeys, cancellationToken).ConfigureAwait(false) is [_, ..] page)
+        {
+            var ids = page.Select(entry => keys.ParseDeadReason(entry.KeyText)?.Id).OfType<string>();
+            foreach (var batch in ids.Chunk(ConcurrentChanges))
+                changed += (await Task.WhenAll(batch.Select(id => change(id, cancellationToken))).ConfigureAwait(false))
+                    .Count(succeeded => succeeded);
+            rest = rest.After(page[^1].Key);
+        }
+        return changed;
+    }
+
+    private QueueInterval KeysOfDeadLetter(string id) => QueueInterval.Under($"{keys.Failed}{id}/");
+
+    private async Task<QueuedJob?> ReadJobAsync(QueueInterval interval, CancellationToken cancellationToken)
+    {
+        if (await FirstAsync(interval, cancellationToken).ConfigureAwait(false) is not { } entry
+            || keys.ParseJob(entry.KeyText) is not var (id, due, attempts))
+            return null;
+        // A job that was put back at a shutdown has a due time at the start of the Unix epoch, which means no delay.
+        return new QueuedJob(id, entry.Value, attempts + (long)entry.Version - 1,
+            due > DateTimeOffset.UnixEpoch.AddSeconds(1) ? due : null);
+    }
+
+    private async Task<QueueEntry?> FirstAsync(QueueInterval interval, CancellationToken cancellationToken)
+    {
+        await foreach (var entry in store.ScanAsync(interval, 1, cancellationToken).ConfigureAwait(false)) return entry;
+        return null;
+    }
+}

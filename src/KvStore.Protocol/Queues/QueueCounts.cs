@@ -1,0 +1,5 @@
+namespace KvStore.Protocol.Queues;
+
+/// <param name="Ready">The jobs that are due, including those in progress.</param>
+/// <param name="Delayed">The jobs that wait for their delay or for their next attempt.</param>
+internal sealed record QueueCounts(long Ready, long Delayed, long DeadLetters);

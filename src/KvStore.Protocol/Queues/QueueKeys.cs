@@ -1,0 +1,60 @@
+using System.Globalization;
+
+namespace KvStore.Protocol.Queues;
+
+/// <summary>The keys of one work queue under <c>queue/NAME/</c>.</summary>
+/// <remarks>
+/// <para>
+/// <c>jobs/ID</c> is a job that can start immediately, and <c>jobs.waiting/MILLISECONDS/ATTEMPTS/ID</c> is a job that
+/// must not start before that Unix time, after that many earlier attempts. Both values are the payload. Each attempt
+/// writes its key once, so the key's version counts the attempts. Either job has the lock <c>jobs/ID</c>. Releases up
+/// to 0.3.0 know only <c>jobs/</c> and use it in the same way.
+/// </para>
+/// <para>
+/// A dead letter consists of <c>jobs.failed/ID/payload</c> and <c>jobs.failed/ID/reason/ATTEMPTS</c>, because a payload
+/// may have the full size of a value.
+/// </para>
+/// </remarks>
+/// <param name="name">The queue's name.</param>
+/// <param name="prefix">The key prefix of the application that owns the queue, unless the store adds it.</param>
+internal sealed class QueueKeys(string name, string prefix = "")
+{
+    public const string Root = "queue/";
+
+    /// <summary>The counter of job ids. A queue exists once this key does.</summary>
+    public string Sequence { get; } = $"{prefix}{Root}{name}/sequence";
+
+    public string Ready { get; } = $"{prefix}{Root}{name}/jobs/";
+
+    public string Waiting { get; } = $"{prefix}{Root}{name}/jobs.waiting/";
+
+    public string Failed { get; } = $"{prefix}{Root}{name}/jobs.failed/";
+
+    public string DeadPayload(string id) => $"{Failed}{id}/payload";
+
+    public string DeadReason(string id, long attempts) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Failed}{id}/reason/{attempts}");
+
+    /// <summary>Returns the first key under <see cref="Waiting"/> that is not yet due.</summary>
+    public string FirstDelayed(DateTimeOffset now) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Waiting}{now.ToUnixTimeMilliseconds() + 1:D20}");
+
+    /// <summary>Returns null unless the key is a job. <c>Attempts</c> counts those before this key.</summary>
+    public (string Id, DateTimeOffset Due, long Attempts)? ParseJob(string key)
+    {
+        if (key.StartsWith(Ready, StringComparison.Ordinal)) return (key[Ready.Length..], DateTimeOffset.MinValue, 0);
+        return key.StartsWith(Waiting, StringComparison.Ordinal)
+            && key[Waiting.Length..].Split('/', 3) is [var time, var count, var id]
+            && Number(time) is { } milliseconds && milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            && Number(count) is { } attempts
+            ? (id, DateTimeOffset.FromUnixTimeMilliseconds(milliseconds), attempts) : null;
+    }
+
+    /// <summary>Parses a key under <see cref="Failed"/>. Returns null unless it holds a dead letter's reason.</summary>
+    public (string Id, long Attempts)? ParseDeadReason(string key) =>
+        key[Failed.Length..].Split('/') is [var id, "reason", var count] && Number(count) is { } attempts
+            ? (id, attempts) : null;
+
+    private static long? Number(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+}

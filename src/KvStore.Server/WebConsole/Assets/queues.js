@@ -1,0 +1,87 @@
+// The work queues of a keyspace, and for one queue its oldest job and its dead letters.
+import { addressOf, addressOfKey } from "./address.js";
+import { call } from "./api.js";
+import { keyspaceChooser, timeCell } from "./cells.js";
+import { button, card, confirmAction, h, note, show, table } from "./dom.js";
+import { count, readable, toBinary, toText, visible } from "./format.js";
+
+const payloadBytesShown = 200;
+const countHeadings = [">Ready or running", ">Delayed", ">Dead letters"];
+
+/** @param {View} view */
+export function queuesPage(view) {
+  const { session, parameters } = view;
+  if (session.whyKeysAreHidden) return card("Queues", note(session.whyKeysAreHidden));
+  const keyspace = parameters.get("keyspace") ?? session.keyspaces[0] ?? "default";
+  const prefix = toText(parameters.get("prefix") ?? "") ?? "", name = toText(parameters.get("name") ?? "") ?? "";
+  const query = { keyspace, prefix, name };
+  const content = h("div", "stack"), outcome = h("p", { className: "muted", role: "status" });
+
+  /** @param {string} queue @param {string} under */
+  const link = (queue, under = prefix) =>
+    addressOf("queues", { keyspace, prefix: toBinary(under), name: toBinary(queue) });
+
+  async function showList() {
+    const { queues, isTruncated } = await call("queues", query);
+    show(content, card("Work queues", queues.length === 0 ? note("There are no queues here.") : table(
+      ["Queue", ...countHeadings],
+      queues.map(queue => [h("a", { href: link(queue.name) }, visible(queue.name)), ...countCells(queue.counts)]))),
+    isTruncated && note("Only the first 100 queues are listed."));
+  }
+
+  async function showQueue() {
+    const { counts, oldest, deadLetters } = await call("queue", query);
+    if (!counts) return show(content, note(`There is no queue ${visible(name)}.`));
+    show(content, card(`Queue ${visible(name)}`, table(countHeadings, [countCells(counts)])),
+      card("Oldest job", !oldest ? note("The queue is empty.") : table(["Id", ">Attempts", "Due", "Payload"],
+        [[idCell(oldest.id), count(oldest.attempts), oldest.dueAt ? timeCell(oldest.dueAt) : "now",
+          payloadCell(oldest.payload)]])),
+      card("Dead letters", deadLetters.length === 0 ? note("There are no dead letters.") : table(
+        ["Id", ">Attempts", "Reason", "Payload", ""], deadLetters.map(letterRow)),
+      counts.deadLetters > deadLetters.length && note(`Only the first ${deadLetters.length} are listed.`),
+      deadLetters.length > 0 && actions({ all: true }, " all", `all dead letters of ${visible(name)}`)));
+  }
+
+  /** @param {DeadLetter} letter */
+  const letterRow = ({ id, attempts, reason, payload }) => [
+    h("a", { href: addressOfKey(keyspace, toBinary(`${prefix}queue/${name}/jobs.failed/${id}/payload`)) }, idCell(id)),
+    count(attempts), h("code", "lines", visible(reason, "\n")), payloadCell(payload),
+    actions({ id }, "", `the dead letter ${visible(id)}`),
+  ];
+
+  /** @param {Query} target @param {string} suffix The end of the labels. @param {string} subject */
+  function actions(target, suffix, subject) {
+    /** @param {"requeue-dead-letters" | "delete-dead-letters"} change @param {string} verb @param {string} done */
+    const run = (change, verb, done) => view.load(async () => {
+      if ((target.all || verb === "Delete") && !await confirmAction(`${verb} ${subject}?`, verb)) return;
+      show(outcome, `Dead letters ${done}: ${count(await call(change, { ...query, ...target }))}.`);
+      await showQueue();
+    });
+    return !session.whyReadOnly && h("div", "toolbar",
+      button(`Requeue${suffix}`, () => run("requeue-dead-letters", "Requeue", "requeued")),
+      button(`Delete${suffix}`, () => run("delete-dead-letters", "Delete", "deleted"), "danger"));
+  }
+
+  const box = h("input", {
+    type: "search", value: prefix, placeholder: "Key prefix of the application", ariaLabel: "Key prefix",
+  });
+  view.poll(5000, name ? showQueue : showList);
+  return h("div", "stack",
+    h("div", "toolbar", keyspaceChooser(session, keyspace, "queues"),
+      h("form", { onsubmit: event => (event.preventDefault(), location.hash = link("", box.value)) }, box),
+      name !== "" && h("a", { href: link("") }, "All queues"),
+      session.whyReadOnly !== null && h("span", { className: "chip", title: session.whyReadOnly }, "read-only")),
+    outcome, content);
+}
+
+/** @param {QueueCounts | null} counts */
+const countCells = counts => [counts?.ready, counts?.delayed, counts?.deadLetters].map(each => count(each ?? null));
+
+/** Ids are stored with leading zeros. @param {string} id */
+const idCell = id => h("code", {}, visible(id.replace(/^0+(?=.)/, "")));
+
+/** @param {Base64} payload */
+function payloadCell(payload) {
+  const binary = atob(payload);
+  return h("code", "lines", readable(binary.slice(0, payloadBytesShown)), binary.length > payloadBytesShown && "…");
+}

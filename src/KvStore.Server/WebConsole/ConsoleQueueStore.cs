@@ -1,0 +1,81 @@
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Protocol.Queues;
+using KvStore.Protocol.V1;
+using KvStore.Shared.Versions;
+
+namespace KvStore.Server.WebConsole;
+
+/// <summary>Gives <see cref="QueueAdministration"/> access to a keyspace, with the permissions of the user.</summary>
+internal sealed class ConsoleQueueStore(ConsoleCalls calls, string keyspace) : IQueueStore
+{
+    private readonly Lazy<Task<ClusterMap>> _map = new(calls.MapAsync);
+
+    public IAsyncEnumerable<QueueEntry> ScanAsync(QueueInterval keys, int limit, CancellationToken cancellationToken) =>
+        EntriesAsync(RequestFor(keys), limit, cancellationToken);
+
+    public async Task<List<QueueEntry>> ListKeysAsync(QueueInterval keys, int limit,
+        CancellationToken cancellationToken) =>
+        await EntriesAsync(new ScanRequest(RequestFor(keys)) { KeysOnly = true }, limit, cancellationToken)
+            .ToListAsync(cancellationToken).ConfigureAwait(false);
+
+    public Task<long> CountAsync(QueueInterval keys, CancellationToken cancellationToken) =>
+        new KeyBrowser(calls, keyspace).CountAsync(keys.Start, keys.End);
+
+    public async Task<bool> DeleteAsync(QueueInterval keys, CancellationToken cancellationToken) =>
+        (await CommitAsync(new() { Success = { Delete(keys) } }, cancellationToken).ConfigureAwait(false))
+            .Results[0].Delete.Deleted > 0;
+
+    public async Task<bool> MoveAsync(QueueEntry source, QueueInterval deleted, string target,
+        CancellationToken cancellationToken)
+    {
+        var put = new TransactionOperation
+        {
+            Put = new() { Key = ByteString.CopyFromUtf8(target), Value = Bytes(source.Value) },
+        };
+        var request = new TransactionRequest
+        {
+            Compares = { new Compare { Key = Bytes(source.Key), ModRevision = source.ModRevision } },
+            Success = { Delete(deleted), put },
+        };
+        return (await CommitAsync(request, cancellationToken).ConfigureAwait(false)).Succeeded;
+    }
+
+    private async IAsyncEnumerable<QueueEntry> EntriesAsync(ScanRequest request, int limit,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        request.Limit = (uint)limit;
+        do
+        {
+            var page = await calls.Kv.ScanAsync(request, OptionsWith(cancellationToken));
+            foreach (var entry in page.Kvs)
+            {
+                yield return new QueueEntry(entry.Key.Memory, entry.Value.Memory, entry.ModRevision, entry.Version);
+                if (limit > 0 && --request.Limit == 0) yield break;
+            }
+            request.Resume = page.Next;
+        }
+        while (!request.Resume.IsEmpty);
+    }
+
+    private async Task<TransactionResponse> CommitAsync(TransactionRequest request, CancellationToken cancellationToken)
+    {
+        request.Keyspace = keyspace;
+        // The keys of a queue can be in several ranges after kvctl range spread.
+        request.AcrossRanges =
+            ClusterFeature.CrossRange.IsEnabledAt((await _map.Value.ConfigureAwait(false)).ClusterVersion);
+        return await calls.Kv.TransactionAsync(request, OptionsWith(cancellationToken));
+    }
+
+    private ScanRequest RequestFor(QueueInterval keys) =>
+        new() { Keyspace = keyspace, Start = Bytes(keys.Start), End = Bytes(keys.End) };
+
+    private static TransactionOperation Delete(QueueInterval keys) =>
+        new() { Delete = new() { Key = Bytes(keys.Start), End = Bytes(keys.End) } };
+
+    private static CallOptions OptionsWith(CancellationToken cancellationToken) =>
+        ConsoleCalls.Options.WithCancellationToken(cancellationToken);
+
+    private static ByteString Bytes(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
+}
