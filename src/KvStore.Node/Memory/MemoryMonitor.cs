@@ -57,6 +57,7 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
 
     protected override MonotonicTime? Turn()
     {
+        pressure.StateBytes = LargestStateBytes();
         _reserved = ReserveForCopies();
         var fill = Measure();
         if (LevelOf(fill) < _level) SetLevel(fill);
@@ -84,7 +85,7 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     private double ReserveForCopies()
     {
         var forRecord = (double)plan.RecordCopyBytes / gauge.LimitBytes - (1 - Full);
-        var forState = (double)LargestStateBytes() / gauge.LimitBytes - (MemoryPressure.CopyFillMax - Full - Margin);
+        var forState = (double)pressure.StateBytes / gauge.LimitBytes - (MemoryPressure.CopyFillMax - Full - Margin);
         return Math.Clamp(Math.Max(forRecord, forState), 0, 1 - Full);
     }
 

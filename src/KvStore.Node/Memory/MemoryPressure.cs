@@ -11,12 +11,15 @@ internal sealed class MemoryPressure(NodeId node)
     public const double CopyFillMax = 0.96;
 
     private volatile MemoryLevel _level;
-    private long _freeBytes = long.MaxValue, _callBytes, _unsentBytes;
+    private long _freeBytes = long.MaxValue, _callBytes, _unsentBytes, _stateBytes;
 
     public MemoryLevel Level { get => _level; set => _level = value; }
 
     /// <summary>How much more the process may allocate before it is <see cref="MemoryLevel.Full"/>.</summary>
     public long FreeBytes { get => Volatile.Read(ref _freeBytes); set => Volatile.Write(ref _freeBytes, value); }
+
+    /// <summary>The size of the largest state of locks, leases and sessions that a replica on this node has.</summary>
+    public long StateBytes { get => Volatile.Read(ref _stateBytes); set => Volatile.Write(ref _stateBytes, value); }
 
     /// <summary>The memory that the messages of client calls have reserved.</summary>
     public long CallBytes { get => Volatile.Read(ref _callBytes); set => Volatile.Write(ref _callBytes, value); }

@@ -13,7 +13,6 @@ namespace KvStore.Node.Snapshots;
 /// <summary>A Raft snapshot that is being received. Its chunks are written in order into a new store.</summary>
 internal sealed class IncomingSnapshot : IDisposable
 {
-    private const int LargeStateBytes = 8 << 20;
     /// <summary>The memory of a key in the expiry index, in addition to its length.</summary>
     private const int ExpiringKeyBytes = 96;
 
@@ -103,7 +102,7 @@ internal sealed class IncomingSnapshot : IDisposable
     /// </summary>
     public long CopyBytes => (_pieces is null ? 1 : 2) * _stateBytes;
 
-    public bool HasLargeState => _stateBytes >= LargeStateBytes;
+    public long StateBytes => _stateBytes;
 
     /// <summary>A description of the progress, for operators.</summary>
     public string Progress => _bytesExpected == 0 || _bytes >= _bytesExpected

@@ -46,6 +46,7 @@ internal sealed class SnapshotReceiver
 
     /// <summary>The minimum ratio of record bytes to index memory, which holds even for the smallest records.</summary>
     private const int RecordBytesPerIndexByte = 2;
+    private const int LargeStateBytes = 8 << 20;
 
     private readonly BackgroundWorker _background;
     private readonly ITransport _transport;
@@ -196,8 +197,10 @@ internal sealed class SnapshotReceiver
     private bool HasMemory(GroupReplica replica, IncomingSnapshot? stream, long bytes, long copyBytes)
     {
         var group = replica.Group;
-        // A leader accepts locks and leases until it is full, so a follower does the same with a state full of them.
-        var refusedFrom = stream is { HasLargeState: true } ? MemoryLevel.Full : MemoryLevel.NearlyFull;
+        // A leader accepts locks and leases until it is full, so a follower that holds or receives many of them
+        // accepts the snapshots of all groups for as long. Otherwise the order of the snapshots would decide.
+        var refusedFrom = Math.Max(Memory.StateBytes, stream?.StateBytes ?? 0) >= LargeStateBytes
+            ? MemoryLevel.Full : MemoryLevel.NearlyFull;
         if (group == GroupId.Meta
             || (Memory.Level < refusedFrom && Memory.HasRoomFor(bytes) && Memory.HasRoomToCopy(copyBytes)))
             return true;

@@ -106,6 +106,18 @@ public sealed class LargeStateTests : IDisposable
         Assert.Equal(0, refusals);
     }
 
+    [Fact]
+    public void A_node_that_holds_a_large_state_receives_other_snapshots_beyond_the_nearly_full_level()
+    {
+        var follower = FillWithoutFollower(mebibytes: 2);
+        follower.Start();
+        (follower.Node.Memory.Level, follower.Node.Memory.StateBytes) = (MemoryLevel.NearlyFull, 8 << 20);
+
+        World.RunUntil(() => World.StatusOf(follower, Group).Sessions == 2, MovingCluster.Enough);
+
+        Assert.Equal(MemoryLevel.NearlyFull, follower.Node.Memory.Level);
+    }
+
     private static Command Mismatch() => new()
     {
         CompareAndSwap = new() { Key = ByteString.CopyFromUtf8("a"), NewValue = ByteString.Empty }, Sequence = 1,
