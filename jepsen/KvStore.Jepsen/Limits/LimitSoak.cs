@@ -71,6 +71,7 @@ internal static class LimitSoak
     {
         List<ILimit> all =
         [
+            new UpdateSizes(),
             new RecordSizes(), new TransactionSizes(), new RecipeSizes(), new EtcdResponseSizes(), new QueuedWrites(),
             new SlowReaders(), new Watches(), new History(), new SnapshotHolds(), new SpreadPrefixes(),
             new Keyspaces(), new Ranges(), new Sessions(), new IdempotencyKeys(), new Locks(), new Leases(),

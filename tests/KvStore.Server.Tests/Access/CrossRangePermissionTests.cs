@@ -39,6 +39,24 @@ public sealed class CrossRangePermissionTests(UserCluster cluster) : IClassFixtu
     [Theory]
     [InlineData(KvTransport.Session)]
     [InlineData(KvTransport.Unary)]
+    public async Task An_update_needs_to_read_and_write_its_key_and_its_whole_prefix(KvTransport transport)
+    {
+        var name = $"a/update/{transport}/";
+        var app = cluster.Connect(await cluster.AddAsync($"updater-{transport}", On(name + "own"), On(name + "e/0"),
+            On(name + "r", KvAccess.Read), On(name + "w", KvAccess.Write)), options => options.Transport = transport);
+        (string Key, KvUpdate Update)[] forbidden =
+        [
+            ("r", KvUpdate.Increment()), ("w", KvUpdate.JsonMergePatch("{}")),
+            ("own", KvUpdate.NumberedPut(name + "e/", "v")), ("own", KvUpdate.NumberedPut(name + "w", "v")),
+        ];
+        foreach (var (key, update) in forbidden)
+            await Assert.ThrowsAsync<KvPermissionDeniedException>(() => app.UpdateAsync(name + key, update).AsTask());
+        Assert.Equal(1, (await app.UpdateAsync(name + "own", KvUpdate.NumberedPut(name + "own/", "v"))).Number);
+    }
+
+    [Theory]
+    [InlineData(KvTransport.Session)]
+    [InlineData(KvTransport.Unary)]
     public async Task A_load_needs_permission_for_its_later_keys_too(KvTransport transport)
     {
         var (own, other) = ($"a/load/{transport}/1", $"a/load/{transport}/2");

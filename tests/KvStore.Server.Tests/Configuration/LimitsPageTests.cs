@@ -57,6 +57,12 @@ public sealed class LimitsPageTests
             + $"{Count(TransactionLimits.EtcdKeysVisitedMax)} in an etcd keyspace", Invalid);
         yield return ("Nesting depth of transactions",
             $"{TransactionLimits.DepthMax} levels, or {TransactionLimits.EtcdDepthMax} in an etcd keyspace", Invalid);
+        yield return ("JSON document or patch of an update", "1 MiB and 64 levels",
+            "The request fails with `FAILED_PRECONDITION`.");
+        yield return ("Operations of a JSON Patch", "1,000", Invalid);
+        yield return ("Bytes that a transaction's updates process",
+            "16 MiB, counting numbered keys, and a document once plus once per operation",
+            "The request fails with `FAILED_PRECONDITION`.");
         yield return ("History retention",
             $"{Count(settings.HistorySecondsKept)} s (`HistorySecondsKept`) and at most "
             + $"{Count(settings.HistoryRevisionsKept)} revisions per range (`HistoryRevisionsKept`), "

@@ -140,7 +140,7 @@ public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDis
     }
 
     [Fact]
-    public async Task Before_the_cluster_upgrade_a_node_refuses_the_command_and_the_SDK_sends_puts()
+    public async Task Before_the_cluster_upgrade_a_node_refuses_loads_and_updates_and_the_SDK_sends_puts()
     {
         var old = new SingleNode();
         var data = Directory.CreateDirectory(old.Options.DataDirectory).FullName;
@@ -153,7 +153,12 @@ public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDis
         {
             await client.LoadAsync([new("loaded/1", "1"), new("loaded/2", "2")]);
             Assert.Equal(2, await client.CountAsync(KvRange.Prefix("loaded/")));
+            Assert.Equal(3, (await client.UpdateAsync("loaded/1", KvUpdate.Increment(2))).Number);
         }
+        var update = new TransactionPut { Key = Bytes("n"), Update = new() { KeepMaximum = 1 } };
+        var tooNew = await Assert.ThrowsAsync<RpcException>(() => new Kv.KvClient(channel)
+            .TransactionAsync(new() { Success = { new TransactionOperation { Put = update } } }).ResponseAsync);
+        Assert.Contains("requires version 5", tooNew.Status.Detail, StringComparison.Ordinal);
         var refusal = await Assert.ThrowsAsync<RpcException>(
             () => new Kv.KvClient(channel).LoadAsync(LoadOf("loaded/3")).ResponseAsync);
         await old.DisposeAsync();
