@@ -1,3 +1,4 @@
+using KvStore.Client;
 using KvStore.Jepsen.Workloads.AcrossRanges;
 using KvStore.Jepsen.Workloads.EtcdApi;
 
@@ -46,7 +47,12 @@ internal static class WorkloadList
         new("phantom", "transactions that scan all ranges and insert or delete one key",
             () => new PhantomWorkload(), RosterHistory.Judge),
         new("bank-restore", "cross-bank with full and continuous backups, which are restored and audited",
-            () => new BankRestoreWorkload(), BankHistory.Judge),
+            () => new RestoreWorkload(new CrossBankWorkload(),
+                (reader, prefix) => Bank.ScanAsync(reader, [KvRange.Prefix(prefix)])), BankHistory.Judge),
+        new("updates", "bounded increments of a stock, each with a numbered put in a ledger",
+            () => new UpdatesWorkload(), UpdatesHistory.Judge),
+        new("updates-restore", "updates with full and continuous backups, which are restored and audited",
+            () => new RestoreWorkload(new UpdatesWorkload(), UpdatesWorkload.ReadStateAsync), UpdatesHistory.Judge),
         new("stream", "an event stream with an outbox, whose consumers must handle each event once",
             () => new StreamWorkload(), ExactlyOnceHistory.Judge),
         new("scheduler", "one-off and cron jobs whose workers fail or pause, and must complete each occurrence once",

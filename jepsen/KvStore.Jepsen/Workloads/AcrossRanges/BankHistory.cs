@@ -12,7 +12,7 @@ namespace KvStore.Jepsen.Workloads.AcrossRanges;
 internal sealed class BankHistory
 {
     public const string Transfer = "transfer", Read = "read", RunRead = "run-read", Snapshot = "snapshot";
-    public const string Audit = "audit", Restore = "restore", FullRestore = "full-restore";
+    public const string Audit = "audit", Restore = RestoreWorkload.Restore, FullRestore = RestoreWorkload.FullRestore;
 
     private readonly Dictionary<int, (Transfer Request, Entry Entry)> _transfers = [];
 

@@ -1,10 +1,10 @@
 using KvStore.Backup;
 using KvStore.Client;
 
-namespace KvStore.Jepsen.Workloads.AcrossRanges;
+namespace KvStore.Jepsen.Workloads;
 
 /// <summary>Runs a continuous backup and takes full backups in the background.</summary>
-internal sealed class BankBackups : IAsyncDisposable
+internal sealed class BackgroundBackups : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RestartInterval = TimeSpan.FromSeconds(7);
@@ -19,7 +19,7 @@ internal sealed class BankBackups : IAsyncDisposable
     private volatile string _lastError = "none";
 
     /// <summary>Starts the continuous backup.</summary>
-    public BankBackups(WorkloadContext site)
+    public BackgroundBackups(WorkloadContext site)
     {
         _site = site;
         _store = new KvBackupStore(Directory.CreateDirectory(ContinuousLocation).FullName);

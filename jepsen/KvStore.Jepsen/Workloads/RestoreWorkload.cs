@@ -3,52 +3,58 @@ using KvStore.Backup;
 using KvStore.Client;
 using KvStore.Jepsen.Recording;
 
-namespace KvStore.Jepsen.Workloads.AcrossRanges;
+namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// The bank of <see cref="CrossBankWorkload"/> with backups that are taken under faults. At the end, the full backups
-/// and several recovery points of the continuous backup are restored under new prefixes and audited.
+/// Runs another workload with backups that are taken under faults. At the end, the full backups and several recovery
+/// points of the continuous backup are restored under new prefixes, and their states are recorded for its checker.
 /// </summary>
-internal sealed class BankRestoreWorkload : IWorkload
+/// <param name="load">The other workload.</param>
+/// <param name="readState">Reads the workload's state from a snapshot in which its keys have the given prefix.</param>
+internal sealed class RestoreWorkload(IWorkload load, Func<IKvReader, string, Task<JsonNode?>> readState) : IWorkload
 {
+    /// <summary>Operations whose request is the period in which the restored state must have existed.</summary>
+    public const string Restore = "restore", FullRestore = "full-restore";
+
     private const int RecoveryPointsMax = 8;
 
     /// <summary>The tolerated error in converting the wall clock to the recorder's clock, in nanoseconds.</summary>
     private const long ClockTolerance = 50_000_000;
 
-    private readonly CrossBankWorkload _bank = new();
     private WorkloadContext _site = null!;
-    private BankBackups? _backups;
+    private BackgroundBackups? _backups;
     private int _restores;
+
+    public string? PickCut(Random random) => load.PickCut(random);
 
     public async Task PrepareAsync(WorkloadContext site, CancellationToken cancellationToken)
     {
         _site = site;
-        await _bank.PrepareAsync(site, cancellationToken);
-        _backups = new BankBackups(site);
+        await load.PrepareAsync(site, cancellationToken);
+        _backups = new BackgroundBackups(site);
         await _backups.AwaitWindowAsync(DateTimeOffset.MinValue, cancellationToken);
     }
 
     public Task StepAsync(RecordingClient actor, CancellationToken stop)
     {
         _backups!.StartFullBackups();
-        return _bank.StepAsync(actor, stop);
+        return load.StepAsync(actor, stop);
     }
 
     public async Task<bool> FinishAsync(RecordingClient actor)
     {
         var (wallClock, recorderClock) = (DateTimeOffset.UtcNow, _site.Recorder.Now);
-        if (!await _bank.FinishAsync(actor)) return false;
+        if (!await load.FinishAsync(actor)) return false;
         var window = await _backups!.AwaitWindowAsync(wallClock, CancellationToken.None);
         foreach (var (location, from, until) in await _backups.StopAsync())
-            await RestoreAsync(actor, BankHistory.FullRestore, location, null, new(from, until));
+            await RestoreAsync(actor, FullRestore, location, null, new(from, until));
         var seconds = (int)(window.Until - window.From).TotalSeconds;
         var points = Enumerable.Range(0, RecoveryPointsMax)
             .Select(i => window.From.AddSeconds((long)seconds * i / (RecoveryPointsMax - 1))).Distinct();
         foreach (var point in points)
         {
             var instant = recorderClock + (long)(point - wallClock).TotalNanoseconds;
-            await RestoreAsync(actor, BankHistory.Restore, _backups.ContinuousLocation, point,
+            await RestoreAsync(actor, Restore, _backups.ContinuousLocation, point,
                 new(instant - ClockTolerance, instant + ClockTolerance));
         }
 
@@ -69,7 +75,7 @@ internal sealed class BankRestoreWorkload : IWorkload
         using var store = new KvBackupStore(location);
         await store.RestoreAsync(client,
             new KvRestoreOptions { RecoveryPoint = point, Prefix = new KvRestorePrefix("") { TargetPrefix = prefix } });
-        var state = await Bank.ScanAsync(await client.SnapshotAsync(), [KvRange.Prefix(prefix)]);
+        var state = await readState(await client.SnapshotAsync(), prefix);
         await actor.ReadAsync("", op, period, _ => Task.FromResult(state));
     }
 }
