@@ -8,7 +8,8 @@ internal sealed record CliffOptions(int Rounds, double Seconds, int Groups, int 
         With --cliffs, whose defaults are 3 rounds of 2 seconds, and which exits with code 1 if a target is missed:
           --quick                         reduces rounds, durations and data, so that all rows take about 5 minutes
           --rows "counters queue"         the rows to measure (default all): counters, stream, queue, scheduler,
-                                          limiter, semaphore, ranges, puts, cpu, deleted and pauses
+                                          limiter, enqueue, stock, patch, semaphore, ranges, puts, cpu, deleted
+                                          and pauses
           --groups N, --ranges N          ranges: the size of the large cluster (default 16 and 1024)
           --against DIR|RELEASE           cpu: the baseline (default 0.2.0)
           --pairs N                       cpu: pairs of measurements (default 11)

@@ -18,7 +18,8 @@ internal sealed class HotKeyBench(Workspace workspace)
     private sealed record Variant(string Name, KvClient[] Clients, KvRunOptions? RunOptions = null);
 
     /// <param name="Calls">The SDK's calls per operation, or 0 if they were not counted.</param>
-    private sealed record Sample(LoadResult Load, double Calls);
+    /// <param name="Commands">The log commands per operation, or 0 if they were not counted.</param>
+    private sealed record Sample(LoadResult Load, double Calls = 0, double Commands = 0);
 
     /// <summary>The samples of one caller and of many callers in one round.</summary>
     private sealed record Round(Sample One, Sample Many);
@@ -66,7 +67,7 @@ internal sealed class HotKeyBench(Workspace workspace)
                 rounds.Add((variant, new Round(one, many)));
             }
         }
-        return rounds.GroupBy(round => round.Variant.Name, round => round.Round)
+        return rounds.GroupBy(round => round.Variant, round => round.Round)
             .Select(variant => Result(scenario, variant.Key, [.. variant], etcd));
     }
 
@@ -82,7 +83,7 @@ internal sealed class HotKeyBench(Workspace workspace)
         return Describe(rounds);
 
         async Task<Sample> MeasureOnEtcdAsync(int callers, double seconds) =>
-            new(await RunLoadAsync("etcd", create(NextName()), callers, seconds), Calls: 0);
+            new(await RunLoadAsync("etcd", create(NextName()), callers, seconds));
     }
 
     private async Task<Sample> MeasureAsync(HotKeyScenario scenario, Variant variant, int callers, double seconds)
@@ -92,9 +93,21 @@ internal sealed class HotKeyBench(Workspace workspace)
         var load = await scenario.PrepareAsync(
             new HotKeySetup(variant.Clients, callers, variant.RunOptions, NextName(), seconds, timeLimit.Token));
         using var counter = scenario.CallsMax is null ? null : new CallCounter();
+        var commandsBefore = scenario.CommandsMax is null ? 0 : await CountCommandsAsync();
         var result = await RunLoadAsync(variant.Name, load, callers, seconds);
-        return new(result, (double)(counter?.Calls ?? 0) / result.Operations);
+        var commands = scenario.CommandsMax is null ? 0 : await CountCommandsAsync() - commandsBefore;
+        return new(result, (double)(counter?.Calls ?? 0) / result.Operations, commands / result.Operations);
     }
+
+    /// <summary>
+    /// Counts the operations that the nodes have served, including refused ones, except gets and cluster queries. The
+    /// log index cannot be used instead, because a log entry holds the commands of many clients.
+    /// </summary>
+    private async Task<double> CountCommandsAsync() =>
+        (await NodeMetrics.ReadAsync(workspace, nodes: 3, "kvstore_operation_seconds_count"))
+        .Where(series => !series.Labels.Contains("\"get\"", StringComparison.Ordinal)
+            && !series.Labels.Contains("\"cluster.", StringComparison.Ordinal))
+        .Sum(series => series.Value);
 
     private async Task<LoadResult> RunLoadAsync(string label, HotKeyLoad load, int callers, double seconds)
     {
@@ -109,10 +122,11 @@ internal sealed class HotKeyBench(Workspace workspace)
 
     private string NextName() => $"hot-{++_measurements}";
 
-    private static TargetResult Result(HotKeyScenario scenario, string variant, List<Round> rounds, string? etcd)
+    private static TargetResult Result(HotKeyScenario scenario, Variant variant, List<Round> rounds, string? etcd)
     {
-        var (measured, target) = (Describe(rounds), $"{scenario.SpeedupMin} times one caller");
-        var isMet = Fault(rounds) is null && Speedup(rounds) >= scenario.SpeedupMin;
+        var speedupMin = (variant.Clients.Length > 1 ? scenario.SeparateSpeedupMin : null) ?? scenario.SpeedupMin;
+        var (measured, target) = (Describe(rounds), $"{speedupMin} times one caller");
+        var isMet = Fault(rounds) is null && Speedup(rounds) >= speedupMin;
         if (scenario.TailMax is { } tailMax)
         {
             target += $"; p99 at most {tailMax} times the p50";
@@ -124,7 +138,14 @@ internal sealed class HotKeyBench(Workspace workspace)
             (measured, target) = ($"{measured}; {calls:N1} calls per job", $"{target}; at most {callsMax} calls");
             isMet &= calls <= callsMax;
         }
-        return new($"{scenario.Callers} {scenario.Description}, {variant}", measured, etcd, target, isMet);
+        if (scenario.CommandsMax is { } commandsMax)
+        {
+            var commands = Median(rounds, round => round.Many.Commands);
+            measured += $"; {commands:N2} log commands per success";
+            target += $"; at most {commandsMax} commands";
+            isMet &= commands <= commandsMax;
+        }
+        return new($"{scenario.Callers} {scenario.Description}, {variant.Name}", measured, etcd, target, isMet);
     }
 
     private static string Describe(List<Round> rounds) =>

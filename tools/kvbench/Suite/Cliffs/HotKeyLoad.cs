@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.Globalization;
+using System.Text.Json.Nodes;
 using KvStore.Client;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
@@ -36,6 +38,44 @@ internal sealed record HotKeyLoad(Func<int, ValueTask> Call, Func<Task<long>>? C
         var stream = setup.PerClient(client => new KvEventStream(client, setup.Name));
         return new(async caller => await stream(caller).AppendAsync([Payload], cancellationToken: setup.Cancellation),
             () => stream(0).GetVersionAsync(setup.Cancellation));
+    }
+
+    public static HotKeyLoad NewJobs(HotKeySetup setup)
+    {
+        var queue = setup.PerClient(client => new KvWorkQueue(client, setup.Name));
+        return new(async caller => await queue(caller).EnqueueAsync(Payload, setup.Cancellation),
+            () => queue(0).CountAsync(setup.Cancellation));
+    }
+
+    public static async Task<HotKeyLoad> SalesAsync(HotKeySetup setup)
+    {
+        const long stock = 1_000_000_000;
+        var (client, sale) = (setup.PerClient(client => client), KvUpdate.Increment(-1, minimum: 0));
+        await client(0).IncrementAsync(setup.Name, stock, setup.Cancellation);
+        return new(async caller => await client(caller).UpdateAsync(setup.Name, sale, null, setup.Cancellation),
+            async () => stock - (await client(0).IncrementAsync(setup.Name, 0, setup.Cancellation)).Value);
+    }
+
+    /// <summary>Each caller counts its calls in its own field, so the fields add up to all calls.</summary>
+    public static async Task<HotKeyLoad> PatchesAsync(HotKeySetup setup)
+    {
+        const int fields = 32;
+        var (client, calls) = (setup.PerClient(client => client), new long[fields]);
+        static string Field(int caller) =>
+            string.Create(CultureInfo.InvariantCulture, $"calls-of-the-caller-{caller:D7}");
+        var document = new JsonObject();
+        for (var caller = 0; caller < fields; caller++) document[Field(caller)] = 0;
+        await client(0).PutAsync(setup.Name, document.ToJsonString(), cancellationToken: setup.Cancellation);
+        return new(async caller =>
+        {
+            var patch = string.Create(CultureInfo.InvariantCulture,
+                $$"""[{"op":"replace","path":"/{{Field(caller)}}","value":{{++calls[caller]}} }]""");
+            await client(caller).UpdateAsync(setup.Name, KvUpdate.JsonPatch(patch), null, setup.Cancellation);
+        }, async () =>
+        {
+            var stored = await client(0).GetAsync(setup.Name, null, setup.Cancellation);
+            return JsonNode.Parse(stored!.Value.ValueText)!.AsObject().Sum(field => (long)field.Value!);
+        });
     }
 
     public static Task<HotKeyLoad> QueuedJobsAsync(HotKeySetup setup)

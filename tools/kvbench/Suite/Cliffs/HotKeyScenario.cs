@@ -7,6 +7,8 @@ namespace KvStore.Bench.Suite.Cliffs;
 internal sealed record HotKeyScenario(string Description, int Callers, int SpeedupMin,
     Func<HotKeySetup, Task<HotKeyLoad>> PrepareAsync)
 {
+    private const double CommandsPerUpdateMax = 1.1;
+
     private HotKeyScenario(string description, int callers, int speedupMin, Func<HotKeySetup, HotKeyLoad> create)
         : this(description, callers, speedupMin, setup => Task.FromResult(create(setup)))
     {
@@ -21,6 +23,12 @@ internal sealed record HotKeyScenario(string Description, int Callers, int Speed
     /// <summary>The target for the SDK's calls per operation, or null if there is none.</summary>
     public int? CallsMax { get; private init; }
 
+    /// <summary>The target for the log commands per operation, or null if there is none.</summary>
+    public double? CommandsMax { get; private init; }
+
+    /// <summary>Replaces <see cref="SpeedupMin"/> when each caller has its own client.</summary>
+    public int? SeparateSpeedupMin { get; private init; }
+
     /// <summary>Creates the same load on etcd from a unique name, or is null if etcd has no equivalent.</summary>
     public Func<EtcdStore, string, HotKeyLoad>? OnEtcd { get; private init; }
 
@@ -29,17 +37,28 @@ internal sealed record HotKeyScenario(string Description, int Callers, int Speed
         CliffRow.Counters => [.. Counters("one group", "b+"), .. Counters("two groups", "j-")],
         CliffRow.Stream =>
         [
-            new("callers append to one event stream", 32, 10, HotKeyLoad.Appends)
+            Update("append to one event stream", 10, HotKeyLoad.Appends) with
             {
+                SeparateSpeedupMin = 8,
                 OnEtcd = (etcd, name) => new(_ => etcd.IncrementAsync([$"{name}/version"], $"{name}/events/")),
             },
         ],
         CliffRow.Queue => [new("workers on one queue", 32, 10, HotKeyLoad.QueuedJobsAsync) { CallsMax = 4 }],
         CliffRow.Scheduler => [new("workers on one scheduler", 32, 10, HotKeyLoad.ScheduledJobsAsync) { CallsMax = 4 }],
-        CliffRow.Limiter => [new("callers on one rate limiter", 32, 8, HotKeyLoad.LimiterPermits)],
+        CliffRow.Limiter => [Update("on one rate limiter", 8, HotKeyLoad.LimiterPermits)],
+        CliffRow.Enqueue => [Update("add jobs to one queue", 8, HotKeyLoad.NewJobs)],
+        CliffRow.Stock => [Update("sell from one stock", 8, HotKeyLoad.SalesAsync)],
+        CliffRow.Patch => [Update("patch their own fields of one 1 KB document", 6, HotKeyLoad.PatchesAsync)],
         CliffRow.Semaphore => [new("callers on one semaphore with 32 permits", 32, 8, HotKeyLoad.SemaphoreSlots)],
         _ => throw new ArgumentOutOfRangeException(nameof(row), row, "The row has no hot keys."),
     };
+
+    private static HotKeyScenario Update(string action, int speedupMin, Func<HotKeySetup, HotKeyLoad> create) =>
+        Update(action, speedupMin, setup => Task.FromResult(create(setup)));
+
+    /// <summary>A load in which each operation is one atomic update.</summary>
+    private static HotKeyScenario Update(string action, int speedupMin, Func<HotKeySetup, Task<HotKeyLoad>> prepare) =>
+        new($"callers {action}", 32, speedupMin, prepare) { CommandsMax = CommandsPerUpdateMax };
 
     private static HotKeyScenario[] Counters(string groups, string secondPrefix) =>
     [
