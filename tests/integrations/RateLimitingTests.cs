@@ -120,7 +120,8 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
         Assert.False(limiter.AttemptAcquire().IsAcquired);
         Assert.True((await limiter.AcquireAsync()).IsAcquired);
         for (var i = 0; i < 10; i++) Assert.False((await limiter.AcquireAsync()).IsAcquired);
-        Assert.Equal("2", await node.Client.GetStringAsync("ratelimits/flood/"));
+        Assert.Equal("1", await node.Client.GetStringAsync("ratelimits/flood/"));
+        Assert.True(limiter.AttemptAcquire().TryGetMetadata(MetadataName.RetryAfter, out _));
 
         await using var brief =
             new KvFixedWindowRateLimiter(node.Client, "brief", one with { Window = TimeSpan.FromMilliseconds(200) });
@@ -130,6 +131,18 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
             await brief.AcquireAsync();
             await Wait.UntilDeletedAsync(node.Client, "ratelimits/brief/");
         }
+    }
+
+    [Fact]
+    public async Task A_window_is_shared_with_the_increments_of_earlier_releases()
+    {
+        await using var limiter = new KvFixedWindowRateLimiter(node.Client, "earlier", Five);
+        var write = new KvWriteOptions { TimeToLive = Hour / 2, KeepTimeToLive = true };
+        await node.Client.IncrementAsync("ratelimits/earlier/", 2, write);
+        Assert.True((await limiter.AcquireAsync(3)).IsAcquired);
+        Assert.Equal(6, (await node.Client.IncrementAsync("ratelimits/earlier/", 1, write)).Value);
+        Assert.True((await limiter.AcquireAsync()).TryGetMetadata(MetadataName.RetryAfter, out var retryAfter));
+        Assert.InRange(retryAfter, Hour / 4, Hour / 2);
     }
 
     [Fact]

@@ -10,8 +10,8 @@ namespace KvStore.Client.Recipes;
 /// <remarks>
 /// Events have consecutive versions from 1 on. An append can be part of any transaction, which is the outbox pattern.
 /// A consumer group handles the events in order, and its checkpoint commits together with the handler's writes, so
-/// those writes take effect exactly once. Effects outside the store happen at least once. Concurrent appends of one
-/// client share a commit. Those of different clients, and those within the caller's own transaction, take turns.
+/// those writes take effect exactly once. Effects outside the store happen at least once. An append on its own is one
+/// atomic update (<see cref="KvUpdate.NumberedPut"/>). Appends within the callers' own transactions take turns.
 /// </remarks>
 /// <example>
 /// <code>
@@ -24,12 +24,6 @@ public sealed class KvEventStream
 {
     private const int BatchSizeDefault = 100;
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(1);
-
-    /// <summary>
-    /// Appends can share a commit, because each event has its own key and exposes no revision, so readers cannot
-    /// observe the sharing.
-    /// </summary>
-    private static readonly KvRunOptions AppendOptions = new() { ShareCommit = true };
 
     private readonly IKvClient _client;
     private readonly string _versionKey, _eventPrefix, _groupPrefix;
@@ -63,10 +57,20 @@ public sealed class KvEventStream
     /// <param name="cancellationToken">Cancels the call. The events may still be appended.</param>
     /// <returns>The stream's new version.</returns>
     /// <exception cref="KvPreconditionFailedException">The stream has another version. Nothing was changed.</exception>
-    public Task<long> AppendAsync(IReadOnlyList<KvBytes> events, long? expectedVersion = null,
-        CancellationToken cancellationToken = default) =>
-        _client.RunAsync(transaction => AppendAsync(transaction, events, expectedVersion, cancellationToken),
-            AppendOptions, cancellationToken);
+    public async Task<long> AppendAsync(IReadOnlyList<KvBytes> events, long? expectedVersion = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(events);
+        if (events.Count == 0)
+            return RequireVersion(await GetVersionAsync(cancellationToken).ConfigureAwait(false), expectedVersion);
+        var append = _client.Transaction().AcrossRanges()
+            .Then(KvOperation.Update(_versionKey, KvUpdate.NumberedPut(_eventPrefix, events)));
+        if (expectedVersion is { } expected)
+            append.When(KvCompare.IntegerValue(_versionKey).EqualTo(expected)).Else(KvOperation.Get(_versionKey));
+        var result = await append.CommitAsync(null, cancellationToken).ConfigureAwait(false);
+        return result.Succeeded
+            ? result.Update(0).Number : throw WrongVersion(NumberOf(result.Get(0).Entry), expectedVersion);
+    }
 
     /// <summary>Appends events as part of a transaction, so that they commit together with its other writes.</summary>
     /// <param name="transaction">A transaction in the stream's keyspace, through any client or prefix view.</param>
@@ -82,12 +86,10 @@ public sealed class KvEventStream
         ArgumentNullException.ThrowIfNull(events);
         transaction = await RecipeTransaction.JoinAsync(_client, transaction, $"append to '{Name}'", cancellationToken)
             .ConfigureAwait(false);
-        // Reading only the value lets concurrent appends share a commit.
-        var version =
-            NumberOf(await IValueReader.ReadAsync(transaction, _versionKey, cancellationToken).ConfigureAwait(false));
-        if (expectedVersion is { } expected && expected != version)
-            throw new KvPreconditionFailedException(
-                $"append to stream '{Name}': the stream has version {version}, but {expected} was expected");
+        // The version is returned before the commit, so it must be read. Reading only the value lets concurrent appends
+        // share a commit.
+        var stored = await IValueReader.ReadAsync(transaction, _versionKey, cancellationToken).ConfigureAwait(false);
+        var version = RequireVersion(NumberOf(stored), expectedVersion);
         foreach (var data in events) transaction.Put(EventKey(++version), data);
         if (events.Count > 0) transaction.Put(_versionKey, version.ToString(CultureInfo.InvariantCulture));
         return version;
@@ -239,6 +241,12 @@ public sealed class KvEventStream
             return submitted = batch.Count;
         }
     }
+
+    private long RequireVersion(long version, long? expected) =>
+        expected is null || expected == version ? version : throw WrongVersion(version, expected);
+
+    private KvPreconditionFailedException WrongVersion(long version, long? expected) =>
+        new($"append to stream '{Name}': the stream has version {version}, but {expected} was expected");
 
     private string GroupKey(string group) => _groupPrefix + RecipeNames.Part(group, "group name");
 

@@ -1,5 +1,6 @@
 using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Leases;
+using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Recipes;
 
@@ -16,8 +17,8 @@ namespace KvStore.Client.Recipes;
 /// election timeout late after a leader change.
 /// </para>
 /// <para>
-/// Every grant writes one key, and concurrent requests to one object share a write. Waiters are not served in any
-/// particular order.
+/// Within a window, a grant is one atomic update (<see cref="KvUpdate"/>), so requests do not conflict. Waiters are not
+/// served in any particular order.
 /// </para>
 /// </remarks>
 /// <example>
@@ -32,9 +33,12 @@ public sealed class KvRateLimiter
     private readonly IKvClient _client;
     private readonly RecipeEnvironment _environment;
     private readonly string _key;
-    private readonly PermitBatcher _batcher;
-    /// <summary>The key as it was last seen, or null if it must be read. Only the current batch uses it.</summary>
-    private KvEntry? _seen;
+    /// <summary>Lets one caller at a time open a window, because each attempt creates a lease.</summary>
+    private readonly CallGate _opening = new();
+    /// <summary>The number of finished attempts to open a window. It changes only within the gate.</summary>
+    private volatile int _openings;
+    /// <summary>The state that was last seen, which saves a read before each grant. It may be stale.</summary>
+    private volatile RateLimitWindow? _seen;
 
     /// <summary>Creates a rate limiter. All clients must use the same settings for the same name.</summary>
     /// <param name="client">The client whose default keyspace holds the state.</param>
@@ -54,7 +58,6 @@ public sealed class KvRateLimiter
                 $"The window is {window}; it must be from {KvLeases.TimeToLiveMin} to {KvLeases.TimeToLiveMax}.");
         (_client, Name, Permits, Window) = (client, RecipeNames.Part(name, "rate limiter name"), permits, window);
         _key = $"limits/{name}";
-        _batcher = new PermitBatcher(ServeAsync);
     }
 
     /// <inheritdoc cref="KvRateLimiter(IKvClient, string, int, TimeSpan)"/>
@@ -84,8 +87,25 @@ public sealed class KvRateLimiter
         if (permits < 1 || permits > Permits)
             throw new KvInvalidArgumentException(
                 $"The number of permits is {permits}; it must be from 1 to {Permits}.");
-        cancellationToken.ThrowIfCancellationRequested();
-        return await _batcher.RequestAsync(permits, cancellationToken).ConfigureAwait(false);
+        for (var window = _seen; ;)
+        {
+            if (window?.Given <= Permits - permits
+                && await TryCountAsync(window, permits, cancellationToken).ConfigureAwait(false) is { } granted)
+                return granted;
+            // A refusal needs only reads, so a flood of requests adds nothing to the Raft log.
+            var openings = _openings;
+            var entry = await _client.GetAsync(_key, null, cancellationToken).ConfigureAwait(false);
+            _seen = window = entry is { } found ? RateLimitWindow.Read(found) : null;
+            if (window?.Given <= Permits - permits) continue;
+            if (window is not null
+                && await RemainingAsync(window.Lease, cancellationToken).ConfigureAwait(false) is { } remaining)
+                return new(false, Math.Max(0, Permits - window.Given), remaining);
+            // If another caller has tried to open a window since the read, the entry is already outdated.
+            if (await _opening.RunAsync(async () => openings == _openings
+                && await TryOpenAsync(entry, permits, cancellationToken).ConfigureAwait(false), cancellationToken)
+                .ConfigureAwait(false))
+                return new(true, Permits - permits, default);
+        }
     }
 
     /// <summary>Waits until the permits are granted.</summary>
@@ -104,74 +124,53 @@ public sealed class KvRateLimiter
         }
     }
 
-    private async Task ServeAsync(List<PermitRequest> requests)
+    /// <returns>The grant, or null if the window has too few permits left or has been replaced.</returns>
+    private async Task<KvRateLimit?> TryCountAsync(RateLimitWindow window, int permits,
+        CancellationToken cancellationToken)
     {
+        var increment = KvUpdate.Increment(permits, maximum: Permits).WithLabel(window.Label);
         try
         {
-            _seen ??= await _client.GetAsync(_key).ConfigureAwait(false);
-            while (requests.FindAll(request => request.IsAwaited) is { Count: > 0 } open)
-                await StepAsync(open).ConfigureAwait(false);
+            var result = await _client.Transaction().When(KvCompare.Exists(_key))
+                .Then(KvOperation.Update(_key, increment)).CommitAsync(null, cancellationToken).ConfigureAwait(false);
+            if (!result.Succeeded) return null;
+            var given = (int)result.Update(0).Number;
+            _seen = window with { Given = given };
+            return new KvRateLimit(true, Permits - given, default);
         }
-        catch
+        // A value with another window's label is refused as not being an integer.
+        catch (KvPreconditionFailedException e)
+            when (e.Reason is KvErrorReason.OutOfBounds or KvErrorReason.NotAnInteger)
         {
-            _seen = null;
-            throw;
+            return null;
         }
     }
 
-    /// <summary>
-    /// Makes one attempt to answer the requests. It answers none if another client has changed the key in the meantime.
-    /// </summary>
-    private async Task StepAsync(List<PermitRequest> requests)
+    /// <summary>Opens a window and takes its first permits, unless the key has changed since it was read.</summary>
+    /// <param name="closed">The entry of the window whose lease has expired, or null if the key is missing.</param>
+    /// <param name="permits">The number of permits to take.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    private async Task<bool> TryOpenAsync(KvEntry? closed, int permits, CancellationToken cancellationToken)
     {
-        if (_seen is { } entry && RateLimitWindow.Read(entry) is var count)
-        {
-            if (requests.Exists(request => request.Permits <= Permits - count.Given))
-            {
-                await GrantAsync(requests, count).ConfigureAwait(false);
-                return;
-            }
-            if (await RemainingAsync(count.Window).ConfigureAwait(false) is { } remaining)
-            {
-                // The cached count may be stale, so the key is read again before any request is refused.
-                _seen = await _client.GetAsync(_key).ConfigureAwait(false);
-                if (_seen?.ModRevision != entry.ModRevision) return;
-                foreach (var request in requests)
-                    request.Answer(new(false, Math.Max(0, Permits - count.Given), remaining));
-                return;
-            }
-        }
-        // The next window's lease is granted only after the previous lease has expired. It has no effect until its id
-        // is stored in the key.
-        var window = await _client.Leases.GrantUnattendedAsync(Window, new KvLeaseOptions { NearKey = _key })
+        // The lease has no effect until its id is stored in the key.
+        var lease = await _client.Leases
+            .GrantUnattendedAsync(Window, new KvLeaseOptions { NearKey = _key }, cancellationToken)
             .ConfigureAwait(false);
-        await GrantAsync(requests, new RateLimitWindow(window, 0)).ConfigureAwait(false);
-    }
-
-    /// <summary>Grants the requests that fit into the window with one swap, unless the key has changed.</summary>
-    private async Task GrantAsync(List<PermitRequest> requests, RateLimitWindow count)
-    {
-        List<(PermitRequest Request, int Left)> granted = [];
-        foreach (var request in requests)
-        {
-            if (request.Permits > Permits - count.Given) continue;
-            count = count with { Given = count.Given + request.Permits };
-            granted.Add((request, Permits - count.Given));
-        }
-        var expected = _seen is { } last ? KvExpectation.ModRevision(last.ModRevision) : KvExpectation.Absent;
-        var value = count.Value;
-        var result = await _client.CompareAndSwapAsync(_key, expected, value).ConfigureAwait(false);
-        _seen = result.Swapped ? new KvEntry(_key, value, 0, result.Revision, 0, default) : result.Current;
-        if (!result.Swapped) return;
-        foreach (var (request, left) in granted) request.Answer(new(true, left, default));
+        var expected = closed is { } last ? KvExpectation.ModRevision(last.ModRevision) : KvExpectation.Absent;
+        var result = await _client
+            .CompareAndSwapAsync(_key, expected, RateLimitWindow.Format(lease, permits), null, cancellationToken)
+            .ConfigureAwait(false);
+        _openings++;
+        return result.Swapped;
     }
 
     /// <returns>The remaining time of the window, or null if the window has closed.</returns>
-    private async Task<TimeSpan?> RemainingAsync(KvLeaseId window)
+    private async Task<TimeSpan?> RemainingAsync(KvLeaseId window, CancellationToken cancellationToken)
     {
         try
         {
-            return (await _client.Leases.TimeToLiveAsync(window).ConfigureAwait(false)).Remaining;
+            return (await _client.Leases.TimeToLiveAsync(window, cancellationToken: cancellationToken)
+                .ConfigureAwait(false)).Remaining;
         }
         catch (KvLeaseNotFoundException)
         {

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using KvStore.Client;
+using KvStore.Client.Transactions;
 
 namespace KvStore.RateLimiting.Internal;
 
@@ -13,43 +14,39 @@ internal readonly record struct WindowState(bool Granted, long Available, TimeSp
 
 /// <summary>
 /// Counts the used permits of the current time window in one key. The write that creates the key sets its TTL, and
-/// later writes do not change it, so the window ends when the key expires. Rejected requests can raise the count above
-/// the limit, but only after all permits have been granted.
+/// later writes do not change it, so the window ends when the key expires. Clients up to release 0.4.0 can raise the
+/// count above the limit, but only after all permits have been granted.
 /// </summary>
 internal sealed class WindowCounter(IKvOperations keys, string name, string partition, KvFixedWindowOptions options)
 {
     private const int PartitionBytesMax = 256;
 
     private readonly KvReadOptions _read = new() { Timeout = options.Timeout };
-    private readonly KvWriteOptions _write =
-        new() { Timeout = options.Timeout, TimeToLive = options.Window, KeepTimeToLive = true };
+    private readonly KvWriteOptions _write = new() { Timeout = options.Timeout };
 
     public KvBytes Key { get; } = KeyOf(options.Prefix + Uri.EscapeDataString(name), partition);
 
     public async Task<WindowState> TakeAsync(int permits, CancellationToken cancellationToken)
     {
-        // Take a single permit with an atomic increment, which never conflicts with other instances. Larger requests
-        // use compare-and-swap, because an increment that overshot the limit would use up the remaining permits
-        // although the request is rejected.
-        if (permits == 1)
+        // A request for no permits asks whether any are left.
+        if (permits == 0)
         {
-            var count = (await keys.IncrementAsync(Key, 1, _write, cancellationToken).ConfigureAwait(false)).Value;
-            if (count <= options.PermitLimit) return new(true, options.PermitLimit - count, null);
+            var state = Rejection(await keys.GetAsync(Key, _read, cancellationToken).ConfigureAwait(false));
+            return state with { Granted = state.Available > 0 };
         }
-        while (true)
-        {
-            var entry = await keys.GetAsync(Key, _read, cancellationToken).ConfigureAwait(false);
-            var count = entry is { } found ? CountOf(found) : 0;
-            var available = Math.Max(0, options.PermitLimit - count);
-            // A request for no permits asks whether any are left.
-            if (available < Math.Max(1, permits)) return new(false, available, entry?.TimeToLive ?? options.Window);
-            if (permits == 0) return new(true, available, entry?.TimeToLive);
-            var result = await keys.CompareAndSwapAsync(Key, KvExpectation.ModRevision(entry?.ModRevision ?? 0),
-                (count + permits).ToString(CultureInfo.InvariantCulture), _write, cancellationToken)
-                .ConfigureAwait(false);
-            if (result.Swapped) return new(true, available - permits, entry?.TimeToLive);
-        }
+        // The limit is a condition instead of a bound of the increment, so that a rejection also returns the TTL.
+        var result = await keys.Transaction()
+            .When(KvCompare.IntegerValue(Key).AtMost(options.PermitLimit - permits))
+            .Then(KvOperation.Increment(Key, permits).WithTimeToLive(options.Window).KeepingTimeToLive())
+            .Else(KvOperation.Get(Key))
+            .CommitAsync(_write, cancellationToken).ConfigureAwait(false);
+        return result.Succeeded
+            ? new(true, options.PermitLimit - result.Update(0).Number, null) : Rejection(result.Get(0).Entry);
     }
+
+    private WindowState Rejection(KvEntry? entry) => entry is { } found
+        ? new(false, Math.Max(0, options.PermitLimit - CountOf(found)), found.TimeToLive ?? options.Window)
+        : new(false, options.PermitLimit, null);
 
     private static long CountOf(KvEntry entry) =>
         long.TryParse(entry.Value.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var count)

@@ -43,8 +43,8 @@ public sealed class ClusterVersionTests(SingleNode node) : CrossRangeTest(node)
         await queue.EnqueueAsync("first");
         await queue.EnqueueAsync("second");
         await (await queue.TakeAsync(options)).CompleteAsync([KvOperation.Put("queue/versions/done", "1")]);
-        Assert.Equal([false, false],
-            _calls.Of<Protocol.V1.TransactionRequest>().Select(call => call.Request.AcrossRanges));
+        Assert.Equal([false],
+            _calls.Of<Protocol.V1.TransactionRequest>().Select(call => call.Request.AcrossRanges).Distinct());
         var job = await queue.TakeAsync(options);
         KvOperation[] anywhere = [KvOperation.Put("a", "1"), KvOperation.Put("u", "1")];
         await Assert.ThrowsAsync<KvNotColocatedException>(() => job.CompleteAsync(anywhere));

@@ -235,7 +235,7 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Fact]
-    public async Task Appends_to_a_stream_share_a_commit_and_keep_their_expected_versions()
+    public async Task Appends_in_transactions_share_a_commit_and_keep_their_expected_versions()
     {
         await using var client = ConnectWithStillClock();
         var (stream, other) = (new KvEventStream(client, "s"), new KvEventStream(Client, "s"));
@@ -246,7 +246,8 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
             await stream.AppendAsync(tx, ["2"]);
             if (tx.Attempt == 1) await other.AppendAsync(["1"]);
             else
-                for (var n = 3; n <= 34; n++) appends.Add(stream.AppendAsync([$"{n}"], Math.Min(n - 1, 32)));
+                appends.AddRange(Enumerable.Range(3, 32).Select(
+                    n => client.RunAsync(own => stream.AppendAsync(own, [$"{n}"], Math.Min(n - 1, 32)), Shared)));
         }, Shared);
         await Assert.ThrowsAsync<KvPreconditionFailedException>(() => appends[^1]);
         Assert.Equal(Enumerable.Range(3, 31).Select(n => (long)n), await Task.WhenAll(appends[..^1]));

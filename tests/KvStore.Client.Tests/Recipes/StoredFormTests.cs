@@ -23,8 +23,8 @@ public sealed class StoredFormTests
     [Fact]
     public void A_window_is_a_lease_and_a_count()
     {
-        var count = new RateLimitWindow(new KvLeaseId(0xabc), 12);
-        Assert.Equal("abc 12", count.Value.ToString());
+        var count = new RateLimitWindow(new KvLeaseId(0xabc), "abc ", 12);
+        Assert.Equal("abc 12", RateLimitWindow.Format(count.Lease, count.Given).ToString());
         Assert.Equal(count, RateLimitWindow.Read(Entry("limits/x", "abc 12", 1)));
         foreach (var wrong in (string[])["", "abc", "0 1", "abc -1", "abc 1 2", "xyz 1", "abc 99999999999"])
             Assert.Contains("limits/x",
