@@ -108,9 +108,10 @@ public sealed class KvWorkQueue
     public async Task<string> EnqueueDelayedAsync(KvBytes payload, TimeSpan delay,
         CancellationToken cancellationToken = default)
     {
-        var (id, key) = await NewJobAsync(delay, cancellationToken).ConfigureAwait(false);
-        await _client.PutAsync(key, payload, cancellationToken: cancellationToken).ConfigureAwait(false);
-        return id;
+        var add = KvOperation.Update(_table.Keys.Sequence, KvUpdate.NumberedPut(NewJobPrefix(delay), payload));
+        var result = await _table.CommitAsync(_client.Transaction().Then(add), null, cancellationToken)
+            .ConfigureAwait(false);
+        return RecipeNames.DecimalKey(result.Update(0).Number);
     }
 
     /// <summary>
@@ -129,8 +130,11 @@ public sealed class KvWorkQueue
     {
         transaction = await RecipeTransaction.JoinAsync(_client, transaction, $"enqueue in '{Name}'", cancellationToken)
             .ConfigureAwait(false);
-        var (id, key) = await NewJobAsync(delay, cancellationToken).ConfigureAwait(false);
-        transaction.Put(key, payload);
+        var prefix = NewJobPrefix(delay);
+        var id = RecipeNames.DecimalKey(
+            (await _client.IncrementAsync(_table.Keys.Sequence, cancellationToken: cancellationToken)
+                .ConfigureAwait(false)).Value);
+        transaction.Put(prefix + id, payload);
         return id;
     }
 
@@ -214,13 +218,11 @@ public sealed class KvWorkQueue
     public Task<long> DeleteAllDeadLettersAsync(CancellationToken cancellationToken = default) =>
         _administration.ChangeAllAsync(_administration.DeleteAsync, cancellationToken);
 
-    private async Task<(string Id, string Key)> NewJobAsync(TimeSpan delay, CancellationToken cancellationToken)
+    /// <summary>Returns the part of a new job's key that precedes its id.</summary>
+    private string NewJobPrefix(TimeSpan delay)
     {
         if (delay < TimeSpan.Zero)
             throw new KvInvalidArgumentException($"The delay is {delay}; it must not be negative.");
-        var id = RecipeNames.DecimalKey(
-            (await _client.IncrementAsync(_table.Keys.Sequence, cancellationToken: cancellationToken)
-                .ConfigureAwait(false)).Value);
-        return (id, delay == TimeSpan.Zero ? _table.ReadyKey(id) : _table.WaitingKey(id, delay, attempts: 0));
+        return delay == TimeSpan.Zero ? _table.ReadyKey(id: "") : _table.WaitingKey(id: "", delay, attempts: 0);
     }
 }
