@@ -238,7 +238,7 @@ public sealed class GroupStateMachine
         Invariant.That(!payload.Malformed, "the entry's payload can be read");
         _groupTime = Math.Max(_groupTime, payload.GroupTime);
         _hash.Entry(entry.Index.Value, entry.Term.Value, _groupTime);
-        _entry.Begin(entry, _groupTime, payload.ClusterVersion);
+        _entry.Begin(entry, _groupTime, payload.ClusterVersion, payload.ValueBytesMax);
         _sessions.Expire(_groupTime);
         _leases.BeginEntry(_groupTime, entry.Term, payload.ClusterVersion);
         _locks.ForgetEvents();

@@ -14,7 +14,8 @@ namespace KvStore.Node.Consensus;
 /// proposals accumulate into a larger batch.
 /// </summary>
 internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter writer, int entryBytesMax,
-    long uncommittedBytesMax, ProposalWindow window, Func<DateTimeOffset> wallClock, Func<ClusterMap?> map)
+    long uncommittedBytesMax, int valueBytesMax, ProposalWindow window, Func<DateTimeOffset> wallClock,
+    Func<ClusterMap?> map)
 {
     private readonly Queue<WriteBatch> _batches = new();
     private readonly Queue<GroupProposal> _groupCommands = new();
@@ -86,6 +87,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         if (replica.Machine is { Owned.IsHeld: true }) writer.Date((ulong)wallClock().ToUnixTimeSeconds());
         if (map() is var known && known.Supports(ClusterFeature.SaturatingVersions))
             writer.AddClusterVersion(known.ClusterVersion);
+        if (known.Supports(ClusterFeature.AtomicUpdates)) writer.AddValueLimit(valueBytesMax);
 
         var result = raft.Propose(writer.Finish(), now);
         foreach (var batch in batches) replica.ReleaseQueueSpace(batch);

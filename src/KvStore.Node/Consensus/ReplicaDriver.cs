@@ -46,7 +46,8 @@ internal sealed class ReplicaDriver
         _services = services;
         var options = services.Options;
         _proposals = new(replica, services.PayloadWriter, options.EntryBytesMax, options.Memory.GroupBytes,
-            new ProposalWindow(services.RoundTrips, options.EntryBytesMax), services.WallClock, services.Map);
+            options.ValueBytesMax, new ProposalWindow(services.RoundTrips, options.EntryBytesMax), services.WallClock,
+            services.Map);
         _reads = new ReadRounds(replica, services.Random.Next(), services.Options, services.RoundTrips);
         _leaderTasks = services.CreateLeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica, raft, _times, services);

@@ -467,6 +467,7 @@ public sealed record KvStoreServerOptions
         SessionTimeToLive = TimeSpan.FromSeconds(SessionTimeToLiveSeconds),
         SessionBytesMax = (long)SessionMebibytesMax << 20,
         EtcdPorts = EtcdPorts,
+        ValueBytesMax = ValueBytesMax,
         WatchesMax = WatchesMax,
         HistoryKept = TimeSpan.FromSeconds(HistorySecondsKept),
         HistoryRevisionsKept = (ulong)HistoryRevisionsKept,

@@ -21,8 +21,6 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
     /// <summary>The total size of the dry-run results that the current log entry has returned, in bytes.</summary>
     private long _answerBytes;
 
-    private bool IsEntryFull => _answerBytes >= RangeCommandsApplier.AnswerBytesMax || entry.HasExhaustedUpdates;
-
     private CommandResult Full =>
         entry.Refuse(CommandStatus.ResourceExhausted, default, new(RefusalCode.TooManyPreparedParts));
 
@@ -43,7 +41,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
     {
         if (writes.IsBlocked || runner.Locate(command) is not { } shares)
             return new CommandResult(CommandStatus.EpochNotMatch, default);
-        if (IsEntryFull) return Full;
+        if (IsEntryTooFullFor(shares)) return Full;
         if (parts.Find(AttemptId.From(command.Attempt)) is { } earlier)
         {
             // Treat the command as a duplicate only if its operations match too. A coordinator that has lost its log in
@@ -88,8 +86,8 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
     {
         if (parts.Find(AttemptId.From(command.Attempt)) is not { } part || !part.Ticket.Equals(command.Ticket))
             return new CommandResult(CommandStatus.Aborted, default);
-        if (IsEntryFull) return Full;
         var shares = runner.Locate(part);
+        if (IsEntryTooFullFor(shares)) return Full;
         return Answer(runner.Try(shares, PathEncoding.Decode(shares[0].Transaction, command.Path), part));
     }
 
@@ -108,6 +106,10 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, PartExecu
         parts.Release(part);
         return Done with { HasChanged = true };
     }
+
+    private bool IsEntryTooFullFor(List<PartExecutor.RangeOperations> shares) =>
+        _answerBytes >= RangeCommandsApplier.AnswerBytesMax
+        || shares.Exists(share => entry.MustPostpone(share.Transaction));
 
     private CommandResult Answer(IMessage message)
     {

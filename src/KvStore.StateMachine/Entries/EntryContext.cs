@@ -4,6 +4,7 @@ using KvStore.Shared.Versions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Refusals;
 using KvStore.Storage.Engine;
+using Transaction = KvStore.StateMachine.Protos.Commands.Transaction;
 
 namespace KvStore.StateMachine.Entries;
 
@@ -26,22 +27,27 @@ internal sealed class EntryContext
     /// <summary>The cluster version recorded in the entry, or 0 if that version is below 3.</summary>
     public uint ClusterVersion { get; private set; }
 
+    /// <summary>The leader's limit for the values that atomic updates compute, or 0 if the entry has none.</summary>
+    public uint ValueBytesMax { get; private set; }
+
     /// <summary>The bytes that the entry's atomic updates have processed so far.</summary>
     public long UpdateBytes { get; set; }
-
-    /// <summary>
-    /// Whether the entry must refuse further transactions, because its atomic updates have done as much work as one
-    /// transaction may. A small batch of patches could otherwise occupy the apply thread for minutes.
-    /// </summary>
-    public bool HasExhaustedUpdates => UpdateBytes >= UpdateLimits.ProcessedBytesMax;
 
     /// <summary>The quotas under which the entry's writes are applied.</summary>
     public Keyspaces.KeyspaceTable Keyspaces { get; } = new();
 
-    public void Begin(Entry entry, ulong groupTime, uint clusterVersion)
+    /// <summary>
+    /// Whether the transaction has atomic updates, and the entry's earlier updates have done as much work as one
+    /// transaction may. A small batch of patches could otherwise occupy the apply thread for minutes.
+    /// </summary>
+    public bool MustPostpone(Transaction transaction) => UpdateBytes >= UpdateLimits.ProcessedBytesMax
+        && transaction.Success.Concat(transaction.Failure).Any(operation =>
+            operation.Transaction is { } nested ? MustPostpone(nested) : operation.Put?.Update is not null);
+
+    public void Begin(Entry entry, ulong groupTime, uint clusterVersion, uint valueBytesMax)
     {
         (Index, Term, Now) = (entry.Index, entry.Term, groupTime);
-        (ClusterVersion, UpdateBytes) = (clusterVersion, 0);
+        (ClusterVersion, ValueBytesMax, UpdateBytes) = (clusterVersion, valueBytesMax, 0);
         VersionOverflow = ClusterFeature.SaturatingVersions.IsEnabledAt(clusterVersion)
             ? VersionOverflow.Saturate : VersionOverflow.Wrap;
     }

@@ -9,6 +9,7 @@ internal ref struct EntryPayloadView
     public const uint RangeCommandsTag = (2 << 3) | WireReader.LengthDelimited;
     public const uint GroupCommandTag = (3 << 3) | WireReader.LengthDelimited;
     public const uint ClusterVersionTag = (4 << 3) | WireReader.Varint;
+    public const uint ValueBytesMaxTag = (5 << 3) | WireReader.Varint;
     public const uint UnixSecondTag = (50 << 3) | WireReader.Varint;
 
     private ReadOnlySpan<byte> _bytes;
@@ -18,6 +19,8 @@ internal ref struct EntryPayloadView
     public ulong UnixSecond { get; private set; }
     /// <summary>The cluster version recorded in the entry, or 0 if it was proposed below cluster version 3.</summary>
     public uint ClusterVersion { get; private set; }
+    /// <inheritdoc cref="EntryContext.ValueBytesMax"/>
+    public uint ValueBytesMax { get; private set; }
     public int RangeCommandsCount { get; private set; }
     public int GroupCommandsCount { get; private set; }
     public bool Malformed { get; private set; }
@@ -37,6 +40,7 @@ internal ref struct EntryPayloadView
             if (tag == GroupCommandTag) view.GroupCommandsCount++;
             if (tag == UnixSecondTag) view.UnixSecond = reader.ReadVarint();
             else if (tag == ClusterVersionTag) view.ClusterVersion = (uint)reader.ReadVarint();
+            else if (tag == ValueBytesMaxTag) view.ValueBytesMax = (uint)reader.ReadVarint();
             else reader.Skip(tag);
         }
         view.Malformed = reader.Malformed;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Google.Protobuf;
+using KvStore.Shared.Updates;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Entries;
@@ -44,6 +45,17 @@ public sealed class EntryPayloadWriter
     {
         WriteVarint(EntryPayloadView.ClusterVersionTag);
         WriteVarint(version);
+    }
+
+    /// <summary>
+    /// Records the leader's maximum value size if a patch could exceed it. The size of a patched document is known only
+    /// during apply, where the settings of the replicas may differ.
+    /// </summary>
+    public void AddValueLimit(int bytesMax)
+    {
+        if (bytesMax >= UpdateLimits.JsonBytesMax) return;
+        WriteVarint(EntryPayloadView.ValueBytesMaxTag);
+        WriteVarint((ulong)bytesMax);
     }
 
     /// <param name="rangeCommands">A serialized <c>RangeCommands</c> that has passed validation.</param>

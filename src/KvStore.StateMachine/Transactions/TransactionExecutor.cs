@@ -19,9 +19,9 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
 {
     public CommandResult Execute(HostedRange range, scoped in CommandView command)
     {
-        if (entry.HasExhaustedUpdates)
-            return entry.Refuse(CommandStatus.ResourceExhausted, range.Revision, new(RefusalCode.EntryResultsTooLarge));
         var transaction = Transaction.Parser.ParseFrom(command.Transaction);
+        if (entry.MustPostpone(transaction))
+            return entry.Refuse(CommandStatus.ResourceExhausted, range.Revision, new(RefusalCode.EntryResultsTooLarge));
         var keyspace = range.Descriptor.Keyspace;
         try
         {

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Shared.Updates;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Expiry;
@@ -82,7 +83,7 @@ internal sealed class TransactionRules
             throw TransactionRefusedException.Invalid(new(RefusalCode.ExistsWithRelation));
         if (compare.HasUnchangedSince && compare.Relation != CompareRelation.Equal)
             throw TransactionRefusedException.Invalid(new(RefusalCode.UnchangedSinceWithRelation));
-        if (compare.TargetCase == Compare.TargetOneofCase.Value) CheckValue(compare.Value);
+        if (compare.TargetCase == Compare.TargetOneofCase.Value) CheckValueLength(compare.Value.Length);
     }
 
     private void CheckOperation(TransactionOperation operation)
@@ -112,7 +113,7 @@ internal sealed class TransactionRules
     private void CheckPut(TransactionPut put)
     {
         CheckKeys(put.Key, null);
-        CheckValue(put.Value);
+        CheckValueLength(put.Value.Length);
         if (put.KeepValue && !put.Value.IsEmpty)
             throw TransactionRefusedException.Invalid(new(RefusalCode.ValueWithKeepValue));
         if (put.HasIncrement && (put.KeepValue || !put.Value.IsEmpty))
@@ -138,20 +139,20 @@ internal sealed class TransactionRules
         if (put.Update.InitialTtlMs > KeyTtl.MillisecondsMax)
             throw TransactionRefusedException.Invalid(
                 new(RefusalCode.InitialTtlTooLong, put.Update.InitialTtlMs, KeyTtl.MillisecondsMax));
-        if (put.Update.Increment is { } increment) CheckValue(increment.Label);
+        if (put.Update.Increment is { Label.IsEmpty: false } increment)
+            CheckValueLength(increment.Label.Length + DecimalInteger.BytesMax);
         if (put.Update.NumberedPut is not { } numbered) return;
         if (numbered.Prefix.IsEmpty || numbered.Values.Count == 0)
             throw TransactionRefusedException.Invalid(new(RefusalCode.EmptyNumberedPut));
         var created = AccessedKeys.Of(numbered);
         CheckKeys(created.Key, created.End);
-        foreach (var value in numbered.Values) CheckValue(value);
+        foreach (var value in numbered.Values) CheckValueLength(value.Length);
     }
 
-    private void CheckValue(ByteString value)
+    private void CheckValueLength(int bytes)
     {
-        if (value.Length > _limits.ValueBytesMax)
-            throw TransactionRefusedException.Invalid(
-                new(RefusalCode.ValueTooLong, value.Length, _limits.ValueBytesMax));
+        if (bytes > _limits.ValueBytesMax)
+            throw TransactionRefusedException.Invalid(new(RefusalCode.ValueTooLong, bytes, _limits.ValueBytesMax));
     }
 
     private void CheckKeys(ByteString key, ByteString? end)

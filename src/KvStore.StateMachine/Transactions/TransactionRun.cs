@@ -109,12 +109,23 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
 
     private TransactionResult Update(TransactionPut put)
     {
-        _updates ??= new UpdateRun(range, reads, entry, Evaluator ?? new(), _counters, plain => Put(plain));
+        _updates ??= new UpdateRun(range, reads, entry, Evaluator ?? new(), _counters, StageUpdated);
         var previous = put.ReturnPrevious && range.Descriptor.Contains(put.Key.Span)
             && reads.TryRead(put.Key.Memory, out var stored) ? ToProto(stored, keysOnly: false) : null;
         if (_updates.Execute(put) is not { } result) return new TransactionResult();
         CountResponse(result.Key.Length + result.Value.Length);
         return new TransactionResult { Put = new TransactionPutResult { Previous = previous, Update = result } };
+    }
+
+    /// <summary>
+    /// Stages a value that an update has computed. A prepared transaction must not fail, so it is finished even if the
+    /// limit has been lowered since its dry run.
+    /// </summary>
+    private void StageUpdated(TransactionPut put)
+    {
+        if (mode != RunMode.Finish && entry.ValueBytesMax is > 0 and var limit && put.Value.Length > limit)
+            throw TransactionRefusedException.Invalid(new(RefusalCode.ValueTooLong, put.Value.Length, (int)limit));
+        Put(put);
     }
 
     private TransactionPutResult Put(TransactionPut put)

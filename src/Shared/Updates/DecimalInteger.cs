@@ -7,6 +7,9 @@ namespace KvStore.Shared.Updates;
 /// <summary>The stored form of a signed 64-bit integer: an optional minus sign, followed by ASCII digits.</summary>
 internal static class DecimalInteger
 {
+    /// <summary>The length of the longest formatted integer, which is <see cref="long.MinValue"/>.</summary>
+    public const int BytesMax = 20;
+
     public static bool TryParse(ReadOnlySpan<byte> text, out long number)
     {
         number = 0;

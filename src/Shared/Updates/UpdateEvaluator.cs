@@ -19,6 +19,8 @@ internal sealed class UpdateEvaluator
     /// <exception cref="UpdateRefusedException">The update cannot be applied to this value.</exception>
     public UpdatedValue Apply(UpdateMessage update, bool exists, ReadOnlyMemory<byte> stored)
     {
+        // The caller has already read the value, so it counts even if the update is refused without examining it.
+        if (exists) Count(stored.Length);
         var (value, number) = update.KindCase switch
         {
             UpdateMessage.KindOneofCase.JsonPatch => (Patch(update.JsonPatch.Memory, exists, stored), 0),
@@ -75,7 +77,7 @@ internal sealed class UpdateEvaluator
     {
         var operations = PatchOperation.ParseAll(patch);
         if (!exists) throw new UpdateRefusedException(UpdateFailure.KeyNotFound);
-        var document = ParseDocument(stored);
+        var document = JsonParser.Parse(stored);
         foreach (var operation in operations)
         {
             Count(document.Text.Length);
@@ -84,15 +86,9 @@ internal sealed class UpdateEvaluator
         return document.Text;
     }
 
-    private ReadOnlyMemory<byte> Merge(ReadOnlyMemory<byte> patch, bool exists, ReadOnlyMemory<byte> stored) =>
+    private static ReadOnlyMemory<byte> Merge(ReadOnlyMemory<byte> patch, bool exists, ReadOnlyMemory<byte> stored) =>
         JsonMergePatch.Apply(JsonParser.Parse(patch, UpdateFailure.InvalidPatch),
-            ParseDocument(exists ? stored : "null"u8.ToArray()));
-
-    private JsonValue ParseDocument(ReadOnlyMemory<byte> text)
-    {
-        Count(text.Length);
-        return JsonParser.Parse(text);
-    }
+            JsonParser.Parse(exists ? stored : "null"u8.ToArray()));
 
     private void Count(long bytes)
     {

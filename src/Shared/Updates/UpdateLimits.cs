@@ -14,9 +14,9 @@ internal static class UpdateLimits
     public const int PatchOperationsMax = 1000;
 
     /// <summary>
-    /// The maximum number of bytes that the updates of one transaction process. A document counts once for each
-    /// operation that is applied to it, and a numbered put counts its new keys. Without this limit, a small request
-    /// could take unbounded time and memory.
+    /// The maximum number of bytes that the updates of one transaction process. A stored value counts when it is read
+    /// and again for each operation of a JSON Patch, and a numbered put counts its new keys. Without this limit, a
+    /// small request could take unbounded time and memory.
     /// </summary>
     public const int ProcessedBytesMax = 16 << 20;
 }

@@ -1,6 +1,10 @@
+using Google.Protobuf;
 using KvStore.Node.Tests.StateMachine.CrossRange;
 using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Shared.Updates;
+using KvStore.Simulation.Clients;
+using KvStore.Simulation.World;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Protos.Commands;
@@ -86,6 +90,62 @@ public sealed class UpdateApplyTests
             new RangeCommands { Route = groups.RouteOf("a"), Commands = { Enumerable.Repeat(failing, 10) } });
         Assert.Equal(2, results.Count(result => result.Status == CommandStatus.ResourceExhausted));
         Assert.Equal(UpdateFailure.PatchTestFailed, FailureOf(groups.Write("a", failing)));
+    }
+
+    [Fact]
+    public void Every_value_that_is_read_counts_as_work_and_only_updates_are_postponed()
+    {
+        using var group = WithRange(out _);
+        group.Apply(Txn.Command(Txn.Of(Txn.Put("a", new string('x', 1 << 20))))).Response();
+        var reads = new[] { Update.Add(1), Update.Patch("malformed") }
+            .SelectMany(update => Enumerable.Repeat(Txn.Of(update.On("a")), 8));
+        var nested = Txn.Of(Txn.Nested(Txn.Of(Update.Add(1).On("b"))));
+        var results = group.Apply(Batch([.. reads.Concat([nested, Txn.Of(Txn.Put("b", "1"))]).Select(Txn.Command)]));
+        Assert.Equal([CommandStatus.InvalidArgument, CommandStatus.ResourceExhausted, CommandStatus.Ok],
+            results[^3..].Select(result => result.Status));
+    }
+
+    [Fact]
+    public void A_patch_cannot_exceed_the_value_limit_of_the_leader()
+    {
+        using var cluster = VirtualCluster.Started(1, nodes: 1, options => options with { ValueBytesMax = 13 });
+        Merge("""{"a":1}""").Response();
+        Merge("""{"b":2}""").Response();
+        Assert.Contains("14 bytes long; the limit is 13", Merge("""{"b":22}""").Refusal(), StringComparison.Ordinal);
+
+        CommandResult Merge(string patch)
+        {
+            var node = cluster.Nodes[0].Node;
+            var range = node.Map!.Resolve(KeyspaceId.Default, Bytes("a").ToByteArray())!;
+            Reply<CommandResult>? reply = null;
+            node.Writes.Propose(new ClientBatch(answer => reply = answer, Assert.Fail)
+            {
+                Commands = ClientBatch.CommandsOf(range, default, Txn.Command(Txn.Of(Update.Merge(patch).On("a")))),
+                Deadline = cluster.SoonEnough,
+            });
+            cluster.RunUntil(() => reply is not null, TimeSpan.FromSeconds(5));
+            Assert.Null(reply!.Value.Error);
+            return reply.Value.Answer;
+        }
+    }
+
+    [Fact]
+    public void A_prepared_update_is_finished_under_a_lower_value_limit()
+    {
+        using var groups = GroupSet.OfTwo();
+        var attempt = groups.Prepare(Txn.Of(Txn.Put("a", "1"), Update.Merge("[1,2]").On("p")));
+        groups[2].Apply(
+            new EntryPayload { ValueBytesMax = 1, GroupCommands = { attempt.Steps.Finish(1, attempt.Decide()) } });
+        Assert.Equal("[1,2]", groups.Get("p"));
+    }
+
+    [Fact]
+    public void A_label_must_leave_room_for_its_integer()
+    {
+        var update = new AtomicUpdate { Increment = new() { Delta = long.MinValue, Label = Bytes("label") } };
+        var batch = Batch(Txn.Command(Txn.Of(update.On("a")))).ToByteArray();
+        Assert.Null(CommandValidator.Check(batch, new CommandLimits { ValueBytesMax = 25 }, out _));
+        Assert.NotNull(CommandValidator.Check(batch, new CommandLimits { ValueBytesMax = 24 }, out _));
     }
 
     [Fact]
