@@ -7,15 +7,15 @@ using KvStore.Simulation.World;
 namespace KvStore.Metamorphic;
 
 /// <summary>Runs the steps of one seed twice, and stops at the first difference.</summary>
-internal sealed class Comparison(ulong seed, Coverage coverage, TextWriter? trace)
+internal sealed class Comparison(ulong seed, Scenario scenario, Coverage coverage, TextWriter? trace)
 {
     private readonly List<Outcome> _expected = [];
     private string _position = "";
 
     /// <summary>Returns the failure, or null if the runs agree.</summary>
-    public static async Task<string?> RunAsync(ulong seed, Coverage coverage, TextWriter? trace)
+    public static async Task<string?> RunAsync(ulong seed, Scenario scenario, Coverage coverage, TextWriter? trace)
     {
-        var comparison = new Comparison(seed, coverage, trace);
+        var comparison = new Comparison(seed, scenario, coverage, trace);
         try
         {
             await comparison.RunAsync(RunKind.Undisturbed);
@@ -30,7 +30,10 @@ internal sealed class Comparison(ulong seed, Coverage coverage, TextWriter? trac
 
     private async Task RunAsync(RunKind kind)
     {
-        using var cluster = new TestCluster(seed);
+        using var cluster = new TestCluster(seed)
+        {
+            AwaitsUpgrade = scenario == Scenario.Updates && kind == RunKind.Disturbed,
+        };
         _position = $"start of the {kind} run";
         await cluster.DriveAsync(RunStepsAsync(cluster, kind));
     }
@@ -48,7 +51,7 @@ internal sealed class Comparison(ulong seed, Coverage coverage, TextWriter? trac
             _position = $"before step {number} of the {kind} run";
             if (disturber is not null) await disturber.BeforeStepAsync(number);
             if (number == changeover) await (disturber?.RestoreAsync() ?? client.ChangeOverInPlaceAsync());
-            await RunStepAsync(number, random => CommandList.Choose(number, random));
+            await RunStepAsync(number, random => CommandList.Choose(number, scenario, random));
             if ((number + 1) % Schedule.StepsPerRound != 0) continue;
             if (disturber is not null) await disturber.FinishHandOffAsync();
             await cluster.Time.FinishRoundAsync();

@@ -18,6 +18,7 @@ internal static class MetamorphicCommand
           --from SEED   starts at this seed (default 1)
           --seed SEED   runs only this seed
           --trace       prints every step and disturbance
+          --updates     adds atomic updates, and an upgrade from cluster version 4
           --plant NAME  enables a planted bug
           --plants all  requires that each planted omission of range state is found
         """;
@@ -26,7 +27,8 @@ internal static class MetamorphicCommand
     {
         try
         {
-            var arguments = new Arguments(words, ["runs", "from", "seed", "plant", "plants"], ["trace", "help"]);
+            var arguments = new Arguments(words, ["runs", "from", "seed", "plant", "plants"],
+                ["trace", "updates", "help"]);
             if (arguments.Has("help"))
             {
                 output.WriteLine(Usage);
@@ -53,14 +55,15 @@ internal static class MetamorphicCommand
         var first = only ?? arguments.Number("from", 0, uint.MaxValue) ?? 1;
         var runs = only is null ? arguments.Number("runs", 1, uint.MaxValue) ?? 10 : 1;
         var plant = arguments.Text("plant") is { } name ? $" --plant {name}" : "";
+        var (scenario, option) = arguments.Has("updates") ? (Scenario.Updates, " --updates") : (Scenario.Standard, "");
+        var trace = arguments.Has("trace") ? output : null;
         var (coverage, failures) = (new Coverage(), 0UL);
         for (var seed = first; seed < first + runs; seed++)
         {
-            if (await Comparison.RunAsync(seed, coverage, arguments.Has("trace") ? output : null) is not { } failure)
-                continue;
+            if (await Comparison.RunAsync(seed, scenario, coverage, trace) is not { } failure) continue;
             failures++;
             output.WriteLine($"seed {seed}, {failure}");
-            output.WriteLine($"  repeat with: tools/simulate metamorphic --seed {seed} --trace{plant}");
+            output.WriteLine($"  repeat with: tools/simulate metamorphic --seed {seed} --trace{option}{plant}");
         }
         coverage.WriteTo(output);
         var seconds = Environment.CpuUsage.TotalTime.TotalSeconds;
@@ -87,10 +90,11 @@ internal static class MetamorphicCommand
         for (var seed = 1UL; seed <= PlantSeedsMax; seed++)
         {
             Plants.Set(bug);
-            var failure = await Comparison.RunAsync(seed, new Coverage(), trace: null);
+            var failure = await Comparison.RunAsync(seed, Scenario.Standard, new Coverage(), trace: null);
             Plants.Set();
             // A seed that also fails without the bug shows nothing about it.
-            if (failure is not null && await Comparison.RunAsync(seed, new Coverage(), trace: null) is null)
+            if (failure is not null
+                && await Comparison.RunAsync(seed, Scenario.Standard, new Coverage(), trace: null) is null)
                 return $"found at seed {seed}, {failure}";
         }
         return null;

@@ -39,6 +39,9 @@ public sealed record SimulationOptions
     /// <summary>The nodes have a tiny index budget, so that they compact early and page nearly all keys.</summary>
     public bool PagesIndex { get; init; }
 
+    /// <summary>The cluster starts at the previous cluster version, and is upgraded during the faults.</summary>
+    public bool Upgrades { get; init; }
+
     /// <summary>Takes the readable log of all that happens; null: none.</summary>
     public TextWriter? Trace { get; init; }
 }

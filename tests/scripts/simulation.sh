@@ -40,9 +40,13 @@ simulate 2 --paged-index --move-ranges --from 211 --seconds 15
 simulate 2 --regions --move-ranges --from 81 --seconds 15
 simulate 3 --policies --from 91 --seconds 15 --clients 4
 simulate 1 --regions --move-ranges --from 1 --seconds 8 --workload cross
+simulate 1 --upgrade --seconds 15 --workload updates
+simulate 1 --upgrade --move-ranges --from 3 --seconds 15 --workload updates
 tools/simulate metamorphic --runs $metamorphic >>"$log" 2>&1 || failed=1
+tools/simulate metamorphic --updates --runs $((metamorphic / 5)) >>"$log" 2>&1 || failed=1
 cat "$log"
 require 2 '^[0-9.]+ simulated hours' 'simulated hours'
 require 7000 '^[0-9]+ cross-group commits$' 'cross-group commits'
 require 300 '^[0-9]+ hand-offs committed$' 'hand-offs'
+require 30 '^[0-9]+ sales by atomic updates$' 'sales by atomic updates'
 exit $failed

@@ -97,7 +97,8 @@ internal sealed class LeaderProposals(GroupReplica replica, DriverServices servi
         if (version is null && now < _foundersTimeout) return;
         _mapTimeout = now + TimeLimit;
         var first = InitialClusterMap.Build(founding);
-        first.ClusterVersion = version ?? foundersVersion() ?? ClusterVersions.First;
+        first.ClusterVersion =
+            Math.Min(version ?? foundersVersion() ?? ClusterVersions.First, services.Options.FirstClusterVersionMax);
         first.Balancing = services.Options.BalanceNewCluster
             && ClusterFeature.Balancing.IsEnabledAt(first.ClusterVersion);
         // Leave out the regions if the cluster version does not support them, because earlier releases would not store

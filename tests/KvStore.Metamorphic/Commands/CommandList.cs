@@ -62,10 +62,17 @@ internal static class CommandList
         (EtcdOperatorCommands.EtcdToggleAlarmAsync, 2),
     ];
 
+    private static readonly Command[] Updates =
+    [
+        UpdateCommands.UpdateIntegerAsync, UpdateCommands.PatchAsync, UpdateCommands.AppendAsync,
+        UpdateCommands.SellOrRestockAsync, UpdateCommands.SellOrRestockAsync, UpdateCommands.SellInteractivelyAsync,
+    ];
+
     private static readonly Command[] Weighted =
         [.. All.SelectMany(each => Enumerable.Repeat(each.Command, each.Weight))];
 
     /// <summary>The first steps create keyspaces, so that few later steps fail for lack of one.</summary>
-    public static Command Choose(int step, VirtualRandom random) =>
-        step < 4 ? KeyspaceCommands.CreateKeyspaceAsync : random.Pick(Weighted);
+    public static Command Choose(int step, Scenario scenario, VirtualRandom random) =>
+        step < 4 ? KeyspaceCommands.CreateKeyspaceAsync
+        : random.Pick(scenario == Scenario.Updates && random.Chance(50) ? Updates : Weighted);
 }

@@ -51,6 +51,8 @@ internal sealed class Step(int number, TestClient client, VirtualRandom random)
     public static string? Refusal(Exception error) => error switch
     {
         KvInternalException or KvUnavailableException or KvTimeoutException or KvSessionExpiredException => null,
+        KvPreconditionFailedException { Reason: >= KvErrorReason.NotAnInteger } update =>
+            $"{update.Reason} {update.CurrentValue}",
         KvException => error.GetType().Name,
         RpcException { StatusCode: not (StatusCode.Unknown or StatusCode.Internal or StatusCode.Unavailable) } rpc =>
             $"{rpc.StatusCode}: {rpc.Status.Detail}",

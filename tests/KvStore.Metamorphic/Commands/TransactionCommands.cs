@@ -44,7 +44,7 @@ internal static class TransactionCommands
     /// Returns null if the keys may be in different units. At a quota they may not, because a delete makes room only
     /// in its own range.
     /// </summary>
-    private static string? SharedUnit(Step step, IKvKeyspace keyspace) =>
+    public static string? SharedUnit(Step step, IKvKeyspace keyspace) =>
         step.Client.KeyspacesAtQuota.Contains(keyspace.Name) || step.Chance(25) ? step.Unit() : null;
 
     private static string Describe(Step step, string keyspace, IEnumerable<KvOperationResult> results) =>

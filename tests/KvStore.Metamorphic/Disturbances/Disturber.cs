@@ -12,7 +12,7 @@ internal sealed class Disturber
     private readonly Action<string> _log;
     private readonly RangeChanges _ranges;
     private readonly BackupAndRestore _backup;
-    private readonly int _changeover;
+    private readonly int _changeover, _upgrade;
     /// <summary>The step before which a continuous backup starts, or null for a restore from a full backup.</summary>
     private readonly int? _logStart;
     private readonly int[] _restarts;
@@ -23,6 +23,7 @@ internal sealed class Disturber
         (_client, _changeover, _coverage, _log) = (client, changeover, coverage, log);
         _random = VirtualRandom.Stream(seed, "disturbances");
         _policies = VirtualRandom.Stream(seed, "policies");
+        _upgrade = VirtualRandom.Stream(seed, "upgrade").Next(Schedule.Steps * 2 / 3);
         _ranges = new RangeChanges(client.Cluster, _random, Report);
         _backup = new BackupAndRestore(client.Cluster);
         if (changeover < Schedule.Steps && _random.Chance(50)) _logStart = Math.Max(0, changeover - _random.Next(50));
@@ -37,6 +38,7 @@ internal sealed class Disturber
             await _backup.StartLogAsync();
             Report("StartContinuousBackup", "", true);
         }
+        if (step == _upgrade && _client.Cluster.AwaitsUpgrade) await UpgradeAsync();
         if (_restarts.Contains(step)) await RestartAsync();
         if (_policies.Chance(1)) await _ranges.PlaceAsync();
         if (!_random.Chance(15)) return;
@@ -64,6 +66,15 @@ internal sealed class Disturber
     }
 
     private void BeginHandOff() => _handOff = _random.Chance(50) ? _ranges.SplitAsync() : _ranges.MoveAsync();
+
+    private async Task UpgradeAsync()
+    {
+        _client.Cluster.AwaitsUpgrade = false;
+        var version = await _client.Sdk.Cluster.UpgradeAsync();
+        // The SDK stops computing updates itself when it fetches a map with the new version.
+        await _client.Sdk.Cluster.MapAsync();
+        Report("Upgrade", $"to version {version}", true);
+    }
 
     private async Task RestartAsync()
     {

@@ -31,6 +31,9 @@ internal sealed class TestCluster : IDisposable
 
     public VirtualTime Time { get; }
 
+    /// <summary>Whether a new cluster, also one that replaces this one, starts at cluster version 4.</summary>
+    public bool AwaitsUpgrade { get; set; }
+
     /// <summary>
     /// Runs the simulator until the task is complete. The thread pool has one worker, and the simulator takes a step
     /// only when the pool has no other work, so the seed decides the order of everything.
@@ -112,6 +115,7 @@ internal sealed class TestCluster : IDisposable
     {
         DataGroups = DataGroups, ReplicasPerGroup = 1, Token = $"cluster-{_generation}",
         DataDirectory = $"/data/{_generation}", WatchBookmarkInterval = TimeSpan.FromSeconds(2),
+        FirstClusterVersionMax = AwaitsUpgrade ? 4 : options.FirstClusterVersionMax,
     };
 
     private async Task CrashAsync()

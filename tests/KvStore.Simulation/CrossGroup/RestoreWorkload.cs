@@ -10,66 +10,33 @@ namespace KvStore.Simulation.CrossGroup;
 /// </summary>
 internal sealed class RestoreWorkload(SimulationRun run, string name) : TransferWorkload(run, name)
 {
-    private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);
-
-    private readonly List<RangeBackup> _backups = [];
+    private readonly KeyspaceBackup _backup = new(run);
     private Task? _held;
 
     /// <summary>The banks start after the holds are placed, so the saved writes are their whole history.</summary>
     public override async Task RunAsync(SimulatedClient client)
     {
         var isFirst = _held is null;
-        await (_held ??= HoldAsync());
+        await (_held ??= _backup.StartAsync());
         await (isFirst
-            ? Task.WhenAll([base.RunAsync(client), WrongWallClocks.RunAsync(Run), .. _backups.Select(FollowAsync)])
+            ? Task.WhenAll([base.RunAsync(client), WrongWallClocks.RunAsync(Run), .. _backup.Follow()])
             : base.RunAsync(client));
     }
 
     public override async Task ReadAllAsync(SimulatedClient client)
     {
         await base.ReadAllAsync(client);
-        await Task.WhenAll(_backups.Select(AdvanceAsync));
+        await _backup.CatchUpAsync();
     }
 
     public override void Finish()
     {
         base.Finish();
-        var changes = _backups.SelectMany(backup => backup.Changes).ToList();
-        RestoreEverySecond([.. changes.Where(change => Teams.Any(bank => bank.Has(change.Key)))]);
-        CheckDates(changes);
-    }
-
-    private Task HoldAsync()
-    {
-        Run.NewestMap();
-        _backups.AddRange(Run.CrossGroup.Ranges.Select(
-            range => new RangeBackup(new SimulatedClient(Run, Run.NewHistoryNumber()), range)));
-        return Task.WhenAll(_backups.Select(AdvanceAsync));
-    }
-
-    private async Task AdvanceAsync(RangeBackup backup)
-    {
-        while (!Run.IsHalted && !await backup.AdvanceAsync()) await Run.Cluster.DelayAsync(SaveInterval);
-    }
-
-    private async Task FollowAsync(RangeBackup backup)
-    {
-        while (!Run.IsOver && !Run.IsHalted)
+        _backup.RestoreEverySecond(key => Teams.Any(bank => bank.Has(key)), (source, state) =>
         {
-            await Run.Cluster.DelayAsync(SaveInterval);
-            await backup.AdvanceAsync();
-        }
-    }
-
-    private void RestoreEverySecond(List<RangeBackup.Change> changes)
-    {
-        foreach (var second in changes.Select(change => change.Second).Distinct().Order())
-        {
-            var state = new SortedDictionary<string, string>(StringComparer.Ordinal);
-            foreach (var change in changes.Where(change => change.Second <= second)) state[change.Key] = change.Value!;
-            foreach (var bank in Teams) bank.Audit($"the restore of second {second}", state);
-            Run.Count("restores to a second");
-        }
+            foreach (var bank in Teams) bank.Audit(source, state);
+        });
+        CheckDates([.. _backup.Changes]);
     }
 
     private void CheckDates(List<RangeBackup.Change> changes)

@@ -26,7 +26,7 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
     /// No cut divides an interval that a workload scans or watches. The letters f, m and s are left out because some
     /// faults write just behind the start of a range, where the phantom workload has its rows.
     /// </summary>
-    private static readonly string[] Cuts =
+    private readonly List<string> _cuts =
     [
         .. "bcdghijklnpqrtwxyz".Select(letter => $"{letter}"), "a1", "h1", "p1", "x1",
         "c-cross-f", "k-cross-f", "q-cross-f", "w-cross-f",
@@ -37,8 +37,10 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
     private readonly LateSteps _lateSteps = new(run);
 
     /// <summary>Call this when the faults begin.</summary>
-    public void Start()
+    /// <param name="splitKeys">Further keys at which ranges are split.</param>
+    public void Start(IEnumerable<string> splitKeys)
     {
+        _cuts.AddRange(splitKeys);
         foreach (var fault in plan.Faults)
             run.Cluster.Clock.After(fault.At - _random.Between(TimeSpan.Zero, LeadMax), Begin);
         Repeat();
@@ -108,7 +110,7 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
                 },
             };
         }
-        var cut = ByteString.CopyFromUtf8(_random.Pick(Cuts));
+        var cut = ByteString.CopyFromUtf8(_random.Pick(_cuts));
         var range = map.Resolve(KeyspaceId.Default, cut.ToByteArray())!;
         var targets = map.Groups.Where(group => group.Id != GroupId.Meta && group.Id != range.Group).ToList();
         var begin = new BeginHandOff

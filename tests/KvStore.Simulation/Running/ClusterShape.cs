@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Simulation.World;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Simulation.Running;
 
@@ -36,6 +37,11 @@ internal sealed record ClusterShape
     {
         Configure = options =>
             Configure(options) with { HistoryKept = TimeSpan.FromSeconds(3), CheckpointLogBytes = 2 << 10 },
+    };
+
+    public ClusterShape AtPreviousVersion() => this with
+    {
+        Configure = options => Configure(options) with { FirstClusterVersionMax = ClusterVersions.Newest - 1 },
     };
 
     public static ClusterShape Of(ulong seed, bool hasSpareNodes)

@@ -42,6 +42,15 @@ internal sealed class Operator(SimulationRun run)
         run.Cluster.Trace.Line(() => $"done: {what}");
     }
 
+    /// <summary>Raises the cluster version at a random time in the first third of the faults.</summary>
+    public async Task UpgradeAsync()
+    {
+        await PauseAsync(Look + (run.Options.Duration / 3));
+        await UntilAsync("the cluster is upgraded", () => Map.ClusterVersion == ClusterVersions.Newest,
+            () => new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.Newest });
+        if (!run.IsOver) run.Count("upgrades during faults");
+    }
+
     /// <summary>What the host does for <c>Join</c>: an empty directory gets a place, then its node starts.</summary>
     public async Task JoinAsync(VirtualNode node, Func<ByteString, ChangeClusterMap> askWith)
     {

@@ -40,6 +40,7 @@ internal sealed class SimulationRun : IDisposable
         if (CrossesGroups || options.MovesRanges) Shape = Shape.WithSeveralGroups(seed);
         var reclaims = WorkloadList.Reclaims(options.Workload);
         if (reclaims) Shape = Shape.ForReclamation();
+        if (options.Upgrades) Shape = Shape.AtPreviousVersion();
         Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace)
         {
             Configure = options.OnOneMachine
@@ -200,7 +201,8 @@ internal sealed class SimulationRun : IDisposable
         var count =
             Options.Clients ?? (CrossesGroups ? ClientsPerCrossGroupWorkload * _workloads.Count : Shape.Clients);
         if (CrossesGroups) CrossGroup.Start();
-        _handOffs?.Start();
+        _handOffs?.Start(_workloads.SelectMany(workload => workload.SplitKeys));
+        if (Options.Upgrades) Watch(Operator.UpgradeAsync());
         if (_policies is not null) Watch(_policies.RunAsync());
         for (var i = 0; i < count; i++) Watch(_workloads[i % _workloads.Count].RunAsync(new SimulatedClient(this, i)));
         if (_workloads.All(workload => workload.Faults == FaultSource.Plan))

@@ -13,6 +13,9 @@ internal interface IWorkload
     /// <summary>Where faults come from while its clients work.</summary>
     FaultSource Faults => FaultSource.Plan;
 
+    /// <summary>Keys at which a run that moves ranges also splits them.</summary>
+    IEnumerable<string> SplitKeys => [];
+
     /// <summary>
     /// One client's life: operation after operation until <see cref="SimulatedClient.IsOver"/>. Every client has a task
     /// of its own, on the one thread.

@@ -1,5 +1,6 @@
 using KvStore.Simulation.CrossGroup;
 using KvStore.Simulation.Running;
+using KvStore.Simulation.Updates;
 
 namespace KvStore.Simulation.Workloads;
 
@@ -7,7 +8,7 @@ namespace KvStore.Simulation.Workloads;
 internal static class WorkloadList
 {
     /// <summary>Which runs that name no workload have it.</summary>
-    private enum Runs { Usual, Transactions, Elections, WhenNamed, AcrossGroups }
+    private enum Runs { Usual, Transactions, Elections, WhenNamed, AcrossGroups, AcrossGroupsWhenNamed }
 
     /// <summary>The name that selects all workloads across groups.</summary>
     private const string AllAcrossGroups = "cross";
@@ -46,12 +47,14 @@ internal static class WorkloadList
         ("cross-restore", run => new RestoreWorkload(run, "cross-restore"), Runs.AcrossGroups),
         ("cross-watch", run => new WatchWorkload(run, "cross-watch"), Runs.AcrossGroups),
         ("cross-hot", run => new HotKeyWorkload(run, "cross-hot"), Runs.AcrossGroups),
+        ("updates", run => new UpdateWorkload(run), Runs.AcrossGroupsWhenNamed),
     ];
 
     public static IReadOnlyList<string> Names { get; } = [.. All.Select(each => each.Name), AllAcrossGroups];
 
     public static bool CrossesGroups(string? names) =>
-        names is not null && All.Any(each => each.Runs == Runs.AcrossGroups && IsNamed(each.Name, each.Runs, names));
+        names is not null && All.Any(each =>
+            each.Runs is Runs.AcrossGroups or Runs.AcrossGroupsWhenNamed && IsNamed(each.Name, each.Runs, names));
 
     public static bool Reclaims(string? names) =>
         names is not null && IsNamed(ReclaimWorkload.WorkloadName, Runs.WhenNamed, names);

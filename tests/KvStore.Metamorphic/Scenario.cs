@@ -1,0 +1,12 @@
+namespace KvStore.Metamorphic;
+
+internal enum Scenario
+{
+    Standard,
+
+    /// <summary>
+    /// Half of the commands are atomic updates. The disturbed run starts below their cluster version, where the SDK
+    /// computes them, and is upgraded at a random step.
+    /// </summary>
+    Updates,
+}
