@@ -29,6 +29,8 @@ jobs:
           global-json-file: global.json
       - name: Check that the tag names this version
         run: grep -F "<Version>${GITHUB_REF_NAME#v}</Version>" Directory.Build.props
+      - name: Install the build backend of the Python SDK
+        run: python3 -m pip install --disable-pip-version-check --user "flit_core>=3.8,<5"
       - run: tools/pack
       - name: Create a draft release
         env:

@@ -80,7 +80,7 @@ with_node() {
 }
 
 quietly "$root/tools/pack" "$directory/feed" -p:PackageVersion=$version -p:ContinuousIntegrationBuild=false
-tar tzf "$directory"/feed/kvstore-*.tgz kvstore/Chart.yaml >/dev/null
+tar tzf "$directory"/feed/kvstore-[0-9]*.tgz kvstore/Chart.yaml >/dev/null
 cat >nuget.config <<END
 <configuration><packageSources><add key="kvstore-test" value="$directory/feed" /></packageSources></configuration>
 END

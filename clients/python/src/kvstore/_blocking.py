@@ -1,0 +1,222 @@
+"""The blocking classes. Each method runs the asyncio method of the same name, with its signature and documentation."""
+
+import functools
+import inspect
+import ssl
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager
+from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
+
+from . import aio
+from ._lock import Lock
+from ._queue import JobDetails, StopSignal
+from ._runtime import BlockingRuntime, run
+from ._types import Change, Fence, JobPolicy
+
+P = ParamSpec("P")
+A = TypeVar("A")
+R = TypeVar("R")
+T = TypeVar("T")
+
+
+class _Wrapper(Generic[A]):
+    def __init__(self, inner: A) -> None:
+        self._inner = inner
+
+
+def _adapt(method: Callable[Concatenate[A, P], T], convert: Callable[[T], R]) -> Callable[Concatenate[Any, P], R]:
+    """Returns a method that calls `method` on the wrapped object and converts the result."""
+
+    def adapted(self: _Wrapper[A], /, *args: P.args, **kwargs: P.kwargs) -> R:
+        return convert(method(self._inner, *args, **kwargs))
+
+    functools.update_wrapper(adapted, method)
+    return adapted
+
+
+def _same(value: T) -> T:
+    return value
+
+
+def _call(method: Callable[Concatenate[A, P], Awaitable[R]]) -> Callable[Concatenate[Any, P], R]:
+    return _adapt(method, run)
+
+
+def _iterate(
+    method: Callable[Concatenate[A, P], AsyncGenerator[R, None]],
+) -> Callable[Concatenate[Any, P], Generator[R, None, None]]:
+    def convert(items: AsyncGenerator[R, None]) -> Generator[R, None, None]:
+        try:
+            while True:
+                yield run(anext(items))
+        except StopAsyncIteration:
+            return
+        finally:
+            run(items.aclose())
+
+    return _adapt(method, convert)
+
+
+def _enter(
+    method: Callable[Concatenate[A, P], AbstractAsyncContextManager[T]], wrap: Callable[[T], R]
+) -> Callable[Concatenate[Any, P], AbstractContextManager[R]]:
+    @contextmanager
+    def convert(manager: AbstractAsyncContextManager[T]) -> Iterator[R]:
+        value = run(manager.__aenter__())
+        try:
+            yield wrap(value)
+        finally:
+            # The SDK's context managers clean up in the same way after an exception.
+            run(manager.__aexit__(None, None, None))
+
+    return _adapt(method, convert)
+
+
+def _callback(function: Callable[[T], R], wrap: Callable[[A], T]) -> Callable[[A], Awaitable[R]]:
+    async def call(inner: A) -> R:
+        result = function(wrap(inner))
+        if inspect.iscoroutine(result):
+            result.close()
+            raise TypeError("The blocking client cannot run an async function. Use kvstore.aio.Client.")
+        return result
+
+    return call
+
+
+class Transaction(_Wrapper[aio.Transaction]):
+    __doc__ = aio.Transaction.__doc__
+
+    get = _call(aio.Transaction.get)
+    get_json = _call(aio.Transaction.get_json)
+    scan = _call(aio.Transaction.scan)
+    put = _adapt(aio.Transaction.put, _same)
+    put_json = _adapt(aio.Transaction.put_json, _same)
+    delete = _adapt(aio.Transaction.delete, _same)
+    update = _adapt(aio.Transaction.update, _same)
+
+
+class Watch(_Wrapper[aio.Watch]):
+    __doc__ = aio.Watch.__doc__
+
+    @property
+    def resume_token(self) -> str | None:
+        """The argument `after` for a later watch."""
+        return self._inner.resume_token
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Change:
+        try:
+            return run(anext(self._inner))
+        except StopAsyncIteration:
+            raise StopIteration from None
+
+
+class Leadership(Lock):
+    __doc__ = aio.Leadership.__doc__
+
+    def __init__(self, inner: aio.Leadership) -> None:
+        super().__init__(inner._lease, inner.fence)
+        self._inner = inner
+
+    proclaim = _call(aio.Leadership.proclaim)
+
+
+class Election(_Wrapper[aio.Election]):
+    __doc__ = aio.Election.__doc__
+
+    campaign = _enter(aio.Election.campaign, Leadership)
+    leader = _call(aio.Election.leader)
+    observe = _iterate(aio.Election.observe)
+
+
+class Job(JobDetails):
+    __doc__ = aio.Job.__doc__
+
+    def __init__(self, inner: aio.Job) -> None:
+        super().__init__(inner._members, inner._lease)
+        self._inner = inner
+
+    def complete(self, effects: Callable[[Transaction], object] | None = None) -> None:
+        """Deletes the job. The writes of the transaction function commit with it, so they take effect exactly once."""
+        run(self._inner.complete(_callback(effects, Transaction) if effects else None))
+
+    fail = _call(aio.Job.fail)
+
+
+def _optional_job(inner: aio.Job | None) -> Job | None:
+    return Job(inner) if inner else None
+
+
+class Queue(_Wrapper[aio.Queue]):
+    __doc__ = aio.Queue.__doc__
+
+    enqueue = _call(aio.Queue.enqueue)
+    count = _call(aio.Queue.count)
+    take = _enter(aio.Queue.take, _optional_job)
+
+    def work(self, handler: Callable[[Job], object], *, stop: StopSignal | None = None) -> None:
+        """Runs the handler for one job at a time, until `stop` is set. See `kvstore.aio.Queue.work`."""
+        run(self._inner.work(_callback(handler, Job), stop=stop))
+
+
+class _BlockingCore(aio.Client):
+    _new_runtime = BlockingRuntime
+
+
+class Client(_Wrapper[aio.Client]):
+    """A client of one keyspace, which threads can share. It takes the arguments of `kvstore.aio.Client`."""
+
+    def __init__(
+        self,
+        endpoints: str | Sequence[str],
+        *,
+        keyspace: str = "default",
+        credentials: tuple[str, str] | None = None,
+        tls: ssl.SSLContext | None = None,
+        timeout: float = 30,
+        attempt_timeout: float = 5,
+    ) -> None:
+        self._inner = _BlockingCore(
+            endpoints,
+            keyspace=keyspace,
+            credentials=credentials,
+            tls=tls,
+            timeout=timeout,
+            attempt_timeout=attempt_timeout,
+        )
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    close = _call(aio.Client.close)
+    get = _call(aio.Client.get)
+    get_json = _call(aio.Client.get_json)
+    get_many = _call(aio.Client.get_many)
+    put = _call(aio.Client.put)
+    put_json = _call(aio.Client.put_json)
+    delete = _call(aio.Client.delete)
+    increment = _call(aio.Client.increment)
+    update = _call(aio.Client.update)
+    scan = _iterate(aio.Client.scan)
+    prefixes = _iterate(aio.Client.prefixes)
+    count = _call(aio.Client.count)
+    commit = _call(aio.Client.commit)
+    watch = _enter(aio.Client.watch, Watch)
+    lease = _enter(aio.Client.lease, _same)
+    lock = _enter(aio.Client.lock, _same)
+    acquire_permits = _call(aio.Client.acquire_permits)
+
+    def election(self, name: str) -> Election:
+        return Election(self._inner.election(name))
+
+    def queue(self, name: str, policy: JobPolicy | None = None) -> Queue:
+        return Queue(self._inner.queue(name, policy))
+
+    def transaction(self, body: Callable[[Transaction], T], *, fence: Fence | None = None) -> T:
+        """Runs a function as a strictly serializable transaction. See `kvstore.aio.Client.transaction`."""
+        return run(self._inner.transaction(_callback(body, Transaction), fence=fence))

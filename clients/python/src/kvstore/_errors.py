@@ -1,0 +1,37 @@
+from typing import Any, Self
+
+
+class KvError(Exception):
+    """A request has failed. The client has already retried a transient error until its timeout."""
+
+    def __init__(self, code: str, detail: str, *, status: int | None = None, outcome_unknown: bool = False) -> None:
+        super().__init__(code, detail)
+        self.code = code
+        """The server's error code, such as FENCED, or the client's own CONFLICT, LOCK_TIMEOUT or CLOSED."""
+        self.detail = detail
+        self.status = status
+        """The HTTP status, if a node answered."""
+        self.outcome_unknown = outcome_unknown
+        """Whether the write may have taken effect despite the error."""
+        self.reason: str | None = None
+        """A more specific cause, such as OUT_OF_BOUNDS."""
+        self.current_value: int | None = None
+        """The stored integer, if the reason is OUT_OF_BOUNDS."""
+        self.retry_after = 0.0
+
+    @classmethod
+    def from_problem(cls, json: dict[str, Any]) -> Self:
+        """Converts an error document of the HTTP API."""
+        error = cls(json["code"], json["detail"], status=json["status"], outcome_unknown=json["outcomeUnknown"])
+        error.reason = json.get("reason")
+        error.current_value = int(json["currentValue"]) if "currentValue" in json else None
+        error.retry_after = json.get("retryAfterMs", 0) / 1000
+        return error
+
+    @property
+    def is_transient(self) -> bool:
+        """Whether the same request can succeed later."""
+        return self.code in ("UNAVAILABLE", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED")
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.detail}"

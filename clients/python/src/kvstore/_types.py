@@ -1,0 +1,121 @@
+"""The values that the blocking client and the asyncio client share."""
+
+import json
+from dataclasses import dataclass
+from typing import Any, Literal, Self
+
+Bytes = bytes | str
+"""A key or a value. A string stands for its UTF-8 encoding."""
+
+Consistency = Literal["linearizable", "quorum", "follower", "bounded", "stale"]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Range:
+    """The keys that start with `prefix` and lie between `start` (inclusive) and `end` (exclusive).
+
+    An operation or a condition of `commit` accepts either the prefix or the bounds.
+    """
+
+    prefix: Bytes = b""
+    start: Bytes = b""
+    end: Bytes = b""
+
+    @classmethod
+    def single(cls, key: Bytes) -> Self:
+        """Returns the range that contains only the key."""
+        return cls(start=key, end=key + "\0" if isinstance(key, str) else key + b"\0")
+
+
+@dataclass(frozen=True)
+class Entry:
+    """A key with its value."""
+
+    key: bytes
+    value: bytes
+    mod_revision: int = 0
+    """The revision of the last write. Compare it only with revisions of the same key."""
+    create_revision: int = 0
+    version: int = 0
+    """The number of writes since the key was created."""
+    lease: str | None = None
+    ttl: float | None = None
+    """The remaining time to live, if the key has one."""
+
+    @property
+    def text(self) -> str:
+        """The value as UTF-8 text."""
+        return self.value.decode()
+
+    def json(self) -> Any:
+        """Parses the value as JSON."""
+        try:
+            return json.loads(self.value)
+        except ValueError as error:
+            raise ValueError(f"The value of {self.key!r} is not valid JSON.") from error
+
+
+@dataclass(frozen=True)
+class Fence:
+    """Identifies a holder of a lock. A write with a fence fails with FENCED once the lock has a newer holder."""
+
+    lock: str
+    token: int
+
+
+@dataclass(frozen=True)
+class Change:
+    type: Literal["put", "delete"]
+    entry: Entry
+    """For a delete, only the key and `mod_revision` are set."""
+    previous: Entry | None
+    """The replaced entry, if the watch asked for it and the key existed."""
+
+
+@dataclass(frozen=True)
+class OperationResult:
+    entries: list[Entry]
+    """The entries of a get, or the key and the value that an update returned."""
+    count: int
+    """The number of keys that a get matched, a delete removed or an update changed."""
+
+
+@dataclass(frozen=True)
+class CommitResult:
+    succeeded: bool
+    """Whether all conditions held."""
+    results: list[OperationResult]
+    """One result for each operation that ran."""
+
+
+@dataclass(frozen=True)
+class Leader:
+    token: int
+    """The fencing token, which is higher for each new leader."""
+    value: bytes
+
+
+@dataclass(frozen=True)
+class Permits:
+    """The decision of a rate limiter."""
+
+    granted: bool
+    remaining: int
+    """The permits that are left in this window."""
+    retry_after: float
+    """After a refusal, the rest of the window."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class JobPolicy:
+    """How a worker claims and retries jobs."""
+
+    ttl: float = 10
+    """The time after which the job of a crashed worker is delivered again."""
+    max_attempts: int = 10
+    """The number of attempts after which a job becomes a dead letter."""
+    retry_delay: float = 1
+    """The delay after the first failure, which then doubles."""
+    max_retry_delay: float = 300
+    keyspace_locks: bool = False
+    """Set this if the queue's .NET workers use `KvLockScope.Keyspace`."""

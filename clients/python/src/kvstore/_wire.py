@@ -1,0 +1,98 @@
+"""Converts values to and from the forms of the HTTP API."""
+
+import base64
+import json
+import math
+from typing import Any
+from urllib.parse import quote
+
+from ._types import Bytes, Entry, Fence, OperationResult, Range
+
+Json = dict[str, Any]
+
+
+def to_bytes(data: Bytes) -> bytes:
+    if isinstance(data, str):
+        return data.encode()
+    if not isinstance(data, bytes | bytearray | memoryview):
+        raise TypeError(f"Expected bytes or str, but got {type(data).__name__}. Use put_json for other values.")
+    return bytes(data)
+
+
+def to_json(value: object) -> bytes:
+    """Serializes a value. Bytes become base64, as they do in .NET's serializer."""
+    return json.dumps(value, separators=(",", ":"), allow_nan=False, ensure_ascii=False, default=_base64).encode()
+
+
+def milliseconds(seconds: float | None) -> int | None:
+    return None if seconds is None else math.ceil(seconds * 1000)
+
+
+def segment(name: str) -> str:
+    """Encodes the name of a keyspace, lock, election, queue or rate limiter as a path segment."""
+    if name in ("", ".", ".."):
+        raise ValueError(f"'{name}' is not a valid name, because URLs omit it.")
+    return quote(name, safe="")
+
+
+def url_key(key: Bytes) -> str:
+    return base64.urlsafe_b64encode(to_bytes(key)).decode().rstrip("=")
+
+
+def key_query(**keys: Bytes) -> Json:
+    """Returns the query parameters that select keys, in the encoding that reaches every key."""
+    return {"keyEncoding": "base64url"} | {name: url_key(key) for name, key in keys.items() if key}
+
+
+def range_query(keys: Bytes | Range) -> Json:
+    """Returns the query parameters of a range or a prefix."""
+    if isinstance(keys, Range):
+        return key_query(prefix=keys.prefix, start=keys.start, end=keys.end)
+    return key_query(prefix=keys)
+
+
+def bytes_members(**members: Bytes) -> Json:
+    return {f"{name}Base64": to_bytes(data) for name, data in members.items()}
+
+
+def keys_members(keys: Bytes | Range) -> Json:
+    """Returns the members that select a key or a range in a transaction."""
+    if not isinstance(keys, Range):
+        return bytes_members(key=keys)
+    if keys.prefix and (keys.start or keys.end):
+        raise ValueError("A range in an operation or a condition has either a prefix or bounds, but not both.")
+    return bytes_members(prefix=keys.prefix) if keys.prefix else bytes_members(start=keys.start, end=keys.end)
+
+
+def fence_member(fence: Fence | None) -> Json:
+    return {"fence": fence and {"lock": fence.lock, "token": fence.token}}
+
+
+def read_bytes(members: Json, name: str) -> bytes:
+    encoded = members.get(f"{name}Base64")
+    return to_bytes(members.get(name, "")) if encoded is None else base64.b64decode(encoded)
+
+
+def read_entry(members: Json) -> Entry:
+    return Entry(
+        read_bytes(members, "key"),
+        read_bytes(members, "value"),
+        int(members.get("modRevision", 0)),
+        int(members.get("createRevision", 0)),
+        int(members.get("version", 0)),
+        members.get("lease"),
+        members["ttlMs"] / 1000 if "ttlMs" in members else None,
+    )
+
+
+def read_result(members: Json) -> OperationResult:
+    if "changed" in members:
+        return OperationResult([read_entry(members)], int(members["changed"]))
+    entries = [read_entry(item) for item in members.get("items", ())]
+    return OperationResult(entries, members.get("count") or members.get("deleted", 0))
+
+
+def _base64(value: object) -> str:
+    if not isinstance(value, bytes):
+        raise TypeError(f"A value of type {type(value).__name__} has no JSON form.")
+    return base64.b64encode(value).decode()

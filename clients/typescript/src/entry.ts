@@ -1,0 +1,48 @@
+import { readBytes, toText, type BytesMember } from "./bytes.js";
+
+export type EntryJson = BytesMember<"key"> & BytesMember<"value"> &
+  { modRevision?: string; createRevision?: string; version?: string; lease?: string; ttlMs?: number };
+
+/** A key with its value. */
+export class Entry {
+  /** The revision of the last write. Compare it only with revisions of the same key. */
+  readonly modRevision: bigint;
+  readonly createRevision: bigint;
+  /** The number of writes since the key was created. */
+  readonly version: bigint;
+  readonly lease: string | undefined;
+  /** The remaining time to live, if the key has one. */
+  readonly ttlMs: number | undefined;
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+
+  /** @internal */
+  constructor(json: EntryJson, key = readBytes(json, "key"), value = readBytes(json, "value")) {
+    this.key = key;
+    this.value = value;
+    this.modRevision = BigInt(json.modRevision ?? 0);
+    this.createRevision = BigInt(json.createRevision ?? 0);
+    this.version = BigInt(json.version ?? 0);
+    this.lease = json.lease;
+    this.ttlMs = json.ttlMs;
+  }
+
+  /** The key as text. Throws a `TypeError` if it is not UTF-8. */
+  get keyText(): string {
+    return toText(this.key);
+  }
+
+  /** The value as text. Throws a `TypeError` if it is not UTF-8. */
+  get text(): string {
+    return toText(this.value);
+  }
+
+  /** Parses the value as JSON. The type is not checked. */
+  json<T = unknown>(): T {
+    try {
+      return JSON.parse(this.text) as T;
+    } catch (cause) {
+      throw new SyntaxError(`The value of '${new TextDecoder().decode(this.key)}' is not valid JSON.`, { cause });
+    }
+  }
+}

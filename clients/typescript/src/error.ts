@@ -1,0 +1,45 @@
+/** An error document of the HTTP API. */
+export interface Problem {
+  code: string;
+  detail: string;
+  status?: number;
+  reason?: string;
+  outcomeUnknown?: boolean;
+  retryAfterMs?: number;
+  currentValue?: string;
+}
+
+/** A request has failed. The client has already retried a transient error until its timeout. */
+export class KvError extends Error {
+  override readonly name = "KvError";
+  /** The server's error code, such as `FENCED`, or the client's own `CONFLICT` or `LOCK_TIMEOUT`. */
+  readonly code: string;
+  /** A more specific cause, such as `OUT_OF_BOUNDS`. */
+  readonly reason: string | undefined;
+  /** The HTTP status, if a node answered. */
+  readonly status: number | undefined;
+  readonly retryAfterMs: number | undefined;
+  /** The stored integer, if the reason is `OUT_OF_BOUNDS`. */
+  readonly currentValue: bigint | undefined;
+  /** Whether the write may have taken effect despite the error. */
+  outcomeUnknown: boolean;
+
+  constructor(problem: Problem, options?: ErrorOptions) {
+    super(problem.detail, options);
+    this.code = problem.code;
+    this.reason = problem.reason;
+    this.status = problem.status;
+    this.retryAfterMs = problem.retryAfterMs;
+    this.currentValue = problem.currentValue === undefined ? undefined : BigInt(problem.currentValue);
+    this.outcomeUnknown = problem.outcomeUnknown ?? false;
+  }
+
+  /** Whether the same request can succeed later. */
+  get isTransient(): boolean {
+    return ["UNAVAILABLE", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED"].includes(this.code);
+  }
+}
+
+export function isTransient(error: unknown): error is KvError {
+  return error instanceof KvError && error.isTransient;
+}

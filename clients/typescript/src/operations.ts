@@ -1,0 +1,60 @@
+import { readBytes, type Bytes } from "./bytes.js";
+import { Entry, type EntryJson } from "./entry.js";
+import type { Expiry } from "./options.js";
+
+/** A signed 64-bit integer. */
+export type Integer = number | bigint;
+
+/** One key, all keys with a prefix, or the keys from `start` (inclusive) to `end` (exclusive). */
+export type Keys = { key: Bytes } | { prefix: Bytes } | { start: Bytes; end?: Bytes } | { end: Bytes };
+
+/** Compares a property of keys. For a missing key, the integer, the revisions and the version are 0. */
+export type Condition = Keys & { op?: "eq" | "ne" | "lt" | "le" | "gt" | "ge" } & (
+  | { value: Bytes } | { integer: Integer } | { exists: boolean } | { lease: string }
+  | { modRevision: Integer } | { createRevision: Integer } | { version: Integer });
+
+/** A change that the server computes from the stored value, so that it never conflicts. */
+export type Update = { initialTtlMs?: number } & (
+  | { increment: Integer; min?: Integer; max?: Integer }
+  | { keepMin: Integer }
+  | { keepMax: Integer }
+  | { append: { prefix: Bytes; value: Bytes } }
+  | { jsonPatch: readonly object[] }
+  | { mergePatch: object });
+
+export type Operation =
+  | { get: Keys & { limit?: number; reverse?: boolean; keysOnly?: boolean; countOnly?: boolean } }
+  | { put: { key: Bytes; value: Bytes; keepTtl?: boolean } & Expiry }
+  | { delete: Keys }
+  | { update: { key: Bytes } & Update & Expiry };
+
+/** Runs `then` if all conditions in `if` hold, and otherwise `else`. */
+export interface Commit {
+  if?: readonly Condition[];
+  then?: readonly Operation[];
+  else?: readonly Operation[];
+}
+
+export interface CommitResult {
+  /** Whether all conditions held. */
+  succeeded: boolean;
+  /** One result for each operation that ran. */
+  results: OperationResult[];
+}
+
+export interface OperationResult {
+  /** The entries of a get, or the key and the value that an update returned. */
+  entries: Entry[];
+  /** The number of keys that a get matched, a delete removed or an update changed. */
+  count: number;
+}
+
+/** @internal */
+export type ResultJson = EntryJson & { items?: EntryJson[]; count?: number; deleted?: number; changed?: boolean };
+
+/** @internal */
+export function readResult(json: ResultJson): OperationResult {
+  return json.changed === undefined
+    ? { entries: json.items?.map(item => new Entry(item)) ?? [], count: json.count ?? json.deleted ?? 0 }
+    : { entries: [new Entry({}, readBytes(json, "key"), readBytes(json, "value"))], count: Number(json.changed) };
+}
