@@ -8,7 +8,7 @@ internal static partial class CollectionFeatures
 {
     public static async Task CheckAsync(KvClient root)
     {
-        var client = root.WithPrefix($"{Guid.NewGuid()}/").WithSerializer(new KvJsonSerializer(Json.Default));
+        var client = root.WithPrefix($"{Guid.NewGuid()}/").WithSerializer(new KvJsonSerializer(UserJson.Default));
         await new KvCollection<User>(client, "users", user => [user.Id]).PutAsync(new User(1, "ann"));
         var byName = new KvIndex<User>("name", user => [user.Name]) { IsUnique = true };
         var users = new KvCollection<User>(client, "users", user => [user.Id], byName);
@@ -22,7 +22,8 @@ internal static partial class CollectionFeatures
 
     private sealed record User(int Id, string Name);
 
+    // The JSON generator fails if two contexts of a program have the same name, even in different classes.
     [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
     [JsonSerializable(typeof(User))]
-    private sealed partial class Json : JsonSerializerContext;
+    private sealed partial class UserJson : JsonSerializerContext;
 }
