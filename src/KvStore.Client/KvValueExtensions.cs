@@ -130,4 +130,9 @@ public static class KvValueExtensions
     /// <exception cref="KvSerializationException">The value is not a <typeparamref name="T"/>.</exception>
     public static KvEntry<T> Deserialize<T>(this IKvOperations keys, KvEntry entry) =>
         TypedValues.Deserialize<T>(keys.Serializer, entry);
+
+    /// <summary>Deserializes a result of <see cref="Serialize"/>, for example the payload of a job.</summary>
+    /// <exception cref="KvSerializationException">The value is not a <typeparamref name="T"/>.</exception>
+    public static T Deserialize<T>(this IKvOperations keys, KvBytes value) =>
+        keys.Deserialize<T>(new KvEntry(default, value, 0, 0, 0, KvLeaseId.None)).Value;
 }

@@ -161,6 +161,8 @@ public sealed class KvCollection<T> where T : class
     /// </summary>
     /// <exception cref="KvUniqueViolationException">Two stored records have the same value in a unique index. Change
     /// or delete one of them and call this method again, or drop the index.</exception>
+    /// <exception cref="KvInvalidArgumentException">The index cannot hold a stored record, for example because a field
+    /// is null or too long. Change or delete the record and call this method again.</exception>
     /// <exception cref="KvPreconditionFailedException">The index was dropped during its build.</exception>
     public async Task BuildIndexesAsync(CancellationToken cancellationToken = default)
     {

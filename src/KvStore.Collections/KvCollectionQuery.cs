@@ -36,7 +36,7 @@ public sealed class KvCollectionQuery
     public string? Cursor { get; init; }
 
     /// <summary>Reads the selected page of the tuple keys under a name.</summary>
-    internal Task<KvPage<KvEntry>> ScanAsync(IKvReader reader, KvKey name, CancellationToken cancellationToken)
+    internal async Task<KvPage<KvEntry>> ScanAsync(IKvReader reader, KvKey name, CancellationToken cancellationToken)
     {
         var prefix = name.Append([.. Equal]);
         if ((From is not null && After is not null) || (Through is not null && Before is not null))
@@ -47,6 +47,33 @@ public sealed class KvCollectionQuery
         if (After is { } after) range = range with { Start = prefix.Append(after).Range.End };
         if (Through is { } through) range = range with { End = prefix.Append(through).Range.End };
         if (Before is { } before) range = range with { End = prefix.Append(before) };
-        return reader.ScanPageAsync(range, Size, Cursor, new KvScanOptions { Order = Order }, cancellationToken);
+        var page = await reader.ScanPageAsync(range, Size, Cursor, new KvScanOptions { Order = Order },
+            cancellationToken).ConfigureAwait(false);
+        await CheckBoundsAsync(reader, prefix, page, cancellationToken).ConfigureAwait(false);
+        return page;
+    }
+
+    /// <summary>
+    /// Compares the types of the bounds with a stored field. Types do not sort among each other, so a bound of another
+    /// type would silently select all records or none.
+    /// </summary>
+    private async Task CheckBoundsAsync(IKvReader reader, KvKey prefix, KvPage<KvEntry> page,
+        CancellationToken cancellationToken)
+    {
+        var bounds = new[] { From, After, Through, Before }.OfType<KvKeyPart>().ToList();
+        if (bounds.Count == 0) return;
+        var first = new KvScanOptions { Limit = 1, Content = KvScanContent.KeysOnly };
+        var samples = page.Items.Count > 0 ? page.Items : await reader.ScanAsync(prefix.Range, first, cancellationToken)
+            .ToListAsync(cancellationToken).ConfigureAwait(false);
+        if (samples is not [var sample, ..] || !KvKey.TryParse(sample.Key, out var key) || key.Count == prefix.Count)
+            return;
+        var kind = key[prefix.Count].Kind;
+        foreach (var bound in bounds)
+        {
+            if (bound.Kind != kind)
+                throw new KvInvalidArgumentException(
+                    $"The bound '{bound}' has the type {bound.Kind}, but its field has the type {kind}. Convert the "
+                    + "bound to the type of the field.");
+        }
     }
 }

@@ -48,6 +48,8 @@ public sealed class CollectionTests(OneNode node) : IClassFixture<OneNode>
         Assert.Equal(all[3..], (await members.ListAsync(new() { After = 3 })).Items);
         await Assert.ThrowsAsync<KvInvalidArgumentException>(() => IdsAsync(new() { From = "a", After = "b" }));
         await Assert.ThrowsAsync<KvInvalidArgumentException>(() => members.QueryAsync(ByEmail));
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => IdsAsync(new() { Equal = ["Oslo"], Before = "10" }));
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => IdsAsync(new() { Equal = ["Oslo"], From = "10" }));
 
         async Task<string> IdsAsync(KvCollectionQuery query) =>
             string.Join(' ', (await members.QueryAsync(ByCity, query)).Items.Select(member => member.Id));
@@ -68,14 +70,15 @@ public sealed class CollectionTests(OneNode node) : IClassFixture<OneNode>
             Assert.Equal(("email", "ann"), (taken.Index, taken.Values.Single().AsString()));
             Assert.Matches(@"'email' of the collection 'members'.*\(ann\)", taken.Message);
             await Assert.ThrowsAsync<KvUniqueViolationException>(() => members.InsertAsync(tx, new(2, "new")));
-            foreach (var city in new[] { new string('x', 5000), null! })
+            // Only the client's prefix makes the entry of the second city too long.
+            foreach (var city in new[] { new string('x', 5000), new string('x', 4050), null! })
                 await Assert.ThrowsAsync<KvInvalidArgumentException>(() => members.PutAsync(tx, new(2, "new", city)));
         });
 
         Assert.Equal(before, await ContentAsync());
 
-        ValueTask<List<(KvBytes, KvBytes)>> ContentAsync() =>
-            _client.ScanAsync(KvRange.All).Select(entry => (entry.Key, entry.Value)).ToListAsync();
+        ValueTask<List<(KvBytes, ulong)>> ContentAsync() =>
+            _client.ScanAsync(KvRange.All).Select(entry => (entry.Key, entry.ModRevision)).ToListAsync();
     }
 
     [Fact]
@@ -118,6 +121,34 @@ public sealed class CollectionTests(OneNode node) : IClassFixture<OneNode>
         await older.DropIndexAsync("email");
         Assert.True(await older.DeleteAsync([1]));
         Assert.Equal(0, await _client.CountAsync("members.index."));
+    }
+
+    [Theory]
+    [InlineData(null, "'members/i:a1#', because a field is null")]
+    [InlineData(5000, "'members/i:a1#', because its entry has 5032 bytes")]
+    [InlineData(4050, "4,?096")] // Only the client's prefix makes this entry too long.
+    public async Task ARecordThatStopsABuildCanBeRepaired(int? cityLength, string message)
+    {
+        var (older, newer) = (Collection(_client), Collection(_client, ByCity));
+        var city = cityLength is { } length ? new string('x', length) : null;
+        foreach (var id in new[] { 0, 1 }) await older.PutAsync(new(id, null, city!));
+
+        var refusal = await Assert.ThrowsAsync<KvInvalidArgumentException>(() => newer.BuildIndexesAsync());
+        Assert.True(await newer.DeleteAsync([0]));
+        await newer.PutAsync(new(1, null, "Rome"));
+        await newer.BuildIndexesAsync();
+
+        Assert.Matches(message, refusal.Message);
+        Assert.Equal("Rome", (await newer.QueryAsync(ByCity)).Items.Single().City);
+    }
+
+    [Fact]
+    public void ASerializedPayloadCanBeDeserialized()
+    {
+        Assert.Equal(new(1, "ann"), _client.Deserialize<Member>(_client.Serialize(new Member(1, "ann"))));
+        Assert.Equal("text", _client.Deserialize<string>(_client.Serialize("text")));
+        Assert.StartsWith("The value cannot be deserialized",
+            Assert.Throws<KvSerializationException>(() => _client.Deserialize<Member>("null")).Message);
     }
 
     [Fact]

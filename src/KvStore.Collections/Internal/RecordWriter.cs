@@ -52,21 +52,22 @@ internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
             if (stored is not null && record is not null && existing == ExistingRecord.Refuse)
                 throw schema.DuplicateKey(schema.PrimaryKeyOf(record));
             var old = stored is { } entry && indexes.Count > 0 ? schema.Deserialize(entry) : null;
-            List<Change> changes = [new(key, stored?.Value, value)];
-            if (!catalog.IsStored) changes.Add(new(schema.CatalogKey, null, catalog.ToBytes()));
+            List<KvBytes> oldEntries = [], newEntries = [];
             foreach (var index in indexes)
             {
-                var (removed, added) = (schema.EntryOf(index, key, old), schema.EntryOf(index, key, record));
+                var added = schema.EntryOf(index, key, record);
+                var isBuilding = schema.StateOf(index, catalog) == IndexState.Building;
+                var removed = await OldEntryAsync(index, isBuilding, old, added).ConfigureAwait(false);
                 if (removed == added) continue;
-                // While a unique index is being built, the old value's entry can belong to a duplicate of this record.
-                if (removed is { } before && await OtherOwnerAsync(index, before).ConfigureAwait(false) is null)
-                    changes.Add(new(before, key, null));
+                if (removed is { } before) oldEntries.Add(before);
                 if (added is not { } after) continue;
-                if (await OtherOwnerAsync(index, after).ConfigureAwait(false) is { } owner)
-                    throw schema.DuplicateEntry(index, key, record!, owner.Value);
-                changes.Add(new(after, null, key));
+                if (index.IsUnique && await OwnerAsync(after).ConfigureAwait(false) is { } owner && owner != key)
+                    throw schema.DuplicateEntry(index, key, record!, owner);
+                newEntries.Add(after);
             }
-            ApplyAllOrNone(transaction, changes);
+            WriteAllOrNone(transaction, key, value, newEntries);
+            foreach (var oldEntry in oldEntries) transaction.Delete(oldEntry);
+            if (!catalog.IsStored) transaction.Put(schema.CatalogKey, catalog.ToBytes());
             return stored is not null;
         }
         finally
@@ -74,32 +75,45 @@ internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
             gate.Release();
         }
 
-        async Task<KvEntry?> OtherOwnerAsync(KvIndex<T> index, KvBytes entry) =>
-            index.IsUnique && await transaction.GetAsync(entry, cancellationToken).ConfigureAwait(false) is { } found
-                && found.Value != key ? found : null;
+        async Task<KvBytes?> OwnerAsync(KvBytes entry) =>
+            (await transaction.GetAsync(entry, cancellationToken).ConfigureAwait(false))?.Value;
+
+        // Returns the old record's entry, or null if it has none. During a build, the entry can belong to a duplicate,
+        // or the index can be unable to hold the old record. The application must be able to repair such a record.
+        async Task<KvBytes?> OldEntryAsync(KvIndex<T> index, bool isBuilding, T? old, KvBytes? added)
+        {
+            try
+            {
+                if (schema.EntryOf(index, key, old) is not { } entry) return null;
+                if (entry == added || !(isBuilding || index.IsUnique)) return entry;
+                if (await OwnerAsync(entry).ConfigureAwait(false) == key) return entry;
+                return null;
+            }
+            catch (KvInvalidArgumentException) when (isBuilding)
+            {
+                return null;
+            }
+        }
     }
 
-    /// <summary>Buffers the changes, and reverts them if one is refused because a key or value is too long.</summary>
-    private static void ApplyAllOrNone(IKvTransactionContext transaction, List<Change> changes)
+    /// <summary>
+    /// Buffers the new entries and then the record. If the transaction refuses a key or the value as too long, the
+    /// entries are removed again.
+    /// </summary>
+    private static void WriteAllOrNone(IKvTransactionContext transaction, KvBytes key, KvBytes? value,
+        List<KvBytes> entries)
     {
-        var applied = 0;
+        var written = 0;
         try
         {
-            for (; applied < changes.Count; applied++) Set(changes[applied].Key, changes[applied].After);
-        }
-        catch (KvException)
-        {
-            foreach (var change in changes.Take(applied)) Set(change.Key, change.Before);
-            throw;
-        }
-
-        void Set(KvBytes key, KvBytes? value)
-        {
+            for (; written < entries.Count; written++) transaction.Put(entries[written], key);
             if (value is { } bytes) transaction.Put(key, bytes);
             else transaction.Delete(key);
         }
+        catch (KvException)
+        {
+            foreach (var entry in entries.Take(written)) transaction.Delete(entry);
+            throw;
+        }
     }
-
-    /// <summary>The old and the new value of a key, where null means that the key does not exist.</summary>
-    private readonly record struct Change(KvBytes Key, KvBytes? Before, KvBytes? After);
 }

@@ -6,6 +6,8 @@ namespace KvStore.Collections.Internal;
 internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPart[]> primaryKey, KvIndex<T>[] indexes)
     where T : class
 {
+    private const int KeyBytesMax = 4096;
+
     public IReadOnlyList<KvIndex<T>> Indexes { get; } =
         indexes.CountBy(index => index.Name).FirstOrDefault(names => names.Value > 1).Key is { } repeated
             ? throw new KvInvalidArgumentException($"The collection '{name}' declares the index '{repeated}' twice.")
@@ -30,18 +32,33 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
 
     public T Deserialize(KvEntry entry) => keys.Deserialize<T>(entry).Value;
 
-    public KvKeyPart[] PrimaryKeyOf(T record) => Select(primaryKey, record, null);
+    public KvKeyPart[] PrimaryKeyOf(T record)
+    {
+        try
+        {
+            return primaryKey(record);
+        }
+        catch (ArgumentNullException e)
+        {
+            throw new KvInvalidArgumentException(
+                $"The primary key of a record of the collection '{name}' has a null field.", inner: e);
+        }
+    }
 
     public KvBytes KeyOf(KvKeyPart[] values) => values is { Length: > 0 }
         ? Records.Append(values)
         : throw new KvInvalidArgumentException($"A primary key of the collection '{name}' needs at least one field.");
 
     /// <summary>Returns the key of a record's entry in an index, or null if the index leaves the record out.</summary>
+    /// <exception cref="KvInvalidArgumentException">The index cannot hold the record.</exception>
     public KvBytes? EntryOf(KvIndex<T> index, KvBytes key, T? record)
     {
-        if (record is null || Select(index.Fields, record, index.Name) is not { Length: > 0 } values) return null;
+        if (record is null || FieldsOf(index, key, record) is not { Length: > 0 } values) return null;
         var entry = EntriesOf(index.Name).Append(values).Bytes;
-        return index.IsUnique ? entry : new KvBytes((byte[])[.. entry.Span, .. key.Span[Records.Bytes.Length..]]);
+        if (!index.IsUnique) entry = new KvBytes((byte[])[.. entry.Span, .. key.Span[Records.Bytes.Length..]]);
+        return entry.Length <= KeyBytesMax
+            ? entry
+            : throw Unindexable(index, key, $"its entry has {entry.Length} bytes, and the limit is {KeyBytesMax}");
     }
 
     /// <summary>
@@ -95,18 +112,21 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
 
     private static string Show(KvKeyPart[] values) => $"({string.Join(", ", values)})";
 
-    private KvKeyPart[] Select(Func<T, KvKeyPart[]> fields, T record, string? index)
+    private KvKeyPart[] FieldsOf(KvIndex<T> index, KvBytes key, T record)
     {
         try
         {
-            return fields(record);
+            return index.Fields(record);
         }
-        catch (ArgumentNullException e)
+        catch (Exception e) when (e is not OperationCanceledException)
         {
-            throw new KvInvalidArgumentException(index is null
-                ? $"The primary key of a record of the collection '{name}' has a null field."
-                : $"{Describe(index)} cannot hold a null field. Return no fields to leave such a record out.",
-                inner: e);
+            throw Unindexable(index, key, e is ArgumentNullException or NullReferenceException
+                ? "a field is null" : $"computing its fields failed ({e.Message})", e);
         }
     }
+
+    private KvInvalidArgumentException Unindexable(KvIndex<T> index, KvBytes key, string cause,
+        Exception? inner = null) => new(
+        $"{Describe(index.Name)} cannot hold the record '{key}', because {cause}. Change the record, or let the index "
+        + "return no fields for it.", inner: inner);
 }

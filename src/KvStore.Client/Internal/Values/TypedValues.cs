@@ -73,5 +73,6 @@ internal static class TypedValues
     }
 
     private static KvSerializationException Unreadable<T>(KvBytes key, string reason, Exception? inner) =>
-        new($"The value of the key '{key}' cannot be deserialized as {typeof(T)}: {reason}", key, inner);
+        new($"The value{(key.Length > 0 ? $" of the key '{key}'" : "")} cannot be deserialized as {typeof(T)}: "
+            + reason, key, inner);
 }
