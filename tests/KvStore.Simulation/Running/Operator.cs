@@ -42,11 +42,14 @@ internal sealed class Operator(SimulationRun run)
         run.Cluster.Trace.Line(() => $"done: {what}");
     }
 
-    /// <summary>Raises the cluster version at a random time in the first third of the faults.</summary>
+    /// <summary>
+    /// Tries to raise the cluster version, from a random time in the first third of the faults until they are over. It
+    /// may never succeed, because an upgrade needs every node, and a node with corrupted files is not repaired.
+    /// </summary>
     public async Task UpgradeAsync()
     {
         await PauseAsync(Look + (run.Options.Duration / 3));
-        await UntilAsync("the cluster is upgraded", () => Map.ClusterVersion == ClusterVersions.Newest,
+        await UntilAsync("the cluster is upgraded", () => run.IsOver || Map.ClusterVersion == ClusterVersions.Newest,
             () => new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.Newest });
         if (!run.IsOver) run.Count("upgrades during faults");
     }
