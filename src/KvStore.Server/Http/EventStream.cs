@@ -13,11 +13,18 @@ namespace KvStore.Server.Http;
 internal static class EventStream
 {
     /// <summary>Sends an event whose data is a JSON object, and waits while the client is slow to read.</summary>
-    public static async Task SendAsync(HttpCall call, string name, string? id, Action<Utf8JsonWriter> members)
+    /// <param name="call">The request.</param>
+    /// <param name="name">The type of the event.</param>
+    /// <param name="id">The id from which the client can resume, or null.</param>
+    /// <param name="members">Writes the members of the data.</param>
+    /// <param name="contentBytes">The size of the event's keys and values. Memory is reserved for them before they are
+    /// serialized, because one change can wake thousands of watches.</param>
+    public static async Task SendAsync(HttpCall call, string name, string? id, Action<Utf8JsonWriter> members,
+        long contentBytes = 0)
     {
         var (response, memory) = (call.Http.Response, CallMemory.Of(call.Http).Response);
+        await memory.HoldUnsentAsync(contentBytes, call.Ended).ConfigureAwait(false);
         var data = JsonOutput.Serialize(members);
-        await memory.HoldAsync(data.Length, call.Ended).ConfigureAwait(false);
         memory.Transfer(data.Length);
         if (!response.HasStarted)
         {

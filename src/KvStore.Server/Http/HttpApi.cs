@@ -42,14 +42,16 @@ internal sealed class HttpApi(KvStoreServerOptions options, CallerAuthenticator 
         {
             Admit(http.Request);
             var route = HttpRoutes.Find(http, target);
-            if (!route.IsPublic && backend.Gate.IsOn) await AuthenticateAsync(http, route).ConfigureAwait(false);
+            // An idempotency key includes the caller's name, which must be the same on a node without access control.
+            if (!route.IsPublic && (backend.Gate.IsOn || http.Connection.ClientCertificate is not null))
+                await AuthenticateAsync(http, route).ConfigureAwait(false);
             target.ParseQuery(route.Query);
             var bodyBytesMax = route.IsPublic ? EarlyAuthenticator.OpenRequestBytesMax : BodyBytesMax(options);
             using var call = new HttpCall(http, target, backend, bodyBytesMax);
             await route.Handler(call).ConfigureAwait(false);
         }
         catch (Exception e) when (!http.RequestAborted.IsCancellationRequested
-            && Problem.Of(e, http.Request, backend.Stopping) is { } problem)
+            && Problem.Of(e, http.Request, backend) is { } problem)
         {
             problem.Send(http.Response);
         }

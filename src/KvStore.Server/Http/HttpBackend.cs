@@ -1,6 +1,9 @@
+using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Grpc;
 using KvStore.Server.Memory;
+using KvStore.Server.Routes;
+using KvStore.Shared.Versions;
 
 namespace KvStore.Server.Http;
 
@@ -9,6 +12,17 @@ namespace KvStore.Server.Http;
 /// <param name="Nested">The handlers without the limits that count once per request.</param>
 /// <param name="WhenFull">Limits the requests that use <paramref name="Nested"/> while memory is full.</param>
 /// <param name="Gate">The access control.</param>
+/// <param name="Ranges">Supplies the cluster map.</param>
 /// <param name="Stopping">Cancelled when the server stops.</param>
 internal sealed record HttpBackend(LocalServices Served, LocalServices Nested, LowMemoryCallLimiter WhenFull,
-    AccessGate Gate, CancellationToken Stopping);
+    AccessGate Gate, RangeResolver Ranges, CancellationToken Stopping)
+{
+    /// <summary>
+    /// Returns the error that replaces SESSION_EXPIRED for a write with an idempotency key. A leader of an earlier
+    /// release reports that code for every key, and otherwise it means that a later request has replaced the result.
+    /// </summary>
+    public NodeError ExplainExpiredSession() => Ranges.Map.Check(ClusterFeature.IdempotencyKeys)
+        ?? new NodeError(NodeErrorCode.FailedPrecondition,
+            "the idempotency key has been used with a higher Idempotency-Sequence, so the result of this request is "
+            + "no longer stored") { OutcomeUnknown = true };
+}

@@ -2,6 +2,7 @@ extern alias sdk;
 using System.Buffers;
 using System.Text.Json;
 using Grpc.Core;
+using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Grpc;
@@ -91,19 +92,20 @@ internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBacke
     }
 
     /// <summary>Creates an SDK client for leases, which are served even while the node's memory is full.</summary>
-    public KvLeases CreateLeaseClient() =>
-        (_client = InProcessChannel.CreateClient(new SdkInterceptor(Connect(MethodType.Unary), null).Invoker, new()))
-        .Leases;
+    public KvLeases CreateLeaseClient() => CreateClient(null, MethodType.Unary, new KvClientOptions()).Leases;
 
     /// <summary>Creates an SDK client for the keyspace in the path, which is disposed with this request.</summary>
     /// <param name="firstWrite">The result of <see cref="BeginWriteAsync"/>.</param>
-    /// <param name="type">Whether the response is a stream.</param>
+    /// <param name="type">Whether the request counts as a stream, because it may stay open for a long time.</param>
     /// <param name="lockScope">Whether the names of the client's locks include the keyspace.</param>
     public KvClient CreateClient(WriteId? firstWrite = null, MethodType type = MethodType.Unary,
         KvLockScope lockScope = KvLockScope.Cluster)
     {
+        // The client would wait until the caller's rate limit admits it, instead of reporting the limit.
+        if (http.Features.Get<Caller>() is { } caller && backend.Gate.RateLimiter?.Check(caller) is { } throttled)
+            throw new NodeException(throttled);
         backend.WhenFull.Admit(new Context(http, target.Original), type);
-        return _client = InProcessChannel.CreateClient(new SdkInterceptor(Connect(type), firstWrite).Invoker,
+        return CreateClient(firstWrite, type,
             new KvClientOptions { DefaultKeyspace = target.Keyspace, LockScope = lockScope });
     }
 
@@ -125,6 +127,9 @@ internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBacke
         _client?.Dispose();
         _ended?.Dispose();
     }
+
+    private KvClient CreateClient(WriteId? firstWrite, MethodType type, KvClientOptions options) => _client =
+        InProcessChannel.CreateClient(new SdkInterceptor(Connect(type), firstWrite, backend).Invoker, options);
 
     private sealed class Context(HttpContext http, string method)
         : InProcessCall(http, method, DateTime.MaxValue, http.RequestAborted)

@@ -22,23 +22,23 @@ internal sealed record Problem(NodeError Error)
     public int Status { get; init; } = StatusOf(Error);
 
     /// <summary>Returns the problem for an exception, or null if the exception is not an expected failure.</summary>
-    public static Problem? Of(Exception failure, HttpRequest request, CancellationToken stopping)
+    public static Problem? Of(Exception failure, HttpRequest request, HttpBackend backend)
     {
         var mayWrite = !HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method);
         return failure switch
         {
             ProblemException own => own.Problem,
             BadHttpRequestException bad => new(NodeErrorCode.InvalidArgument, bad.Message) { Status = bad.StatusCode },
-            NodeException node => Of(node.Error),
+            NodeException node => Of(node.Error, backend),
             RpcException rpc when rpc.Trailers.GetValueBytes(Errors.Trailer) is { } details =>
-                Of(Errors.FromProto(Protocol.V1.Error.Parser.ParseFrom(details))),
+                Of(Errors.FromProto(Protocol.V1.Error.Parser.ParseFrom(details)), backend),
             RpcException rpc =>
                 new(new NodeError(CodeOf(rpc.StatusCode), rpc.Status.Detail) { OutcomeUnknown = mayWrite }),
             KvException client => new(new NodeError(CodeOf(client), client.Message)
             {
                 Reason = (NodeErrorReason)client.Reason, OutcomeUnknown = client.OutcomeUnknown,
             }),
-            OperationCanceledException when stopping.IsCancellationRequested =>
+            OperationCanceledException when backend.Stopping.IsCancellationRequested =>
                 new(NodeError.Stopping with { OutcomeUnknown = mayWrite }),
             _ => null,
         };
@@ -63,12 +63,10 @@ internal sealed record Problem(NodeError Error)
     }
 
     /// <summary>Replaces the errors that concern ranges, groups and sessions, which HTTP clients do not know.</summary>
-    private static Problem Of(NodeError error) => new(error.Code switch
+    private static Problem Of(NodeError error, HttpBackend backend) => new(error.Code switch
     {
         NodeErrorCode.NotLeader or NodeErrorCode.EpochNotMatch => error with { Code = NodeErrorCode.Unavailable },
-        NodeErrorCode.SessionExpired => new NodeError(NodeErrorCode.FailedPrecondition,
-            "the idempotency key has been used with a higher Idempotency-Sequence, so the result of this request is "
-            + "no longer stored") { OutcomeUnknown = true },
+        NodeErrorCode.SessionExpired => backend.ExplainExpiredSession(),
         NodeErrorCode.LeaseElsewhere => new NodeError(NodeErrorCode.FailedPrecondition,
             "the lease cannot hold this lock; grant a lease with the lock's name in the member \"lock\""),
         _ => error,

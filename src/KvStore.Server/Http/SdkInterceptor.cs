@@ -13,7 +13,8 @@ namespace KvStore.Server.Http;
 /// </summary>
 /// <param name="node">The handlers of this node.</param>
 /// <param name="firstWrite">The id of the first write, or null to let the client open its own session.</param>
-internal sealed class SdkInterceptor(CallInvoker node, WriteId? firstWrite) : Interceptor
+/// <param name="backend">Explains errors.</param>
+internal sealed class SdkInterceptor(CallInvoker node, WriteId? firstWrite, HttpBackend backend) : Interceptor
 {
     private ulong _completedWrites;
 
@@ -45,6 +46,11 @@ internal sealed class SdkInterceptor(CallInvoker node, WriteId? firstWrite) : In
                 if (response is ClusterMap map) map.Nodes.Clear();
                 return response;
             }
+            catch (RpcException e) when (id is not null && DetailsOf(e) is { Code: ErrorCode.SessionExpired })
+            {
+                // The client would open the same session again, and repeat the write until its timeout.
+                throw Errors.ToRpc(backend.ExplainExpiredSession());
+            }
             catch (RpcException e) when (id is not null && IsStoredRefusal(e))
             {
                 _completedWrites++;
@@ -67,12 +73,14 @@ internal sealed class SdkInterceptor(CallInvoker node, WriteId? firstWrite) : In
     }
 
     /// <summary>Whether the state machine has refused the write, after which a recipe may make another one.</summary>
-    private static bool IsStoredRefusal(RpcException error) =>
-        error.Trailers.GetValueBytes(Errors.Trailer) is { } details && Error.Parser.ParseFrom(details) is
-        {
-            Code: ErrorCode.FailedPrecondition or ErrorCode.NotColocated or ErrorCode.LeaseNotFound,
-            Reason: not ErrorReason.ClusterVersionTooLow,
-        };
+    private static bool IsStoredRefusal(RpcException error) => DetailsOf(error) is
+    {
+        Code: ErrorCode.FailedPrecondition or ErrorCode.NotColocated or ErrorCode.LeaseNotFound,
+        Reason: not ErrorReason.ClusterVersionTooLow,
+    };
+
+    private static Error? DetailsOf(RpcException error) =>
+        error.Trailers.GetValueBytes(Errors.Trailer) is { } details ? Error.Parser.ParseFrom(details) : null;
 
     private static WriteId? WriteIdOf(object request) => request switch
     {

@@ -77,23 +77,10 @@ internal sealed class BudgetedResponses(ServerServiceDefinition.Builder builder)
             }
         }
 
-        /// <summary>
-        /// Waits for room in the budget. Meanwhile the message is counted as unsent bytes, because its events have left
-        /// their watch's queue but are still in memory.
-        /// </summary>
         private async Task WaitAsync(int bytes, CancellationToken cancellationToken)
         {
             using var either = CancellationTokenSource.CreateLinkedTokenSource(_cancelled, cancellationToken);
-            var pressure = _memory.Call.Budget!.Pressure;
-            pressure.AddUnsentBytes(bytes);
-            try
-            {
-                await _memory.HoldAsync(bytes, either.Token).ConfigureAwait(false);
-            }
-            finally
-            {
-                pressure.AddUnsentBytes(-bytes);
-            }
+            await _memory.HoldUnsentAsync(bytes, either.Token).ConfigureAwait(false);
         }
     }
 }

@@ -48,6 +48,25 @@ internal sealed class Reservation(CallMemory call, int copies)
     public Task HoldAsync(long bytes, CancellationToken cancellationToken) =>
         TryHold(bytes) ? Task.CompletedTask : call.Budget!.HoldAsync(this, bytes, cancellationToken);
 
+    /// <summary>
+    /// Waits for room for the next message of a stream. Meanwhile the message is counted as unsent bytes, because its
+    /// events have left their watch's queue but are still in memory.
+    /// </summary>
+    public async Task HoldUnsentAsync(long bytes, CancellationToken cancellationToken)
+    {
+        if (TryHold(bytes)) return;
+        var pressure = call.Budget!.Pressure;
+        pressure.AddUnsentBytes(bytes);
+        try
+        {
+            await HoldAsync(bytes, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            pressure.AddUnsentBytes(-bytes);
+        }
+    }
+
     /// <summary>Sets the size of a message that the node is working on, even if that overdraws the budget.</summary>
     public void Keep(long bytes) => Resize(bytes, isInTransfer: false);
 

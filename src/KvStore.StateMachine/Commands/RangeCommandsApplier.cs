@@ -85,7 +85,7 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
                     CommandStatus.InvalidArgument, range.Revision, new(RefusalCode.IdempotencyKeyReused));
             if (session is null && ClusterFeature.IdempotencyKeys.IsEnabledAt(entry.ClusterVersion))
             {
-                if (sessions.IsFullOfNamed) return TooManyKeys(range);
+                if (!sessions.HasRoomFor(id)) return TooManyKeys(range);
                 session = sessions.OpenNamed(id, range.Descriptor.Id, now);
             }
         }
@@ -109,7 +109,7 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
             case SequenceState.New
                 when session.Id.IsNamed && sequence - session.LowestAwaited >= NamedSessions.WritesPerRequestMax:
                 return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
-            case SequenceState.New when session.Id.IsNamed && sessions.IsFullOfNamed:
+            case SequenceState.New when session.Id.IsNamed && !sessions.HasRoomFor(session.Id):
                 return TooManyKeys(range);
             default:
                 return null;

@@ -37,7 +37,7 @@ internal sealed class SessionTable(StateHasher hash)
     private readonly PriorityQueue<ClientSession, ulong> _deadlines = new();
     private readonly List<ClientSession> _expired = [];
     private readonly SessionList _evictable = new(), _named = new();
-    private long _namedBytes;
+    private readonly NamedSessionSpace _namedSpace = new();
 
     public int Count => _sessions.Count + _arrived.Count;
     public long Bytes { get; private set; }
@@ -45,8 +45,9 @@ internal sealed class SessionTable(StateHasher hash)
     /// The limit on the total size of the sessions. It is replicated state, set by the most recent OpenSession.
     /// </summary>
     public ulong BytesMax { get; private set; } = BytesMaxDefault;
-    /// <summary>Whether the named sessions have reached their limit, which is half that of the others.</summary>
-    public bool IsFullOfNamed => (ulong)_namedBytes >= BytesMax / 2;
+
+    /// <summary>Whether a named session may store a result. Their limit is half that of the other sessions.</summary>
+    public bool HasRoomFor(SessionId named) => _namedSpace.HasRoomFor(named.User, (long)(BytesMax / 2));
 
     public void Open(SessionId id, ulong timeToLive, ulong bytesMax, ulong now)
     {
@@ -121,7 +122,7 @@ internal sealed class SessionTable(StateHasher hash)
     /// <summary>Evicts the least recently used sessions until the total size is within the limit.</summary>
     public void Evict()
     {
-        while ((ulong)(Bytes - _namedBytes) > BytesMax && _evictable.Oldest is { } session) End(session);
+        while ((ulong)(Bytes - _namedSpace.Bytes) > BytesMax && _evictable.Oldest is { } session) End(session);
         if (_deadlines.Count <= 2 * Count + EndedDeadlinesMax) return;
         _deadlines.Clear();
         foreach (var session in All) _deadlines.Enqueue(session, session.Deadline);
@@ -203,6 +204,6 @@ internal sealed class SessionTable(StateHasher hash)
     private void AddBytes(ClientSession session, long bytes)
     {
         Bytes += bytes;
-        if (session.Id.IsNamed) _namedBytes += bytes;
+        if (session.Id.IsNamed) _namedSpace.Add(session.Id.User, bytes);
     }
 }

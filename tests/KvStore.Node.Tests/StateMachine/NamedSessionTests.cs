@@ -41,6 +41,22 @@ public sealed class NamedSessionTests
     }
 
     [Fact]
+    public void One_user_cannot_fill_the_table_for_the_others()
+    {
+        using var group = WithRange(out _);
+        group.Version = 5;
+        group.OpenSession(timeToLive: 1000, bytesMax: 20_000);
+        var results = Enumerable.Range(1, 40).Select(key => Add(group, (ulong)key, user: 1)).ToList();
+        Assert.Equal(CommandStatus.ResourceExhausted, results[^1].Status);
+        Assert.Equal(CommandStatus.Ok, Add(group, key: 1, user: 2).Status);
+
+        group.InstallOwnSnapshot();
+        Assert.Equal(CommandStatus.ResourceExhausted, Add(group, key: 41, user: 1).Status);
+        group.Time += NamedSessions.TimeToLiveMicroseconds;
+        Assert.Equal(CommandStatus.Ok, Add(group, key: 41, user: 1).Status);
+    }
+
+    [Fact]
     public void A_series_of_requests_under_one_key_takes_constant_space()
     {
         using var group = WithRange(out _);
@@ -75,9 +91,10 @@ public sealed class NamedSessionTests
         }
     }
 
-    private static CommandResult Add(GroupHarness group, ulong key, uint request = 1, uint fingerprint = 7)
+    private static CommandResult Add(GroupHarness group, ulong key, uint request = 1, uint fingerprint = 7,
+        uint user = 0)
     {
         var first = NamedSessions.FirstSequenceOf(request, fingerprint);
-        return group.Apply(NamedSessions.IdOf(0, 0, key), first + 1, Increment("a", 1), first);
+        return group.Apply(NamedSessions.IdOf(user, 0, key), first + 1, Increment("a", 1), first);
     }
 }

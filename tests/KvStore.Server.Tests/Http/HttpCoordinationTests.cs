@@ -1,4 +1,5 @@
 using KvStore.Client.Recipes;
+using KvStore.Client.Users;
 using KvStore.Server.Tests.Access;
 
 namespace KvStore.Server.Tests.Http;
@@ -108,6 +109,40 @@ public sealed class HttpCoordinationTests(HttpCluster cluster) : IClassFixture<H
         var limiter = new KvRateLimiter(cluster.Sdk.WithKeyspace("limits"), "sms", 3, TimeSpan.FromHours(1));
         Assert.Equal(new KvRateLimit(true, 0, default), await limiter.TryAcquireAsync());
         Assert.NotNull((await two.PostAsync(path, body)).Expect(200)["retryAfterMs"]);
+    }
+
+    [Fact]
+    public async Task A_superseded_request_of_a_recipe_is_refused_with_an_unknown_outcome()
+    {
+        var (one, two) = await cluster.CreateKeyspaceAsync("superseded");
+        (await one.PostAsync("queues/q/jobs", "2", "Idempotency-Key: s", "Idempotency-Sequence: 2")).Expect(200);
+        var late = await two.PostAsync("queues/q/jobs", "1", "Idempotency-Key: s", "Idempotency-Sequence: 1");
+        Assert.Equal("true", late.Expect(409)["outcomeUnknown"]);
+        Assert.Contains("Idempotency-Sequence", late["detail"], StringComparison.Ordinal);
+        (await two.PostAsync("queues/q/jobs", "3", "Idempotency-Key: s", "Idempotency-Sequence: 2")).Expect(422);
+    }
+
+    [Fact]
+    public async Task Restricted_users_run_the_recipes_and_one_completes_a_job_that_another_has_taken()
+    {
+        KvPermission[] permissions =
+        [
+            UserCluster.On("queue/work/"), UserCluster.On("limits/work"),
+            KvPermission.OnLocks(KvAccess.ReadWrite, "queue/work/"),
+        ];
+        var taker = cluster.Connect(await cluster.Users.AddAsync("taker", permissions));
+        var finisher = cluster.Connect(await cluster.Users.AddAsync("finisher", permissions), node: 1);
+        (await taker.PostAsync("queues/work/jobs", "job", "Idempotency-Key: e")).Expect(200);
+        (await taker.PostAsync("queues/other/jobs", "job", "Idempotency-Key: o")).Expect(403);
+        var job = (await taker.PostAsync("queues/work/take", Take)).Expect(200);
+        (await taker.PostAsync($"/leases/{job["lease"]}/renew")).Expect(204);
+        (await finisher.PostAsync("queues/work/complete", $$"""{"receipt":"{{job["receipt"]}}"}""")).Expect(200);
+        Assert.Equal("0", (await taker.GetAsync("queues/work"))["count"]);
+
+        const string path = "rate-limiters/work/acquire", body = """{"limit":1,"windowMs":3600000}""";
+        Assert.Equal("true", (await taker.PostAsync(path, body, "Idempotency-Key: r")).Expect(200)["granted"]);
+        Assert.Equal("false", (await finisher.PostAsync(path, body, "Idempotency-Key: r")).Expect(200)["granted"]);
+        (await taker.PostAsync("/leases", """{"ttlMs":600000,"lock":"queue/work/own"}""")).Expect(200);
     }
 
     [Fact]

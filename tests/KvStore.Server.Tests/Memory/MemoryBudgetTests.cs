@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Node.Memory;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.Server.Http;
 using KvStore.Server.Memory;
 using KvStore.Server.Session;
 using Microsoft.AspNetCore.Http;
@@ -41,6 +42,24 @@ public sealed class MemoryBudgetTests : ITimeSource
         first.Response.Transfer(Mebibyte);
 
         Assert.Equal(2 * (Mebibyte + (100 << 10)), _pressure.CallBytes);
+    }
+
+    [Fact]
+    public async Task A_server_sent_event_is_serialized_only_when_it_has_room()
+    {
+        var other = Call("other");
+        Assert.True(other.Response.TryHold(4 * Mebibyte));
+        var http = new DefaultHttpContext();
+        http.Features.Set(new CallMemory(_budget, http, isGrpc: false));
+        var backend = new HttpBackend(null!, null!, null!, null!, null!, CancellationToken.None);
+        using var call = new HttpCall(http, new RequestTarget(RequestTarget.Root), backend, 0);
+        var isSerialized = false;
+
+        var sending = EventStream.SendAsync(call, "change", null, _ => isSerialized = true, Mebibyte);
+        Assert.Equal((false, Mebibyte), (isSerialized, _pressure.UnsentBytes));
+        other.Complete();
+        await sending;
+        Assert.Equal((true, 0, 0), (isSerialized, _pressure.UnsentBytes, _pressure.CallBytes));
     }
 
     [Fact]

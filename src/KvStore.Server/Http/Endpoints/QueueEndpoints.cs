@@ -1,5 +1,6 @@
 extern alias sdk;
 using Google.Protobuf;
+using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Http.Json;
@@ -48,7 +49,8 @@ internal static class QueueEndpoints
                 Wait = json.Milliseconds("waitMs", LockEndpoints.WaitMillisecondsMax) ?? TimeSpan.Zero,
             },
             json.Flag("keyspaceLocks") == true ? KvLockScope.Keyspace : KvLockScope.Cluster)).ConfigureAwait(false);
-        var table = TableOf(call, call.CreateClient(lockScope: scope), retries);
+        // While memory is full, waiting workers must not occupy the few places for unary calls.
+        var table = TableOf(call, call.CreateClient(type: MethodType.ServerStreaming, lockScope: scope), retries);
         if (await JobDispatcher<KvWorkItem>.TakeAsync(table, locks, locks.Wait, call.Ended).ConfigureAwait(false)
             is not { } job)
         {
@@ -89,7 +91,7 @@ internal static class QueueEndpoints
             AcrossRanges = true, Fence = job.Fence, WriteId = await call.BeginWriteAsync().ConfigureAwait(false),
         };
         var response = await TransactionEndpoints.SendAsync(call, request).ConfigureAwait(false);
-        if (response.Succeeded) await LeaseEndpoints.RevokeAsync(call, job.Lease).ConfigureAwait(false);
+        if (response.Succeeded) await ReleaseAsync(call, job).ConfigureAwait(false);
         else if (response.Results[0].Get.Count == 0) throw Deleted(job);
         await call.SendJsonAsync(json => TransactionJson.WriteResults(json, effects, response)).ConfigureAwait(false);
     }
@@ -110,8 +112,21 @@ internal static class QueueEndpoints
         var options = new KvWriteOptions { Fence = new KvFence(job.Fence.Lock, job.Fence.Token) };
         if (!(await table.CommitAsync(transaction, options, call.Ended).ConfigureAwait(false)).Succeeded)
             throw Deleted(job);
-        await LeaseEndpoints.RevokeAsync(call, job.Lease).ConfigureAwait(false);
+        await ReleaseAsync(call, job).ConfigureAwait(false);
         call.SendNoContent();
+    }
+
+    /// <summary>Releases the lock of a job whose attempt has been finished.</summary>
+    private static async Task ReleaseAsync(HttpCall call, JobReceipt job)
+    {
+        try
+        {
+            await LeaseEndpoints.RevokeAsync(call, job.Lease).ConfigureAwait(false);
+        }
+        catch (RpcException)
+        {
+            // The request has taken effect, so it must not report a failure. The lease expires by itself.
+        }
     }
 
     private static QueueTable TableOf(HttpCall call, KvClient client, KvWorkQueueOptions retries) =>

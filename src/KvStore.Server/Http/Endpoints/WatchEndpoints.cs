@@ -38,11 +38,13 @@ internal static class WatchEndpoints
                 continue;
             var name = batch.Events.Count > 0 ? "change" : sentAt is null ? "ready" : "progress";
             await EventStream.SendAsync(call, name, batch.ResumeToken.ToString(),
-                json => json.WriteObjects("changes", batch.Events, change => Write(json, change)))
-                .ConfigureAwait(false);
+                json => json.WriteObjects("changes", batch.Events, change => Write(json, change)),
+                batch.Events.Sum(change => SizeOf(change.Entry) + SizeOf(change.Previous))).ConfigureAwait(false);
             sentAt = Stopwatch.GetTimestamp();
         }
     }
+
+    private static long SizeOf(KvEntry? entry) => entry is { } found ? found.Key.Length + found.Value.Length : 0;
 
     private static void Write(Utf8JsonWriter json, KvWatchEvent change)
     {
