@@ -21,11 +21,20 @@ internal static class CounterHistory
     public const string Increment = "incr";
     public const string Get = "get";
 
+    /// <summary>The repetition of an increment under its idempotency key. Its request is the first result.</summary>
+    public const string Repeat = "repeat";
+
     /// <exception cref="UsageException">A line is malformed.</exception>
     public static HistoryCheckResult Judge(string file, CancellationToken cancellationToken)
     {
-        var operations = new List<Operation>();
-        foreach (var key in HistoryFile.Read(file).GroupBy(e => e.Key, StringComparer.Ordinal))
+        var (operations, entries) = (new List<Operation>(), HistoryFile.Read(file));
+        var changed = entries.Where(
+            e => e is { Op: Repeat, Outcome: Outcome.Completed } && !JsonNode.DeepEquals(e.In, e.Out)).ToList();
+        if (changed is [var first, ..])
+            return HistoryCheckResult.OfInvariant(Verdict.NotLinearizable,
+                $"{changed.Count} repeated increments were applied again; the one in line {first.Line} returned "
+                + $"{first.In} and then {first.Out}", [first]);
+        foreach (var key in entries.GroupBy(e => e.Key, StringComparer.Ordinal))
             AsSwaps(file, [.. key], operations);
         return HistoryCheckResult.Of(History.Of(operations), cancellationToken);
     }
@@ -60,7 +69,7 @@ internal static class CounterHistory
                         });
                     largest = Math.Max(largest, found ?? 0);
                     break;
-                case (Get, _):
+                case (Get or Repeat, _):
                     break;
                 default:
                     throw Broken(file, entry, $"a counter has no operation \"{entry.Op}\"");

@@ -1,6 +1,7 @@
 using KvStore.Client;
 using KvStore.Jepsen.Workloads.AcrossRanges;
 using KvStore.Jepsen.Workloads.EtcdApi;
+using KvStore.Jepsen.Workloads.HttpApi;
 
 namespace KvStore.Jepsen.Workloads;
 
@@ -65,6 +66,11 @@ internal static class WorkloadList
             () => new WatchWorkload(), WatchHistory.Judge),
         new("etcd", "gets, puts, compare-and-swaps and resumed watches through the etcd API, at any node",
             () => new EtcdWorkload(), EtcdHistory.Judge)
+        {
+            SupportsTls = false,
+        },
+        new("http", "increments through the HTTP API, which are retried and repeated with idempotency keys",
+            () => new HttpWorkload(), CounterHistory.Judge)
         {
             SupportsTls = false,
         },

@@ -33,6 +33,12 @@ public sealed class CounterHistoryTests : IDisposable
         Assert.Equal(Verdict.NotLinearizable,
             Judge([Incremented(1, 1, 0, 10), Incremented(1, 2, 20, 30), Got(2, 1, 40, 50)]));
 
+    [Theory]
+    [InlineData(1, Verdict.Linearizable)]
+    [InlineData(2, Verdict.NotLinearizable)]
+    public void A_repeated_increment_must_return_its_first_result(int result, Verdict verdict) => Assert.Equal(verdict,
+        Judge([Incremented(1, 1, 0, 10), Incremented(1, result, 20, 30) with { Op = CounterHistory.Repeat, In = 1 }]));
+
     [Fact]
     public void A_broken_line_is_named()
     {

@@ -28,8 +28,12 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
 
     private readonly CounterCheck[] _counters = [.. Keys.Select(key => new CounterCheck(key, run.Findings))];
     private readonly long?[] _final = new long?[Keys.Length];
+    private ulong _namedSessions;
 
-    public string Name => "late-requests";
+    /// <summary>Whether the sessions are those of idempotency keys, which the first write to a range opens.</summary>
+    public bool UsesNamedSessions { get; init; }
+
+    public string Name => UsesNamedSessions ? "idempotency-keys" : "late-requests";
 
     public async Task RunAsync(SimulatedClient client)
     {
@@ -83,6 +87,7 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
     private async Task<SessionId?> OpenSessionAsync(SimulatedClient client, string key)
     {
         if (run.RangeOf(key) is not { Group: var group }) return null;
+        if (UsesNamedSessions) return NamedSessions.IdOf(user: 0, 0, ++_namedSessions);
         var open = new GroupCommand
         {
             OpenSession = new OpenSession { TimeToLiveUs = (ulong)SessionTimeToLive.TotalMicroseconds },

@@ -34,6 +34,7 @@ internal static class WorkloadList
         ("lease-deadlines", run => new LeaseDeadlines(run), Runs.WhenNamed),
         ("sessions", run => new AbandonedSessions(run), Runs.Usual),
         ("late-requests", run => new LateRequests(run), Runs.WhenNamed),
+        ("idempotency-keys", run => new LateRequests(run) { UsesNamedSessions = true }, Runs.WhenNamed),
         ("keyspaces", run => new KeyspaceWorkload(run), Runs.WhenNamed),
         ("load", run => new LoadWorkload(run), Runs.WhenNamed),
         (ReclaimWorkload.WorkloadName, run => new ReclaimWorkload(run), Runs.WhenNamed),
