@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.HttpApi;
 using KvStore.Bench.Suite.Large;
 using KvStore.Bench.Suite.Production;
 using KvStore.Bench.Suite.Regions;
@@ -63,6 +64,7 @@ internal static class BenchSuite
             case SuiteKind.EtcdCompaction:
                 new CompactionBench(workspace, options.EtcdApi!).RunAsync(output).GetAwaiter().GetResult();
                 break;
+            case SuiteKind.HttpApi: new HttpApiComparison(workspace).RunAsync(output).GetAwaiter().GetResult(); break;
             case SuiteKind.Tls: new TlsComparison(workspace).Run(output); break;
             case SuiteKind.Checkout: new CheckoutComparison(workspace, new(options.OtherCheckout!)).Run(output); break;
         }

@@ -12,6 +12,7 @@ internal enum SuiteKind
     Large,
     EtcdApi,
     EtcdCompaction,
+    HttpApi,
     Ycsb,
     Sweep,
     Production,

@@ -31,6 +31,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --large [--quick]                measures memory, restarts and transfers with large data
         tools/bench --api etcd [--ours-only]         compares the etcd API with etcd under Kubernetes' load
         tools/bench --api etcd --compaction          measures the pauses of one large node during a compaction
+        tools/bench --api http [--ours-only]         compares the HTTP API with etcd's JSON gateway and with unary gRPC
 
           --rounds N                  rounds, of which the median is printed (default 5, or 3 with --secure and
                                       --transactions, or 11 with --against)
@@ -105,7 +106,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     public double WarmUpSeconds =>
         Kind is SuiteKind.Tls or SuiteKind.Transactions or SuiteKind.Checkout or SuiteKind.Cliffs or SuiteKind.Large
-            || IsProductionSetup(Kind) ? 1 : 3;
+            or SuiteKind.HttpApi || IsProductionSetup(Kind) ? 1 : 3;
 
     /// <summary>The options with which a plain run measures the production table and the YCSB workloads.</summary>
     public SuiteOptions ForProductionSetup() => this with
@@ -131,8 +132,8 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
         var callers = arguments.Text("callers")
-            ?? (kind is SuiteKind.Tls or SuiteKind.EtcdApi ? "64 256" : kind is SuiteKind.Ycsb ? "64"
-                : other is null ? "1 64 256" : "128");
+            ?? (kind is SuiteKind.Tls or SuiteKind.EtcdApi ? "64 256"
+                : kind is SuiteKind.Ycsb or SuiteKind.HttpApi ? "64" : other is null ? "1 64 256" : "128");
         var rounds = kind switch
         {
             _ when other is not null => 11,

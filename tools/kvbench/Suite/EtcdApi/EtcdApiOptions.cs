@@ -14,12 +14,13 @@ internal sealed record EtcdApiOptions(double Gigabytes)
     public static SuiteKind? TakeKind(Arguments arguments, string[] args)
     {
         var (api, compacts) = (arguments.Text("api"), args.Contains("--compaction"));
-        if (api is null) return compacts ? throw new UsageException("--compaction needs --api etcd") : null;
-        if (api != "etcd") throw new UsageException($"--api is '{api}'; expected etcd");
+        if (compacts && api != "etcd") throw new UsageException("--compaction needs --api etcd");
+        if (api is null) return null;
+        if (api is not ("etcd" or "http")) throw new UsageException($"--api is '{api}'; expected etcd or http");
         if (args.Intersect(["--secure", "--transactions", "--scale", "--against", "--peer"])
             .FirstOrDefault() is { } other)
             throw new UsageException($"--api cannot be combined with {other}");
-        return compacts ? SuiteKind.EtcdCompaction : SuiteKind.EtcdApi;
+        return api == "http" ? SuiteKind.HttpApi : compacts ? SuiteKind.EtcdCompaction : SuiteKind.EtcdApi;
     }
 
     /// <exception cref="UsageException">An argument is out of range.</exception>

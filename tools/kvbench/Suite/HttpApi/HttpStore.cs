@@ -1,0 +1,40 @@
+using System.Text.Json.Nodes;
+
+namespace KvStore.Bench.Suite.HttpApi;
+
+/// <summary>Gets and puts over HTTP/1.1, with one connection per caller. Gets are linearizable.</summary>
+internal sealed class HttpStore : IDisposable
+{
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false, UseCookies = false });
+
+    public async ValueTask GetAsync(string endpoint, string key) =>
+        await SendAsync(HttpMethod.Get, $"{endpoint}/v1/keyspaces/default/keys/{key}", null);
+
+    public async ValueTask PutAsync(string endpoint, string key, byte[] value) =>
+        await SendAsync(HttpMethod.Put, $"{endpoint}/v1/keyspaces/default/keys/{key}", value);
+
+    /// <summary>Calls a method of etcd's JSON gateway, such as <c>kv/put</c>.</summary>
+    public async ValueTask CallEtcdAsync(string endpoint, string method, byte[] json) =>
+        await SendAsync(HttpMethod.Post, $"{endpoint}/v3/{method}", json);
+
+    public async Task<string> FindEtcdLeaderAsync(string[] endpoints)
+    {
+        foreach (var endpoint in endpoints)
+        {
+            var status = JsonNode.Parse(await SendAsync(HttpMethod.Post, $"{endpoint}/v3/maintenance/status", []))!;
+            if (JsonNode.DeepEquals(status["leader"], status["header"]!["member_id"])) return endpoint;
+        }
+        throw new BenchException("No etcd node is the leader.");
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    private async Task<byte[]> SendAsync(HttpMethod method, string address, byte[]? body)
+    {
+        using var request = new HttpRequestMessage(method, $"http://{address}");
+        if (body is not null) request.Content = new ByteArrayContent(body);
+        using var response = await _http.SendAsync(request);
+        return response.IsSuccessStatusCode ? await response.Content.ReadAsByteArrayAsync()
+            : throw new BenchException($"{method} {address} failed: {await response.Content.ReadAsStringAsync()}");
+    }
+}
