@@ -101,7 +101,8 @@ public sealed class HttpCoordinationTests(HttpCluster cluster) : IClassFixture<H
     {
         var (one, two) = await cluster.CreateKeyspaceAsync("limits");
         const string path = "rate-limiters/sms/acquire", body = """{"limit":3,"windowMs":3600000}""";
-        foreach (var (key, remaining) in ((string, string)[])[("a", "2"), ("a", "2"), ("b", "1"), ("a", "2")])
+        (string, string)[] requests = [("a", "2"), ("a", "2"), ("b", "1"), ("a", "2"), ("b", "1")];
+        foreach (var (key, remaining) in requests)
         {
             var decision = (await one.PostAsync(path, body, $"Idempotency-Key: {key}")).Expect(200);
             Assert.Equal(("true", remaining), (decision["granted"], decision["remaining"]));
