@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using KvStore.Client;
 
@@ -61,7 +62,8 @@ internal sealed class HttpCounterClient(HttpClient http, IReadOnlyList<string> e
                     && reason != "CLUSTER_VERSION_TOO_LOW")
                     throw new InvalidOperationException(error);
             }
-            catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+            // HttpClient does not wrap the SocketException of a node that is killed while it accepts the connection.
+            catch (Exception e) when (e is HttpRequestException or SocketException or OperationCanceledException)
             {
                 error = e.Message;
             }
