@@ -40,6 +40,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.ClientHoldsMax);
     private readonly HistoryService _history = new(node, ranges, time);
     private readonly HotKeyTurnService _turns = new(node, ranges, router, limits, calls, time);
+    private readonly SessionLimitRefresh _sessionLimits = new(node, time);
     private readonly WriteCompletions _completions = new(calls);
     private readonly WriteProposals _proposals =
         new(node.Writes.Propose, TimeProvider.System) { RoundTrips = node.RoundTrips };
@@ -232,7 +233,11 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             if (id.Sequence == 0)
                 throw new NodeException(
                     new NodeError(NodeErrorCode.InvalidArgument, "write_id.sequence: must be at least 1"));
-            if ((id.SessionGroup & NamedSessions.Marker) != 0) ranges.Map.Require(ClusterFeature.IdempotencyKeys);
+            if ((id.SessionGroup & NamedSessions.Marker) != 0)
+            {
+                ranges.Map.Require(ClusterFeature.IdempotencyKeys);
+                _sessionLimits.RefreshIfDue(range.Group);
+            }
             (batch.SessionGroup, batch.SessionIndex, batch.LowestAwaited, operation.Sequence) = (id.SessionGroup,
                 id.SessionIndex, id.LowestAwaited, id.Sequence);
         }

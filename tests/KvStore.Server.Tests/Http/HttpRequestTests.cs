@@ -98,6 +98,18 @@ public sealed class HttpRequestTests(SingleNode node) : IClassFixture<SingleNode
     }
 
     [Fact]
+    public async Task The_space_for_idempotency_keys_follows_its_setting_without_any_SDK_write()
+    {
+        await using var nodes = await SomeNodes.StartAsync(1, 1, options => options with { SessionMebibytesMax = 1 });
+        await using (var sdk = await SingleNode.ConnectAsync(nodes.Endpoints)) await sdk.Cluster.UpgradeAsync();
+        var api = new ApiClient(Plain, nodes.Endpoints[0]);
+        await api.PutAsync("a/large", new string('x', 600_000), "Idempotency-Key: 1", "Idempotency-Sequence: 1");
+        const string body = """{"then":[{"get":{"key":"a/large"}},{"delete":{"key":"a/none"}}]}""";
+        (await api.PostAsync("transactions", body, "Idempotency-Key: 2", "Idempotency-Sequence: 1")).Expect(200);
+        (await api.PostAsync("transactions", body, "Idempotency-Key: 3", "Idempotency-Sequence: 1")).Expect(429);
+    }
+
+    [Fact]
     public async Task A_new_leader_returns_the_first_result_of_an_idempotency_key()
     {
         await using var nodes = await SomeNodes.StartAsync(count: 3, replicas: 3);
