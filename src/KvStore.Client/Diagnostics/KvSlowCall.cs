@@ -57,7 +57,7 @@ public sealed class KvSlowCall
     /// <summary>The time for reading the keys of a read, and for preparing the response.</summary>
     public TimeSpan Other => TimeSpan.FromMicroseconds((double)_call.Record.OtherUs);
 
-    /// <summary>The holder of the first lock that the call waited for, or null.</summary>
+    /// <summary>The lock holder that the call waited for longest, or null.</summary>
     public KvLockHolder? Lock => _call.Record.Lock is { } held ? new KvLockHolder(held) : null;
 
     /// <summary>The nodes whose slow disks explain the longest stage.</summary>

@@ -10,7 +10,7 @@ internal struct CallStages
 {
     public TimeSpan LockWait, Sync, Replication, Apply;
 
-    /// <summary>The first lock that the call waited for, if it is known.</summary>
+    /// <summary>The lock that the call waited for longest, if it is known.</summary>
     public LockConflict? Conflict;
 
     /// <summary>The last stage that the call's most recent log entry reached, and when that stage began.</summary>
@@ -39,11 +39,11 @@ internal struct CallStages
     /// <summary>Adds the stage durations that were measured for a later step of the same call.</summary>
     public void Add(in CallStages later)
     {
+        Conflict = later.LockWait > LockWait ? later.Conflict ?? Conflict : Conflict ?? later.Conflict;
         LockWait += later.LockWait;
         Sync += later.Sync;
         Replication += later.Replication;
         Apply += later.Apply;
-        Conflict ??= later.Conflict;
         _last = later._last;
     }
 

@@ -176,7 +176,6 @@ internal sealed class KeyLockQueue
         if (FindEarlier(prepare, prepare.Place!.Previous) is { } earlier)
         {
             (prepare.BlockingWaiter, prepare.BlockedSince) = (earlier, _time.Now);
-            prepare.Conflict ??= earlier.Conflict;
             (earlier.Followers ??= []).Add(prepare);
         }
         else if (Open is { } open && open.Find(prepare.Id) is null
@@ -206,7 +205,7 @@ internal sealed class KeyLockQueue
     private void Block(LockWaiter waiter, PreparedPart part)
     {
         (waiter.BlockingPart, waiter.BlockedSince) = (part, _time.Now);
-        waiter.Conflict ??= LockConflict.Of(part, waiter.Locks);
+        waiter.BlockingLock = LockConflict.Of(part, waiter.Locks);
         _parts.Add(part, waiter);
         // If the lock holder's own Prepare is waiting in this queue, propose it now. An earlier leader has already
         // granted its locks, but its caller did not receive the answer.
@@ -216,7 +215,11 @@ internal sealed class KeyLockQueue
     private void Unblock(LockWaiter waiter)
     {
         if (waiter.IsBlocked) waiter.Waited += _time.Now - waiter.BlockedSince;
-        if (waiter.BlockingPart is { } part) _parts.Remove(part, waiter);
+        if (waiter.BlockingPart is { } part)
+        {
+            waiter.AttributeWait(_time.Now);
+            _parts.Remove(part, waiter);
+        }
         waiter.BlockingWaiter?.Followers?.Remove(waiter);
         (waiter.BlockingPart, waiter.BlockingWaiter) = (null, null);
     }

@@ -7,8 +7,10 @@ using KvStore.Node.Watches;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
+using Command = KvStore.StateMachine.Protos.Commands.Command;
 using GrantLease = KvStore.StateMachine.Protos.Commands.GrantLease;
 using GroupCommand = KvStore.StateMachine.Protos.Commands.GroupCommand;
+using PartKind = KvStore.StateMachine.Protos.Commands.PartKind;
 using static KvStore.Node.Tests.StateMachine.Transactions.Txn;
 
 namespace KvStore.Node.Tests.Transactions;
@@ -36,6 +38,37 @@ public class KeyLockTests
         Assert.Equal(written.Modified, world.Run(scan).Values[0].Modified);
         using var range = world.Run(pinned);
         Assert.Equal(written.Modified, range.Revision);
+    }
+
+    [Fact]
+    public void Each_of_many_waiters_names_a_holder_that_it_has_waited_for()
+    {
+        const int callers = 16;
+        using var cluster = new TransactionCluster(30);
+        var world = cluster.World;
+        world.Run(cluster.Reserve(cluster.A));
+        var batches = Enumerable.Range(0, callers).Select(_ => Submit()).ToList();
+        for (var i = 0; i < 4 * callers; i++)
+        {
+            world.Run(batches[i].Done);
+            batches.Add(Submit());
+        }
+
+        // The queue never drains, but only the first callers arrive before the reservation expires.
+        var conflicts = batches[..^callers].ConvertAll(batch => batch.Stages.Conflict!);
+        Assert.Equal(conflicts.Select((_, i) => i < callers),
+            conflicts.Select(conflict => conflict.Kind == PartKind.Reservation));
+        Assert.All(conflicts.CountBy(conflict => conflict.Holder), named => Assert.InRange(named.Value, 1, callers));
+
+        TestBatch Submit()
+        {
+            var transaction = Of(Put(cluster.A, "1"), Put(cluster.B, "1"));
+            transaction.AcrossRanges = true;
+            var batch = TestBatch.Of(world.RangeOf(cluster.A), world.SoonEnough, null,
+                new Command { Transaction = transaction });
+            cluster.LeaderOf(cluster.A).Node.Writes.Propose(batch);
+            return batch;
+        }
     }
 
     [Fact]

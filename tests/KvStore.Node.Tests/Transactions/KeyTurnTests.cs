@@ -36,6 +36,20 @@ public sealed class KeyTurnTests : IDisposable
     }
 
     [Fact]
+    public void A_waiter_names_the_caller_whose_turn_it_has_waited_for_longest()
+    {
+        var turns = Enumerable.Range(0, 4).Select(i => Turns.Take(_cluster.RangeOf(_cluster.A), Key, [],
+            _cluster.World.SoonEnough, new($"user{i}", Client: null))).ToList();
+        foreach (var turn in turns)
+        {
+            Await(turn);
+            _cluster.World.RunFor(TimeSpan.FromMilliseconds(turn == turns[1] ? 500 : 10));
+            turn.Dispose();
+        }
+        Assert.Equal([null, "user0", "user1", "user1"], turns.Select(turn => turn.Conflict?.Owner?.User));
+    }
+
+    [Fact]
     public void Commits_that_build_on_pending_values_overlap()
     {
         const int count = 64;

@@ -22,9 +22,14 @@ internal sealed class KeyTurn(ulong id, IReadOnlyList<ByteString> pendingKeys, M
 
     public CallOrigin Origin { get; init; }
 
+    public MonotonicTime QueuedAt { get; set; }
+
+    /// <summary>The longest time that this request has waited for the turn of a single other caller.</summary>
+    public TimeSpan LongestWait { get; set; }
+
     /// <summary>
-    /// The conflict to report if this request had to queue behind other callers, and otherwise null. Any thread may
-    /// read it.
+    /// Names the caller that this request has waited for longest, or is null if it has not queued. Any thread may read
+    /// it.
     /// </summary>
     public LockConflict? Conflict { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 

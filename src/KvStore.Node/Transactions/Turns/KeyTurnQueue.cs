@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
+using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine;
 
@@ -16,7 +17,7 @@ namespace KvStore.Node.Transactions.Turns;
 /// outcomes of those commits are known. If one pending commit fails, all commits behind it fail too. The queue
 /// therefore allows more pending commits only after a series of consecutive successes.
 /// </remarks>
-internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
+internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key, ITimeSource time)
 {
     private const int SuccessesPerPendingCommit = 4;
     private const int PendingCommitsMax = 32;
@@ -27,7 +28,7 @@ internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
     /// <summary>The commits that have been proposed but not decided, oldest first.</summary>
     private readonly List<TurnCommit> _pending = [];
     private KeyTurn? _holder;
-    private MonotonicTime _expiresAt;
+    private MonotonicTime _grantedAt, _expiresAt;
     private int _successes = SuccessesPerPendingCommit;
 
     /// <summary>The number of recent commits that wrote the key, minus the number that only read it.</summary>
@@ -51,8 +52,8 @@ internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
 
     public void Add(KeyTurn turn)
     {
-        if (!IsEmpty)
-            turn.Conflict = new LockConflict(keyspace, key.Memory, Kind: null, default) { Owner = _holder?.Origin };
+        if (!IsEmpty) turn.Conflict = ConflictWithHolder();
+        turn.QueuedAt = time.Now;
         _waiters.AddLast(turn);
     }
 
@@ -88,7 +89,7 @@ internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
         if (_holder is not null || _waiters.First?.Value is not { } next || PendingValuesFor(next) is not { } values)
             return;
         _waiters.RemoveFirst();
-        (_holder, _expiresAt) = (next, expiresAt);
+        (_holder, _grantedAt, _expiresAt) = (next, time.Now, expiresAt);
         next.Grant(new TurnGrant(next.Id, IsContended, values));
     }
 
@@ -113,9 +114,21 @@ internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
 
     private void EndTurn()
     {
-        _holder?.End();
+        if (_holder is null) return;
+        var now = time.Now;
+        LockConflict? conflict = null;
+        foreach (var waiter in _waiters)
+        {
+            var waited = now - (waiter.QueuedAt > _grantedAt ? waiter.QueuedAt : _grantedAt);
+            if (waited > waiter.LongestWait)
+                (waiter.Conflict, waiter.LongestWait) = (conflict ??= ConflictWithHolder(), waited);
+        }
+        _holder.End();
         _holder = null;
     }
+
+    private LockConflict ConflictWithHolder() =>
+        new(keyspace, key.Memory, Kind: null, default) { Owner = _holder?.Origin };
 
     /// <returns>The values that the pending commits will store for the keys that the waiter asked for, or null if the
     /// waiter must wait until more of these commits have finished.</returns>

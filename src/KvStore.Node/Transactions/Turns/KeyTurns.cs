@@ -89,7 +89,7 @@ internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSourc
     private void Add(KeyTurn turn, GroupReplica replica, KeyspaceId keyspace, ByteString key)
     {
         if (!_queues.TryGetValue((keyspace, key), out var queue))
-            _queues.Add((keyspace, key), queue = new KeyTurnQueue(keyspace, key) { Replica = replica });
+            _queues.Add((keyspace, key), queue = new KeyTurnQueue(keyspace, key, time) { Replica = replica });
         // Update the queue's replica, because the key may have moved to another group on this node.
         queue.Replica = replica;
         if (queue.WaiterCount < WaitersMax) queue.Add(turn);
