@@ -1,3 +1,6 @@
 using KvStore.Metamorphic;
+using KvStore.Metamorphic.Contention;
 
-return await Task.Run(() => MetamorphicCommand.RunAsync(args, Console.Out, Console.Error));
+return await Task.Run(() => args is ["contention", .. var options]
+    ? ContentionCommand.RunAsync(options, Console.Out, Console.Error)
+    : MetamorphicCommand.RunAsync(args, Console.Out, Console.Error));

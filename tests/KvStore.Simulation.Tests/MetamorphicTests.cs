@@ -26,6 +26,10 @@ public sealed class MetamorphicTests
         static bool IsTrace(string line) => line.Split(' ')[0] is "Undisturbed" or "Disturbed";
     }
 
+    [Fact]
+    public async Task Concurrent_transactions_on_hot_keys_are_serializable_and_finish() =>
+        Assert.Equal("12 of 12 seeds passed", (await RunAsync("contention", "--runs", "12"))[^1]);
+
     private static async Task<string[]> RunAsync(params string[] arguments)
     {
         var program = Path.Combine(AppContext.BaseDirectory, "KvStore.Metamorphic.dll");
