@@ -275,7 +275,8 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <param name="body">The transaction's code.</param>
     /// <param name="options">The options, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call. A commit that was already sent may still take effect.</param>
-    /// <exception cref="KvConflictException">All attempts conflicted.</exception>
+    /// <exception cref="KvConflictException">All attempts conflicted, or the body keeps using a client to change
+    /// a key that it has read in the transaction.</exception>
     /// <exception cref="KvTimeoutException">The transaction timed out waiting for its turn on a contended
     /// key.</exception>
     /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
@@ -403,6 +404,7 @@ public sealed class KvKeyspace : IKvKeyspace
         var ttl = options?.TimeToLive is { } timeToLive ? KeyTtl.ToMilliseconds(timeToLive) : 0;
         var fence = options?.Fence is { } given ? Checked(given) : null;
         var operation = Begin(kind, key, options?.Timeout, cancellationToken);
+        if (kind != OperationKind.Transaction) SelfConflicts.Report(this, key);
         if (options is null) return operation;
         operation.Lease = options.Lease.Value;
         operation.KeyVersion = options.Version;

@@ -9,7 +9,10 @@ namespace KvStore.Client;
 public static class KvTransactionExtensions
 {
     // A call with `new() { … }` means options, so the overloads that take only a token have the lower priority.
-    private const int Last = -1;
+    private const int TokenOnly = -1;
+
+    // An async lambda also converts to the delegates of the other overloads, so those that await a Task come first.
+    private const int WithoutTask = -2;
 
     /// <inheritdoc cref="KvKeyspace.RunAsync"/>
     public static Task RunAsync(this IKvOperations keys, Func<IKvTransactionContext, Task> body,
@@ -24,14 +27,71 @@ public static class KvTransactionExtensions
     }
 
     /// <inheritdoc cref="KvKeyspace.RunAsync"/>
-    [OverloadResolutionPriority(Last)]
+    [OverloadResolutionPriority(TokenOnly)]
     public static Task RunAsync(this IKvOperations keys, Func<IKvTransactionContext, Task> body,
         CancellationToken cancellationToken) => RunAsync(keys, body, null, cancellationToken);
 
     /// <inheritdoc cref="KvKeyspace.RunAsync"/>
-    [OverloadResolutionPriority(Last)]
+    [OverloadResolutionPriority(TokenOnly)]
     public static Task<T> RunAsync<T>(this IKvOperations keys, Func<IKvTransactionContext, Task<T>> body,
         CancellationToken cancellationToken) => keys.RunAsync(body, null, cancellationToken);
+
+    /// <inheritdoc cref="KvKeyspace.RunAsync"/>
+    [OverloadResolutionPriority(WithoutTask)]
+    public static Task RunAsync(this IKvOperations keys, Action<IKvTransactionContext> body,
+        KvRunOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return keys.RunAsync(transaction =>
+        {
+            body(transaction);
+            return Task.FromResult(true);
+        }, options, cancellationToken);
+    }
+
+    /// <inheritdoc cref="KvKeyspace.RunAsync"/>
+    [OverloadResolutionPriority(WithoutTask + TokenOnly)]
+    public static Task RunAsync(this IKvOperations keys, Action<IKvTransactionContext> body,
+        CancellationToken cancellationToken) => RunAsync(keys, body, null, cancellationToken);
+
+    /// <summary>
+    /// Runs a body that is not async as a transaction (see <see cref="KvKeyspace.RunAsync"/>). If the body returns a
+    /// <see cref="ValueTask"/>, the transaction commits after that task has completed.
+    /// </summary>
+    /// <exception cref="KvInvalidArgumentException">The body returns another kind of task.</exception>
+    [OverloadResolutionPriority(WithoutTask)]
+    public static Task<T> RunAsync<T>(this IKvOperations keys, Func<IKvTransactionContext, T> body,
+        KvRunOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        if (typeof(T).IsAssignableTo(typeof(Task)) || typeof(T).Namespace == typeof(TaskAwaiter).Namespace
+            || (typeof(T).IsGenericType && typeof(T).GetGenericTypeDefinition() == typeof(ValueTask<>)))
+            throw new KvInvalidArgumentException(
+                $"The body returns {typeof(T).Name}, which this overload of RunAsync cannot await, and nothing was "
+                + "applied. Write the body as 'async tx => await ...'.");
+        return keys.RunAsync<T>(async transaction =>
+        {
+            var result = body(transaction);
+            // A separate overload for ValueTask would make async lambdas ambiguous before C# 13.
+            if (result is not ValueTask pending) return result;
+            await pending.ConfigureAwait(false);
+            return default!;
+        }, options, cancellationToken);
+    }
+
+    /// <inheritdoc cref="RunAsync{T}(IKvOperations, Func{IKvTransactionContext, T}, KvRunOptions, CancellationToken)"/>
+    [OverloadResolutionPriority(WithoutTask + TokenOnly)]
+    public static Task<T> RunAsync<T>(this IKvOperations keys, Func<IKvTransactionContext, T> body,
+        CancellationToken cancellationToken) => RunAsync(keys, body, null, cancellationToken);
+
+    /// <inheritdoc cref="KvKeyspace.RunAsync"/>
+    [OverloadResolutionPriority(WithoutTask)]
+    public static Task<T> RunAsync<T>(this IKvOperations keys, Func<IKvTransactionContext, ValueTask<T>> body,
+        KvRunOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(body);
+        return keys.RunAsync(transaction => body(transaction).AsTask(), options, cancellationToken);
+    }
 
     /// <summary>Takes a snapshot of the whole keyspace. See <see cref="KvKeyspace.SnapshotAsync"/>.</summary>
     public static Task<IKvSnapshot> SnapshotAsync(this IKvOperations keys, CancellationToken cancellationToken) =>

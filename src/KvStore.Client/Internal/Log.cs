@@ -36,9 +36,6 @@ internal static partial class Log
         "A transaction could not reserve its keys after {Conflicts} conflicts and is retried anyway: {Reason}")]
     public static partial void NotReserved(ILogger logger, int conflicts, string reason);
 
-    [LoggerMessage(31, LogLevel.Debug, "A key reservation could not be released and will expire: {Reason}")]
-    public static partial void ReservationLeft(ILogger logger, string reason);
-
     [LoggerMessage(32, LogLevel.Debug, "A transaction got no turn on a contended key and runs anyway: {Reason}")]
     public static partial void NoTurn(ILogger logger, string reason);
 

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Internal.Updates;
 using KvStore.Shared.Versions;
 using V1 = KvStore.Protocol.V1;
@@ -128,6 +129,7 @@ public sealed class KvTransaction
         var request = keyspace.Prefix.Add(_request);
         var key = FirstKey(request)
             ?? throw new KvInvalidArgumentException("The transaction must contain at least one key.");
+        SelfConflicts.Report(keyspace, request);
         if (UpdateFallback.IsNeeded(keyspace.Client, request))
             return keyspace.Prefix.Strip(
                 UpdateFallback.CommitAsync(keyspace, request.Clone(), options, cancellationToken));

@@ -146,6 +146,66 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Fact]
+    public async Task A_refused_update_fails_the_transaction_even_if_a_read_catches_the_refusal()
+    {
+        await Assert.ThrowsAsync<KvPreconditionFailedException>(() => Client.RunAsync(async tx =>
+        {
+            await tx.UpdateAsync("h/stock", KvUpdate.Increment(-1, minimum: 0));
+            tx.Put("u/order", "lamp");
+            await Assert.ThrowsAsync<KvPreconditionFailedException>(async () => await tx.GetAsync("h/stock"));
+        }));
+        Assert.Equal("", await StoredAsync());
+    }
+
+    [Theory]
+    [InlineData(4u)]
+    [InlineData(5u)]
+    public async Task Writes_of_numbered_keys_keep_the_order_of_the_body(uint version)
+    {
+        await using var root = Connect(version, KvTransport.Session);
+        var (client, append) = (root.WithPrefix("a/"), KvUpdate.NumberedPut("e/", "1"));
+        await StoreAsync("old", $"a/e/{First}");
+        await client.RunAsync(async tx =>
+        {
+            tx.Delete(KvRange.Prefix("e/"));
+            await tx.UpdateAsync("s", append);
+        });
+        await client.RunAsync(async tx =>
+        {
+            await tx.UpdateAsync("s", append);
+            await tx.UpdateAsync($"e/{Second}", KvUpdate.Increment());
+        });
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => client.RunAsync(AppendAndDeleteAsync));
+        await client.RunAsync(async tx =>
+        {
+            await AppendAndDeleteAsync(tx);
+            Assert.Equal("3", await tx.GetStringAsync("s"));
+        });
+        Assert.Equal($"a/e/{First}=1 a/e/{Second}=2 a/s=3", await StoredAsync());
+
+        async Task AppendAndDeleteAsync(IKvTransactionContext tx)
+        {
+            await tx.UpdateAsync("s", append);
+            tx.Delete($"e/{3:D20}");
+        }
+    }
+
+    [Fact]
+    public async Task A_body_that_reads_a_key_and_updates_it_takes_a_turn_after_a_conflict()
+    {
+        var turns = new TurnCalls();
+        await using var client = Connect(turns);
+        await client.RunAsync(async tx =>
+        {
+            await tx.GetAsync("a");
+            await tx.UpdateAsync("a", KvUpdate.Increment());
+            if (tx.Attempt == 1) await StoreAsync("5", "a");
+        });
+        Assert.Equal("a=6", await StoredAsync());
+        Assert.True(turns.First.IsCompleted);
+    }
+
+    [Fact]
     public async Task An_update_is_one_call_and_is_not_sent_below_its_cluster_version()
     {
         await using var client = Connect(4, KvTransport.Unary);

@@ -84,6 +84,48 @@ public sealed class ConflictTests(SingleNode node) : CrossRangeTest(node)
         Assert.Equal("u=3", await StoredAsync());
     }
 
+    [Theory]
+    [InlineData("increment", 50, 4)]
+    [InlineData("update", 1, 1)]
+    [InlineData("interval", 1, 1)]
+    [InlineData("nested", 1, 1)]
+    public async Task A_body_that_changes_what_it_has_read_through_a_client_fails_soon(string write, int maxAttempts,
+        int expected)
+    {
+        await StoreAsync("1", "a/n");
+        var (client, attempts) = (Client.WithPrefix("a/"), 0);
+        var conflict = await Assert.ThrowsAsync<KvConflictException>(() => client.RunAsync(async tx =>
+        {
+            attempts++;
+            if (write == "update") await tx.CountAsync(KvRange.All);
+            else await tx.GetAsync("n");
+            await (write switch
+            {
+                "increment" => client.IncrementAsync("n").AsTask(),
+                "update" => Client.UpdateAsync("a/n", KvUpdate.Increment()).AsTask(),
+                "interval" => client.DeleteAsync(KvRange.All),
+                _ => (Task)client.RunAsync(inner => inner.AddAsync("n"), new() { ShareCommit = true }),
+            });
+        }, new KvRunOptions { MaxAttempts = maxAttempts }));
+        Assert.Equal(expected, attempts);
+        Assert.Matches("a/n.* through a client", conflict.Message);
+    }
+
+    [Fact]
+    public async Task Neither_other_callers_nor_writes_before_the_read_are_blamed_on_the_body()
+    {
+        var conflict = await Assert.ThrowsAsync<KvConflictException>(() => Client.RunAsync(async tx =>
+        {
+            await Client.IncrementAsync("a");
+            await tx.GetAsync("a");
+            await Client.IncrementAsync("u");
+            Task otherCaller;
+            using (ExecutionContext.SuppressFlow()) otherCaller = Task.Run(() => StoreAsync("0", "a"));
+            await otherCaller;
+        }, new KvRunOptions { MaxAttempts = 3 }));
+        Assert.Contains("conflicted with other writes", conflict.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Cancellation_stops_the_retries()
     {

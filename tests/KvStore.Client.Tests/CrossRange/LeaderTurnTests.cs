@@ -56,19 +56,6 @@ public sealed class LeaderTurnTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Fact]
-    public async Task A_pending_value_that_is_never_stored_fails_the_commit()
-    {
-        var turns = new TurnCalls();
-        await using var client = ConnectWith(turns);
-        await LoseConflictAsync(client);
-        turns.Pending = new V1.KeyValue { Key = A, Value = ByteString.CopyFromUtf8("100") };
-        List<long> seen = [];
-        await client.RunAsync(async tx => seen.Add(await tx.IncrementAsync("a")));
-        Assert.Equal([101, 12], seen);
-        Assert.Equal("a=12", await StoredAsync());
-    }
-
-    [Fact]
     public async Task A_transaction_commits_without_a_turn_if_the_node_refuses_the_call()
     {
         var turns = new TurnCalls { Failure = _ => throw new RpcException(new Status(StatusCode.Unimplemented, "")) };

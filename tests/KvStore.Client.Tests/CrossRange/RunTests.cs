@@ -41,6 +41,26 @@ public sealed class RunTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Fact]
+    public async Task A_body_need_not_be_async_and_a_task_that_it_returns_is_never_dropped()
+    {
+        var token = CancellationToken.None;
+        await Client.RunAsync(tx => tx.Put("a", "1"));
+        await Client.WithPrefix("h/").RunAsync(tx => tx.Put("b", "2"), token);
+        Assert.Equal(1, await Client.RunAsync(tx => tx.Attempt, new() { MaxAttempts = 1 }));
+        Assert.Equal(1, await Client.RunAsync(tx => tx.Attempt, token));
+        Assert.Equal(2, await Client.RunAsync(tx => tx.IncrementAsync("a")));
+        await Client.RunAsync(tx => new ValueTask(PutLaterAsync(tx, "o")), token);
+        await Client.RunAsync(async tx => await PutLaterAsync(tx, "u"), token);
+        Assert.Equal(3, await Client.RunAsync(async tx => await tx.IncrementAsync("a"), token));
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(
+            () => Client.RunAsync(tx => tx.IncrementAsync("a"), token));
+        Assert.Equal("a=3 h/b=2 o=2 u=2", await StoredAsync());
+
+        static async Task PutLaterAsync(IKvTransactionContext tx, string key) =>
+            tx.Put(key, (await tx.GetAsync("a"))!.Value.Value);
+    }
+
+    [Fact]
     public async Task The_body_may_reuse_its_buffers_and_make_concurrent_calls()
     {
         await Client.RunAsync(async tx =>

@@ -12,9 +12,6 @@ internal sealed class TurnCalls : Interceptor
     /// <summary>Completes when the client first waits for a response.</summary>
     public Task First => _first.Task;
 
-    /// <summary>Is added to each grant whose request accepts pending values.</summary>
-    public KeyValue? Pending { get; set; }
-
     /// <summary>Runs before each response is read.</summary>
     public Func<CancellationToken, Task> Failure { get; init; } = _ => Task.CompletedTask;
 
@@ -23,12 +20,11 @@ internal sealed class TurnCalls : Interceptor
         AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation)
     {
         var call = continuation(request, context);
-        return request is not TakeTurnRequest turn ? call : new(new Reader<TResponse>(this, turn, call.ResponseStream),
+        return request is not TakeTurnRequest ? call : new(new Reader<TResponse>(this, call.ResponseStream),
             call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
     }
 
-    private sealed class Reader<T>(TurnCalls calls, TakeTurnRequest request, IAsyncStreamReader<T> inner)
-        : IAsyncStreamReader<T>
+    private sealed class Reader<T>(TurnCalls calls, IAsyncStreamReader<T> inner) : IAsyncStreamReader<T>
     {
         public T Current => inner.Current;
 
@@ -36,10 +32,7 @@ internal sealed class TurnCalls : Interceptor
         {
             calls._first.TrySetResult();
             await calls.Failure(cancellationToken);
-            if (!await inner.MoveNext(cancellationToken)) return false;
-            if (Current is TakeTurnResponse grant && request.PendingKeys.Count > 0 && calls.Pending is { } pending)
-                grant.Pending.Add(pending);
-            return true;
+            return await inner.MoveNext(cancellationToken);
         }
     }
 }

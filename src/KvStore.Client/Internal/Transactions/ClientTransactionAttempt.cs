@@ -51,26 +51,30 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     public bool HasReadMetadata { get; private set; }
 
     /// <summary>All keys and intervals that the attempt has used. Read it only after <see cref="Close"/>.</summary>
-    public IEnumerable<KvRange> Footprint => Reads.Footprint.Concat(Writes.Footprint)
-        .Concat(_uncommitted?.Keys.Select(KvRange.Single) ?? []);
+    public IEnumerable<KvRange> Footprint => ReadFootprint.Concat(Writes.Footprint);
 
-    /// <summary>
-    /// The individual keys that the attempt has read, excluding scans. Read it only after <see cref="Close"/>.
-    /// </summary>
-    public IEnumerable<KvBytes> ReadKeys => Reads.Keys.Concat(_uncommitted?.Keys ?? Enumerable.Empty<KvBytes>());
-
-    /// <summary>
-    /// The keys and intervals that the attempt reads, increments or updates, for which it may compete with other
-    /// clients that have reserved them.
-    /// </summary>
-    public IEnumerable<KvRange> ContestableKeys =>
-        Reads.Footprint.Concat(Writes.AddedKeys.Select(KvRange.Single)).Concat(Writes.Updates.Footprint);
+    private IEnumerable<KvRange> ReadFootprint =>
+        Reads.Footprint.Concat(_uncommitted?.Keys.Select(KvRange.Single) ?? []);
 
     /// <summary>The attempt's reads. Other classes may access them only after <see cref="Close"/>.</summary>
     public ReadSet Reads { get; } = new();
 
     /// <summary>The attempt's buffered writes. Other classes may access them only after <see cref="Close"/>.</summary>
     public WriteBuffer Writes { get; } = new();
+
+    /// <summary>A key that the body has read and then written outside this transaction, or null.</summary>
+    public KvBytes? SelfConflict { get; private set; }
+
+    /// <summary>Records writes that the body makes outside this transaction.</summary>
+    public void NoteWrites(IEnumerable<KvRange> written)
+    {
+        lock (_gate)
+        {
+            if (_isClosed || SelfConflict is not null) return;
+            foreach (var both in written.SelectMany(_ => ReadFootprint, KeyIntervals.Overlap).OfType<KvRange>().Take(1))
+                SelfConflict = KeyIntervals.Copy(both).Start;
+        }
+    }
 
     /// <summary>Refuses all further use, including the completion of reads that the body did not await.</summary>
     public void Close()
@@ -83,7 +87,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     /// after <see cref="Close"/>.
     /// </summary>
     public Dictionary<KvBytes, ulong> FindUpdatedKeys() => Reads.Revisions
-        .Where(read => Writes.TryFind(read.Key, out _)).ToDictionary(read => read.Key, read => read.Revision);
+        .Where(read => Writes.Changes(read.Key)).ToDictionary(read => read.Key, read => read.Revision);
 
     /// <summary>
     /// If the finished attempt increments keys without reading them, queues it so that it can be committed in one batch
@@ -91,9 +95,10 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     /// </summary>
     public Turn? TryQueueAdditions()
     {
-        if (!run.Options.ShareCommit || hotKeys is null || Writes.AddedKeys.ToList() is not { Count: > 0 } keys)
+        if (!run.Options.ShareCommit || hotKeys is null || !Writes.Updates.IsEmpty
+            || Writes.AddedKeys.ToList() is not { Count: > 0 } keys)
             return null;
-        Turn = new Turn(run, number, hotKeys.Choose(_keyspace.Name, keys), CommitRequirement.Nothing, Footprint);
+        Turn = new Turn(run, number, hotKeys.Choose(_keyspace.Name, keys), CommitRequirement.Nothing);
         hotKeys.Enqueue(Turn, keys);
         return Turn;
     }
@@ -121,7 +126,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         lock (_gate)
         {
             ThrowIfClosed();
-            Writes.Updates.RequireNone(key);
+            Writes.Updates.NoteDelete(key);
             Writes.Delete(key);
         }
     }
@@ -175,15 +180,28 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
         var copy = BufferedPut.Of(_keyspace, key, default, options).Key;
         var put = KvOperation.UpdateWith(copy, update, options).Message.Put.Clone();
         // A transaction can write a key only once, so two writes of one key are combined in the client.
-        for (var isAdded = false; !isAdded;)
+        while (true)
         {
             lock (_gate)
             {
                 ThrowIfClosed();
-                isAdded = Writes.Updates.TryAdd(put);
-                if (isAdded && !Writes.TryFind(copy, out _)) return;
+                if (!Writes.Updates.MayCreate(copy) && Writes.Updates.TryAdd(put))
+                {
+                    if (Writes.Precedes(put)) break;
+                    return;
+                }
             }
             await ResolveUpdatesAsync(copy, cancellationToken).ConfigureAwait(false);
+        }
+        try
+        {
+            await ResolveUpdatesAsync(copy, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            // If this call throws, its update must not be committed.
+            lock (_gate)
+                if (!_isClosed) Writes.Updates.Remove(put);
         }
     }
 
@@ -295,7 +313,8 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
 
     /// <summary>
     /// Replaces the atomic updates that may write keys of an interval with ordinary puts, so that reads can see their
-    /// results. An update that is refused is removed, and its exception is thrown.
+    /// results. If an update is refused, its exception is thrown. The update stays in the buffer, so that the commit
+    /// fails even if the body catches the exception.
     /// </summary>
     private async ValueTask ResolveUpdatesAsync(KvRange interval, CancellationToken cancellationToken)
     {
@@ -320,11 +339,12 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     /// </summary>
     private void TryResolve(Protocol.V1.TransactionPut update, List<KvBytes> unread)
     {
-        Writes.Updates.Remove(update.Key.Memory);
-        var resolved = LocalUpdate.Compute(update, Find, new UpdateEvaluator());
-        unread.AddRange(resolved.Puts.Select(put => put.Key).Where(key => !IsFetched(key)));
-        if (unread.Count > 0) Writes.Updates.TryAdd(update);
-        else foreach (var put in resolved.Puts) Writes.Put(put);
+        var puts = LocalUpdate.Compute(update, Find, new UpdateEvaluator()).Puts;
+        unread.AddRange(puts.Select(put => put.Key).Where(key => !IsFetched(key)));
+        if (unread.Count > 0) return;
+        Writes.Updates.Remove(update);
+        foreach (var put in puts)
+            if (!Writes.Updates.TakeLaterDelete(put.Key)) Writes.Put(put);
     }
 
     /// <summary>Whether <see cref="Find"/> knows the key without a read. The caller holds the lock.</summary>
@@ -368,27 +388,21 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
                 Reads.Add(copy, entry);
                 return;
             }
-            hotKeys.EnqueueContended(Turn = NewTurn(copy, scope));
+            hotKeys.Enqueue(Turn = NewTurn(copy, scope), [], heats: true);
         }
         await FetchAsync(copy, scope, cancellationToken).ConfigureAwait(false);
     }
 
     private Turn NewTurn(KvBytes key, ReadScope scope) =>
-        new(run, number, key, scope == ReadScope.Value
-            ? CommitRequirement.Value : CommitRequirement.Entry, Reads.Footprint.ToList());
+        new(run, number, key, scope == ReadScope.Value ? CommitRequirement.Value : CommitRequirement.Entry);
 
     private bool TryFetchFrom(SharedCommit commit, KvBytes key, ReadScope scope)
     {
         lock (_gate)
         {
             ThrowIfClosed();
-            if (!commit.TryRead(key, scope, out var entry, out var isStored))
-            {
-                if (!isStored || scope != ReadScope.Value || commit.LeaderTurn?.FindPending(key) is not { } pending)
-                    return false;
-                Reads.AddPending(pending);
-            }
-            else if (isStored) Reads.Add(key, entry);
+            if (!commit.TryRead(key, scope, out var entry, out var isStored)) return false;
+            if (isStored) Reads.Add(key, entry);
             else (_uncommitted ??= []).TryAdd(key, entry);
             return true;
         }
@@ -398,8 +412,7 @@ internal sealed class ClientTransactionAttempt(RunSettings run, int number, HotK
     private KvEntry? Find(KvBytes key)
     {
         ThrowIfClosed();
-        if (!Reads.TryFind(key, out var entry) && _uncommitted?.TryGetValue(key, out entry) != true)
-            entry = Reads.FindPending(key);
+        if (!Reads.TryFind(key, out var entry)) _uncommitted?.TryGetValue(key, out entry);
         return Writes.TryFind(key, out var put) ? put?.AppliedTo(entry).Entry : entry;
     }
 

@@ -7,11 +7,13 @@ namespace KvStore.Client.Internal.Transactions;
 /// <summary>The calls that commit buffered writes and reserve keys.</summary>
 internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, CancellationToken cancellationToken)
 {
+    private const int ConflictsBeforeReservation = 3;
+
     /// <summary>
-    /// The number of conflicts after which a transaction reserves its keys before each further attempt, which blocks
-    /// other writers of those keys.
+    /// Whether the keys of the previous attempt are reserved for the attempt with this number. A reservation guarantees
+    /// progress, but it costs consensus rounds and blocks other writers, so it is the last resort.
     /// </summary>
-    public const int ConflictsBeforeReservation = 3;
+    public static bool Reserves(int attempt) => attempt > ConflictsBeforeReservation;
 
     /// <summary>Applies the writes if the reads are still valid. Without writes, it only validates.</summary>
     /// <returns>False if there was a conflict.</returns>
@@ -33,12 +35,13 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
     /// <summary>
     /// Reserves the keys, which blocks other writers. The nodes grant reservations in order of arrival.
     /// </summary>
-    /// <param name="intervals">Sorted and disjoint intervals, at least one.</param>
-    /// <param name="conflicts">The number of conflicts so far, which sets the pause after a failure.</param>
+    /// <param name="keys">The keys and intervals.</param>
+    /// <param name="attempt">The number of the next attempt, which sets the pause after a failure.</param>
     /// <returns>The reservation, or an empty string if the next attempt has to run without one.</returns>
-    public async Task<ByteString> ReserveAsync(List<KvRange> intervals, int conflicts)
+    public async Task<ByteString> ReserveAsync(IEnumerable<KvRange> keys, int attempt)
     {
-        var client = keyspace.Client;
+        if (KeyIntervals.Union(keys) is not { Count: > 0 } intervals) return ByteString.Empty;
+        var (client, conflicts) = (keyspace.Client, attempt - 1);
         var request = new ReserveKeysRequest { Keyspace = keyspace.Name };
         request.Intervals.AddRange(intervals.Select(KeyIntervals.ToMessage));
         try
@@ -54,28 +57,9 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
             // Log the failure and continue without a reservation, which isolation does not depend on. If the cause
             // persists, the next read or commit reports it.
             Log.NotReserved(client.Dispatcher.Log, conflicts, e.Message);
-            await Task.Delay(client.Dispatcher.Pause(Math.Max(0, conflicts - ConflictsBeforeReservation)),
+            await Task.Delay(client.Dispatcher.Pause(conflicts - ConflictsBeforeReservation),
                 client.Options.TimeProvider, cancellationToken).ConfigureAwait(false);
             return ByteString.Empty;
-        }
-    }
-
-    /// <summary>
-    /// Releases a reservation that no commit has consumed, by sending a transaction that writes nothing.
-    /// </summary>
-    /// <param name="reservation">The reservation.</param>
-    /// <param name="key">One of the reserved keys.</param>
-    public async Task ReleaseAsync(ByteString reservation, KvBytes key)
-    {
-        var reads = new ReadSet();
-        reads.Add(key, null);
-        try
-        {
-            await CommitAsync(reads, null, null, reservation).ConfigureAwait(false);
-        }
-        catch (KvException e)
-        {
-            Log.ReservationLeft(keyspace.Client.Dispatcher.Log, e.Message);
         }
     }
 }

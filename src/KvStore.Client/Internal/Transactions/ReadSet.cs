@@ -7,35 +7,25 @@ namespace KvStore.Client.Internal.Transactions;
 /// <remarks>
 /// The commit requires that every read would return the same result again, so the transaction is equivalent to one that
 /// ran entirely at its commit. A key is validated by the revision of its last write, which works even after compaction.
-/// An interval is validated by <c>unchanged_since</c>, the only condition that also detects deleted keys. A pending
-/// value from another client's commit has no revision yet. It is validated by comparing the value, which is all that
-/// the body has seen.
+/// An interval is validated by <c>unchanged_since</c>, the only condition that also detects deleted keys.
 /// </remarks>
 internal sealed class ReadSet
 {
     private readonly Dictionary<KvBytes, KvEntry?> _keys = [];
-    private readonly Dictionary<KvBytes, KvEntry> _pending = [];
     private readonly List<ScannedInterval> _intervals = [];
 
     /// <summary>The single keys that the attempt has read.</summary>
-    public IEnumerable<KvBytes> Keys => _keys.Keys.Concat(_pending.Keys);
+    public IEnumerable<KvBytes> Keys => _keys.Keys;
 
     /// <summary>All keys and intervals that the attempt has read.</summary>
     public IEnumerable<KvRange> Footprint =>
         Keys.Select(KvRange.Single).Concat(_intervals.Select(each => each.Interval));
-
-    public bool IsEmpty => _keys.Count == 0 && _pending.Count == 0 && _intervals.Count == 0;
 
     /// <summary>The keys that were read by gets, with the revision of their last write or 0.</summary>
     public IEnumerable<(KvBytes Key, ulong Revision)> Revisions =>
         _keys.Select(read => (read.Key, RevisionOf(read.Value)));
 
     public bool TryFind(KvBytes key, out KvEntry? entry) => _keys.TryGetValue(key, out entry);
-
-    public KvEntry? FindPending(KvBytes key) => _pending.TryGetValue(key, out var entry) ? entry : null;
-
-    /// <summary>Records the read of a value that another client's commit is about to store.</summary>
-    public void AddPending(KvEntry entry) => _pending.TryAdd(entry.Key, entry);
 
     /// <summary>Records a get. The first result for a key is kept, so that reads are repeatable.</summary>
     public void Add(KvBytes key, KvEntry? entry) => _keys.TryAdd(key, entry);
@@ -65,8 +55,6 @@ internal sealed class ReadSet
         var bytes = 0L;
         foreach (var (key, entry) in other._keys)
             if (_keys.TryAdd(key, entry)) bytes += key.Length;
-        foreach (var (key, entry) in other._pending)
-            if (_pending.TryAdd(key, entry)) bytes += key.Length + entry.Value.Length;
         foreach (var read in other._intervals) bytes += read.Interval.Start.Length + read.Interval.End.Length;
         _intervals.AddRange(other._intervals);
         return bytes;
@@ -82,7 +70,6 @@ internal sealed class ReadSet
 
     public IEnumerable<KvCompare> ToConditions() =>
         _keys.Select(read => KvCompare.ModRevision(read.Key).EqualTo(RevisionOf(read.Value)))
-            .Concat(_pending.Select(read => KvCompare.Value(read.Key).EqualTo(read.Value.Value)))
             .Concat(_intervals.Select(read => KvCompare.UnchangedSince(read.Interval, read.Revision)));
 
     private static ulong RevisionOf(KvEntry? entry) => entry?.ModRevision ?? 0;

@@ -29,6 +29,7 @@ internal sealed class TransactionRunner(RunSettings run)
         var client = run.Keyspace.Client;
         await client.RequireAsync(ClusterFeature.CrossRange, run.Timeout, run.Cancellation).ConfigureAwait(false);
         Dictionary<KvBytes, ulong>? updated = null;
+        var hadSelfConflict = false;
         for (var number = 1; ; number++)
         {
             run.Cancellation.ThrowIfCancellationRequested();
@@ -40,19 +41,22 @@ internal sealed class TransactionRunner(RunSettings run)
             _nextTurn = null;
             var (result, error) = await RunBodyAsync(body, attempt).ConfigureAwait(false);
             if (await CommitAsync(attempt, error).ConfigureAwait(false)) return result!;
-            if (number == run.Options.MaxAttempts)
-                throw new KvConflictException(
-                    $"The transaction conflicted with other writes in every attempt ({number} in total), and nothing "
-                    + $"was applied. Shorten its body, read fewer keys, or raise {nameof(KvRunOptions.MaxAttempts)}.");
+            if (number == run.Options.MaxAttempts || (hadSelfConflict && attempt.SelfConflict is not null))
+                throw Conflict(attempt);
+            hadSelfConflict = attempt.SelfConflict is not null;
             if (_nextTurn is not null) continue;
             updated = attempt.FindUpdatedKeys();
-            // After repeated conflicts, reserve the keys that this attempt used, because the next attempt probably uses
-            // the same keys.
-            if (number >= CommitCalls.ConflictsBeforeReservation
-                && KeyIntervals.Union(attempt.Footprint) is { Count: > 0 } intervals)
-                _reservation = await _calls.ReserveAsync(intervals, number).ConfigureAwait(false);
+            if (CommitCalls.Reserves(number + 1))
+                _reservation = await _calls.ReserveAsync(attempt.Footprint, number + 1).ConfigureAwait(false);
         }
     }
+
+    private static KvConflictException Conflict(ClientTransactionAttempt last) => new(last.SelfConflict is { } key
+        ? $"The transaction read the key {FailureTranslation.Show(key.Span)}, and its own body then wrote that key "
+            + "through a client, which is the likely cause of its conflicts. Write the key through the transaction "
+            + "instead. Nothing of the transaction was applied, but the writes through the client were."
+        : $"The transaction conflicted with other writes in every attempt ({last.Attempt} in total), and nothing "
+            + $"was applied. Shorten its body, read fewer keys, or raise {nameof(KvRunOptions.MaxAttempts)}.");
 
     /// <summary>
     /// Runs the body and captures any exception. The exception is not thrown until the reads are validated, because it
@@ -61,6 +65,9 @@ internal sealed class TransactionRunner(RunSettings run)
     private async Task<(T? Result, ExceptionDispatchInfo? Error)> RunBodyAsync<T>(
         Func<IKvTransactionContext, Task<T>> body, ClientTransactionAttempt attempt)
     {
+        // Early attempts are not watched, because a body may write through a client once, for example to create a key.
+        if (CommitCalls.Reserves(attempt.Attempt + 1) || attempt.Attempt == run.Options.MaxAttempts)
+            SelfConflicts.Watch(attempt);
         try
         {
             return (await body(attempt).ConfigureAwait(false), null);
@@ -98,6 +105,7 @@ internal sealed class TransactionRunner(RunSettings run)
         if ((attempt.Turn ?? (writes is null ? null : attempt.TryQueueAdditions())) is { } turn)
         {
             run.Cancellation.ThrowIfCancellationRequested();
+            if (writes is not null) SelfConflicts.Report(run.Keyspace, writes);
             turn.Finish(attempt, writes);
             await turn.WaitAsync(run.Keyspace.Client.HotKeys.Time).ConfigureAwait(false);
             (var outcome, _nextTurn) = await turn.Decided.WaitAsync(run.Cancellation).ConfigureAwait(false);

@@ -73,6 +73,17 @@ internal sealed class WriteBuffer
     public bool TryFind(KvBytes key, out BufferedPut? put) =>
         _keys.TryGetValue(key, out put) || _deleted.Exists(interval => KeyIntervals.Contains(interval, key));
 
+    /// <summary>Whether the key has a put, a delete or an atomic update.</summary>
+    public bool Changes(KvBytes key) => TryFind(key, out _) || Updates.Contains(key);
+
+    /// <summary>
+    /// Whether an earlier put or delete affects an update. The client must then compute the update, because a
+    /// transaction can write a key only once.
+    /// </summary>
+    public bool Precedes(Protocol.V1.TransactionPut update) => TryFind(update.Key.Memory, out _)
+        || (PendingUpdates.CreatedBy(update) is { } created
+            && _deleted.Exists(interval => KeyIntervals.Overlap(interval, created) is not null));
+
     /// <summary>Returns a copy of the writes within an interval.</summary>
     public WriteBuffer Within(KvRange interval)
     {
@@ -91,7 +102,9 @@ internal sealed class WriteBuffer
     /// </summary>
     public IEnumerable<KvOperation> ToOperations(SizeLimits limits)
     {
-        foreach (var (key, put) in _keys) yield return put?.ToOperation() ?? KvOperation.Delete(key);
+        foreach (var (key, put) in _keys)
+            if (put is not null || !Updates.IsDeletedLater(key))
+                yield return put?.ToOperation() ?? KvOperation.Delete(key);
         foreach (var interval in _deleted)
         {
             var rest = interval;
@@ -104,6 +117,9 @@ internal sealed class WriteBuffer
             if (KeyIntervals.WithValidStart(rest, limits) is { } last) yield return KvOperation.Delete(last);
         }
         foreach (var update in Updates.Operations) yield return update;
+        // The nodes refuse these deletes if a numbered put has created their keys.
+        foreach (var (key, put) in _keys)
+            if (put is null && Updates.IsDeletedLater(key)) yield return KvOperation.Delete(key);
     }
 
     /// <returns>The combined put. It is null if an increment would fail, or if a put would overwrite an increment and

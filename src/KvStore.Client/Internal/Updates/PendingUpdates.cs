@@ -16,6 +16,9 @@ internal sealed class PendingUpdates
     /// <summary>For the counter of each numbered put, the interval in which the put may create keys.</summary>
     private readonly Dictionary<KvBytes, KvRange> _numbered = [];
 
+    /// <summary>The keys that the attempt has deleted after a numbered put that may create them.</summary>
+    private readonly HashSet<KvBytes> _deletedLater = [];
+
     public bool IsEmpty => _updates.Count == 0;
 
     /// <summary>All keys and intervals that the updates may write.</summary>
@@ -23,10 +26,29 @@ internal sealed class PendingUpdates
 
     public IEnumerable<KvOperation> Operations => _updates.Values.Select(KvOperation.Of);
 
+    public bool Contains(KvBytes key) => !IsEmpty && _updates.ContainsKey(key);
+
+    public bool IsDeletedLater(KvBytes key) => _deletedLater.Contains(key);
+
+    /// <summary>Returns <see cref="IsDeletedLater"/>, and forgets the key.</summary>
+    public bool TakeLaterDelete(KvBytes key) => _deletedLater.Remove(key);
+
+    /// <summary>Records a delete that must follow the updates, if a numbered put may create its key.</summary>
+    /// <exception cref="KvInvalidArgumentException">The key has an update.</exception>
+    public void NoteDelete(KvBytes key)
+    {
+        RequireNone(key);
+        if (MayCreate(key)) _deletedLater.Add(key.ToArray());
+    }
+
+    /// <summary>Whether a numbered put may create the key.</summary>
+    public bool MayCreate(KvBytes key) =>
+        _numbered.Count > 0 && _numbered.Values.Any(created => KeyIntervals.Contains(created, key));
+
     /// <exception cref="KvInvalidArgumentException">The key has an update.</exception>
     public void RequireNone(KvBytes key)
     {
-        if (!IsEmpty && _updates.ContainsKey(key)) throw Overwritten(key);
+        if (Contains(key)) throw Overwritten(key);
     }
 
     /// <exception cref="KvInvalidArgumentException">An update may write a key of the interval.</exception>
@@ -44,9 +66,7 @@ internal sealed class PendingUpdates
         KvBytes key = put.Key.Memory;
         if (_updates.TryAdd(key, put))
         {
-            if (put.Update.NumberedPut is not { } numbered) return true;
-            var (start, end) = NumberedKeys.IntervalOf(numbered.Prefix.Span);
-            _numbered.Add(key, new KvRange(start, end));
+            if (CreatedBy(put) is { } created) _numbered.Add(key, created);
             return true;
         }
         var earlier = _updates[key];
@@ -65,10 +85,20 @@ internal sealed class PendingUpdates
             : _updates.Values.FirstOrDefault(put => KeyIntervals.Contains(interval, put.Key.Memory));
     }
 
-    public void Remove(KvBytes key)
+    /// <summary>Removes an update if it is still pending.</summary>
+    public void Remove(V1.TransactionPut update)
     {
-        _updates.Remove(key);
-        _numbered.Remove(key);
+        if (!ReferenceEquals(_updates.GetValueOrDefault(update.Key.Memory), update)) return;
+        _updates.Remove(update.Key.Memory);
+        _numbered.Remove(update.Key.Memory);
+    }
+
+    /// <summary>Returns the interval in which a numbered put may create keys, or null for any other update.</summary>
+    public static KvRange? CreatedBy(V1.TransactionPut put)
+    {
+        if (put.Update.NumberedPut is not { } numbered) return null;
+        var (start, end) = NumberedKeys.IntervalOf(numbered.Prefix.Span);
+        return new KvRange(start, end);
     }
 
     private static KvInvalidArgumentException Overwritten(KvBytes key) =>

@@ -36,17 +36,6 @@ internal sealed class HotKeys(TimeProvider time)
         lock (Gate) return keys[Math.Max(0, keys.FindIndex(key => _queues.ContainsKey((keyspace, key))))];
     }
 
-    /// <summary>Adds a waiting attempt to the queue of its key, and creates the queue if necessary.</summary>
-    /// <param name="turn">The attempt's queue entry.</param>
-    /// <param name="related">Additional keys to map to the queue if it is newly created.</param>
-    public void Enqueue(Turn turn, IEnumerable<KvBytes> related) => Enqueue(turn, related, heats: false);
-
-    /// <summary>
-    /// Queues an attempt that has found its key contended, and marks the key as contended, so that later transactions
-    /// queue for it too.
-    /// </summary>
-    public void EnqueueContended(Turn turn) => Enqueue(turn, [], heats: true);
-
     /// <summary>Removes the keys of a closed queue. The caller must hold <see cref="Gate"/>.</summary>
     public void Remove(string keyspace, IEnumerable<KvBytes> keys)
     {
@@ -54,7 +43,11 @@ internal sealed class HotKeys(TimeProvider time)
         _hasQueues = _queues.Count > 0;
     }
 
-    private void Enqueue(Turn turn, IEnumerable<KvBytes> related, bool heats)
+    /// <summary>Adds a waiting attempt to the queue of its key, and creates the queue if necessary.</summary>
+    /// <param name="turn">The attempt's queue entry.</param>
+    /// <param name="related">Additional keys to map to the queue if it is newly created.</param>
+    /// <param name="heats">Whether to mark the key as contended, so that later transactions queue for it too.</param>
+    public void Enqueue(Turn turn, IEnumerable<KvBytes> related, bool heats = false)
     {
         var keyspace = turn.Run.Keyspace;
         TurnQueue? created = null;

@@ -13,12 +13,6 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
 {
     /// <summary>
-    /// The maximum number of keys for which one request may ask for pending values, which are the values that other
-    /// clients' unfinished commits will store. The nodes enforce this limit.
-    /// </summary>
-    private const int PendingKeysMax = 16;
-
-    /// <summary>
     /// The queue stops asking the leader for permission to commit after this many consecutive requests have found no
     /// contention.
     /// </summary>
@@ -31,17 +25,6 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
 
     private int _turnsLeft = UncontendedTurnsMax;
 
-    /// <summary>The keys that the last body read, which the next one probably reads too.</summary>
-    private List<KvBytes> _usualKeys = [];
-
-    /// <summary>
-    /// Remembers the keys that a finished attempt has read. The next request to the leader asks for the values that
-    /// unfinished commits will store in these keys. No keys are remembered if the attempt read revisions or scanned,
-    /// because uncommitted values cannot answer such reads.
-    /// </summary>
-    public void Observe(ClientTransactionAttempt attempt) =>
-        _usualKeys = attempt.HasReadMetadata ? [] : [.. attempt.ReadKeys.Take(PendingKeysMax)];
-
     public void Conflicted() => _turnsLeft = UncontendedTurnsMax;
 
     /// <summary>
@@ -49,16 +32,12 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
     /// reduces conflicts and the commit is correct without it.
     /// </summary>
     /// <param name="first">The queue entry of the first attempt in the commit.</param>
-    /// <param name="source">Whether the transactions may read values that other clients have not finished
-    /// committing.</param>
     /// <returns>The turn, or null if the commit must run without one.</returns>
-    public async Task<LeaderTurn?> TakeAsync(Turn first, ValueSource source)
+    public async Task<LeaderTurn?> TakeAsync(Turn first)
     {
         var client = keyspace.Client;
         if (_turnsLeft == 0 || !client.Dispatcher.Topology.Supports(ClusterFeature.Turns)) return null;
         var request = new TakeTurnRequest { Keyspace = keyspace.Name, Key = ByteString.CopyFrom(first.Key.Span) };
-        if (source == ValueSource.StoredOrPending && _usualKeys.Count is > 0 and < PendingKeysMax)
-            request.PendingKeys.Add(_usualKeys.Union([first.Key]).Select(key => ByteString.CopyFrom(key.Span)));
         var calls = new RetryingCalls(client);
         var group = client.Dispatcher.Topology.Current.Find(keyspace.Name, first.Key.Span)?.Group.GroupId ?? 0;
         AsyncServerStreamingCall<TakeTurnResponse>? call = null;
@@ -69,7 +48,7 @@ internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
             var grant = await ReadGrantAsync(call.ResponseStream).ConfigureAwait(false);
             _turnsLeft = grant.Contended ? UncontendedTurnsMax : _turnsLeft - 1;
             _ = ReadToEndAsync(call.ResponseStream);
-            return new LeaderTurn(first.Key, grant, call);
+            return new LeaderTurn(first.Key, grant.Turn, grant.Contended, call);
         }
         catch (Exception e) when (e is RpcException or InvalidOperationException or IOException
             or OperationCanceledException)

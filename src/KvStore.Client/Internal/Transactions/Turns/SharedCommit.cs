@@ -1,3 +1,5 @@
+using Google.Protobuf;
+
 namespace KvStore.Client.Internal.Transactions.Turns;
 
 /// <summary>
@@ -10,10 +12,7 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// within the call of each member, because no call returns before the commit.
 /// </remarks>
 /// <param name="first">The queue entry of the first attempt, whose fence and timeout apply to the whole commit.</param>
-/// <param name="reserved">The reserved intervals, or null without a reservation.</param>
-/// <param name="leaderTurn">The leader's permission for this commit to update the contended key next, or null if there
-/// is none.</param>
-internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTurn? leaderTurn)
+internal sealed class SharedCommit(Turn first)
 {
     public const int MembersMax = 256;
 
@@ -30,7 +29,13 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
 
     public IReadOnlyList<FinishedAttempt> Members => _members;
 
-    public LeaderTurn? LeaderTurn => leaderTurn;
+    public ByteString Reservation { get; init; } = ByteString.Empty;
+
+    /// <summary>
+    /// If the first attempt has reserved its keys, the only attempts that may join it. Others could make it conflict
+    /// again, because they may have read keys before the reservation or use keys outside it.
+    /// </summary>
+    public HashSet<Turn>? Covered { get; init; }
 
     public ReadSet Reads { get; } = new();
 
@@ -49,12 +54,7 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
     public bool Admits(Turn turn)
     {
         if (turn.Run.Options.Fence != first.Run.Options.Fence || turn.Run.Timeout != first.Run.Timeout) return false;
-        if (!Covers(turn.Footprint)) return false;
-        // Once the first attempt has conflicted often enough to reserve its keys, admit only retries, which have not
-        // read anything yet. Other attempts may have read stale values before the reservation, and could make the first
-        // attempt conflict again and again.
-        if (first.Conflicts >= CommitCalls.ConflictsBeforeReservation && !turn.IsRetry) return false;
-        if (!turn.ReadsOnlyValue && leaderTurn?.FindPending(turn.Key) is not null) return false;
+        if (Covered?.Contains(turn) == false) return false;
         if (_members.Count == 0) return true;
         if (_members.Count == MembersMax || _bytes >= BytesEnough || !Writes.Updates.IsEmpty
             || _members[0].Turn.Need == CommitRequirement.OwnCommit)
@@ -68,16 +68,8 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTu
         };
     }
 
-    /// <summary>
-    /// Returns true if the commit has no reservation, or if its reservation includes all the given keys. A commit must
-    /// stay within its reservation, because two commits that each need keys reserved by the other would block until the
-    /// reservations expire.
-    /// </summary>
-    public bool Covers(IEnumerable<KvRange> keys) =>
-        reserved is null || keys.All(each => reserved.Exists(held => KeyIntervals.Overlap(held, each) == each));
-
     /// <summary>Whether the commit both reads and writes a key.</summary>
-    public bool Updates(KvBytes key) => Reads.Keys.Contains(key) && Writes.TryFind(key, out _);
+    public bool Updates(KvBytes key) => Reads.Keys.Contains(key) && Writes.Changes(key);
 
     /// <summary>Looks for a key among the reads and writes of the members. Thread-safe.</summary>
     /// <param name="key">The key.</param>

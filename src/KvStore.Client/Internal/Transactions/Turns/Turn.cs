@@ -10,9 +10,7 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// <param name="attempt">The attempt's number.</param>
 /// <param name="key">The key for which the attempt queues.</param>
 /// <param name="need">The attempt's requirement for the commit that it joins.</param>
-/// <param name="footprint">Other keys that the attempt is known to use. They do not change.</param>
-internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequirement need,
-    IEnumerable<KvRange> footprint)
+internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequirement need)
 {
     // Continuations run asynchronously, because the application's code may block and must never run on the queue's
     // stack.
@@ -26,7 +24,9 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequ
 
     public KvBytes Key => key;
 
-    public int Conflicts => attempt - 1;
+    public int Attempt => attempt;
+
+    public bool Reserves => IsRetry && CommitCalls.Reserves(attempt);
 
     public bool IsLastAttempt => attempt == run.Options.MaxAttempts;
 
@@ -36,13 +36,8 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequ
     /// </summary>
     public CommitRequirement Need => run.Options.ShareCommit && !IsLastAttempt ? need : CommitRequirement.OwnCommit;
 
-    /// <summary>
-    /// Whether the attempt needs at most the key's value and not its revisions, so that it can use an uncommitted
-    /// value.
-    /// </summary>
-    public bool ReadsOnlyValue => need is CommitRequirement.Nothing or CommitRequirement.Value;
-
-    public IEnumerable<KvRange> Footprint => footprint.Append(KvRange.Single(key));
+    /// <summary>The keys that the previous attempt has used, if this one is a retry.</summary>
+    public IEnumerable<KvRange> Footprint { get; private init; } = [];
 
     /// <summary>
     /// Whether the attempt is a retry whose body starts only when its turn comes, and so has read nothing in advance.
@@ -109,5 +104,5 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, CommitRequ
     }
 
     public Turn ForNextAttempt(CommitRequirement nextNeed, IEnumerable<KvRange> used) =>
-        new(run, attempt + 1, key, nextNeed, used) { IsRetry = true, Trace = Trace };
+        new(run, attempt + 1, key, nextNeed) { IsRetry = true, Trace = Trace, Footprint = used };
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Google.Protobuf;
 
 namespace KvStore.Client.Internal.Transactions.Turns;
 
@@ -11,10 +10,7 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// </summary>
 internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes> keys, TimeProvider time)
 {
-    /// <summary>
-    /// The size limit of a reservation, in intervals. Once it is reached, the keys of further waiting attempts are not
-    /// added to the reservation.
-    /// </summary>
+    /// <summary>The number of intervals at which no further attempts share a reservation.</summary>
     private const int ReservedIntervalsEnough = 1000;
 
     /// <summary>How long a key is still treated as contended after the last sign of contention.</summary>
@@ -33,13 +29,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     /// </summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly ReservationPolicy _policy = new();
     private readonly LeaderTurns _leaderTurns = new(keyspace, time);
-
-    /// <summary>
-    /// The keys of the attempt that last joined a commit. The next attempts probably use the same keys.
-    /// </summary>
-    private IEnumerable<KvRange> _usualFootprint = [];
 
     // The table's lock guards the following fields.
     private readonly LinkedList<Turn> _waiting = [];
@@ -68,6 +58,8 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     /// </summary>
     public async Task ServeAsync()
     {
+        // The queue starts within a transaction's body, but its commits belong to other transactions too.
+        SelfConflicts.Watch(null);
         while (await TakeFirstAsync().ConfigureAwait(false) is { } first)
         {
             Activity.Current = first.Trace;
@@ -76,11 +68,9 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
             {
                 var calls = new CommitCalls(keyspace, first.Run.Timeout, CancellationToken.None);
                 using var leaderTurn = await TakeLeaderTurnAsync(first).ConfigureAwait(false);
-                (var reservation, commit) = await BeginAsync(first, calls, leaderTurn).ConfigureAwait(false);
+                commit = await BeginAsync(first, calls).ConfigureAwait(false);
                 await CollectAsync(first, commit).ConfigureAwait(false);
-                var wasTakenOver = await CommitAsync(commit, calls, reservation).ConfigureAwait(false);
-                if (!wasTakenOver && !reservation.IsEmpty)
-                    await WatchAsync(calls.ReleaseAsync(reservation, first.Key)).ConfigureAwait(false);
+                await CommitAsync(commit, calls, leaderTurn).ConfigureAwait(false);
             }
             catch (Exception e)
             {
@@ -100,32 +90,26 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
             // that do not read the key, and those cannot conflict.
             if (_heatedAt is null) return null;
         }
-        // A retry reads only committed values, because its conflict may have been caused by reading a value from
-        // another client's unfinished commit.
-        var source = first is { ReadsOnlyValue: true, Conflicts: 0 } && !_policy.Reserves(first) && !first.IsLastAttempt
-            ? ValueSource.StoredOrPending : ValueSource.Stored;
-        return await _leaderTurns.TakeAsync(first, source).ConfigureAwait(false);
+        return await _leaderTurns.TakeAsync(first).ConfigureAwait(false);
     }
 
-    private async Task<(ByteString Reservation, SharedCommit Commit)> BeginAsync(Turn first, CommitCalls calls,
-        LeaderTurn? leaderTurn)
+    /// <summary>Starts a commit. If its first attempt needs a reservation, the retries behind it share that.</summary>
+    private async Task<SharedCommit> BeginAsync(Turn first, CommitCalls calls)
     {
-        if (!_policy.Reserves(first)) return (ByteString.Empty, new SharedCommit(first, null, leaderTurn));
-        List<Turn> next;
+        if (!first.Reserves) return new SharedCommit(first);
+        var (footprint, covered) = (first.Footprint.ToHashSet(), new HashSet<Turn>());
         lock (table.Gate)
         {
-            next = [.. _waiting.Take(first.Need == CommitRequirement.OwnCommit ? 0 : SharedCommit.MembersMax - 1)
-                .TakeWhile(turn => turn.Need != CommitRequirement.OwnCommit)];
+            foreach (var turn in _waiting.Take(first.Need == CommitRequirement.OwnCommit ? 0 : SharedCommit.MembersMax))
+            {
+                if (!turn.IsRetry || footprint.Count >= ReservedIntervalsEnough) break;
+                footprint.UnionWith(turn.Footprint);
+                covered.Add(turn);
+            }
         }
-        var footprint = first.Footprint.ToHashSet();
-        foreach (var more in next.Select(turn => turn.Footprint).Prepend(_usualFootprint))
-            footprint.UnionWith(more.Take(Math.Max(0, ReservedIntervalsEnough - footprint.Count)));
-        var intervals = KeyIntervals.Union(footprint);
-        var reserving = calls.ReserveAsync(intervals, first.Conflicts);
+        var reserving = calls.ReserveAsync(footprint, first.Attempt);
         await WatchAsync(reserving).ConfigureAwait(false);
-        var reservation = await reserving.ConfigureAwait(false);
-        if (reservation.IsEmpty) _policy.Suspend();
-        return (reservation, new SharedCommit(first, reservation.IsEmpty ? null : intervals, leaderTurn));
+        return new(first) { Reservation = await reserving.ConfigureAwait(false), Covered = covered };
     }
 
     private async Task CollectAsync(Turn first, SharedCommit commit)
@@ -151,28 +135,18 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     private void Collect(FinishedAttempt finished, SharedCommit commit)
     {
         var (turn, attempt, _) = finished;
-        _leaderTurns.Observe(attempt);
-        // If the attempt used keys outside the commit's reservation, run it again. An attempt that is already a retry
-        // is not repeated for this reason, because a body that uses different keys each time would never finish.
-        if (!turn.IsRetry && !turn.IsLastAttempt && !commit.Covers(attempt.ContestableKeys))
-        {
-            _policy.Suspend();
-            Repeat(finished, turn.Need);
-        }
-        else if (commit.TryAdd(finished)) _usualFootprint = attempt.Footprint;
-        else Repeat(finished, turn.IsRetry || attempt.HasReadMetadata
-            ? CommitRequirement.FirstPlace : CommitRequirement.Value);
+        if (commit.TryAdd(finished)) return;
+        Repeat(finished,
+            turn.IsRetry || attempt.HasReadMetadata ? CommitRequirement.FirstPlace : CommitRequirement.Value);
     }
 
-    /// <returns>Whether a commit has reached the nodes, and so has released the reservation.</returns>
-    private async Task<bool> CommitAsync(SharedCommit commit, CommitCalls calls, ByteString reservation)
+    private async Task CommitAsync(SharedCommit commit, CommitCalls calls, LeaderTurn? turn)
     {
         var members = commit.Members;
         bool isValid;
         try
         {
-            var committing = calls.CommitAsync(commit.Reads, commit.Writes, commit.Fence, reservation,
-                commit.LeaderTurn);
+            var committing = calls.CommitAsync(commit.Reads, commit.Writes, commit.Fence, commit.Reservation, turn);
             await WatchAsync(committing).ConfigureAwait(false);
             isValid = await committing.ConfigureAwait(false);
         }
@@ -181,28 +155,23 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
             // The members are retried in separate commits, to find out which member caused the error.
             if (members is [var only]) only.Turn.Fail(e);
             else foreach (var member in members.Reverse()) Repeat(member, CommitRequirement.OwnCommit);
-            return false;
+            return;
         }
 
-        if (members.Count == 0) return false;
+        if (members.Count == 0) return;
         lock (table.Gate)
         {
-            var isContended = members.Count > 1 || _waiting.Count > 0 || !isValid || !reservation.IsEmpty
-                || commit.LeaderTurn is { IsContended: true };
+            var isContended = members.Count > 1 || _waiting.Count > 0 || !isValid || !commit.Reservation.IsEmpty
+                || turn is { IsContended: true };
             if (isContended && keys.Exists(commit.Updates)) Heat();
         }
         if (isValid)
         {
-            _policy.Committed();
             foreach (var member in members) member.Turn.Decide(TurnOutcome.Committed);
+            return;
         }
-        else
-        {
-            _policy.Conflicted();
-            _leaderTurns.Conflicted();
-            foreach (var member in members.Reverse()) Repeat(member, member.Turn.Need);
-        }
-        return !commit.Reads.IsEmpty || !commit.Writes.IsEmpty;
+        _leaderTurns.Conflicted();
+        foreach (var member in members.Reverse()) Repeat(member, member.Turn.Need);
     }
 
     /// <summary>Reports a conflict, and puts the next attempt at the head of the queue.</summary>
