@@ -27,6 +27,16 @@ public sealed class PlantedBugTests
     }
 
     [Fact]
+    public void The_copy_has_every_file_that_the_server_embeds()
+    {
+        var folder = Path.Combine(Repository.Root, "src/KvStore.Server");
+        var embedded = Repository.Items(Path.Combine(folder, "KvStore.Server.csproj"), "EmbeddedResource")
+            .Where(include => !include.Contains('*', StringComparison.Ordinal))
+            .Select(include => Path.GetRelativePath(Repository.Root, Path.GetFullPath(include, folder)));
+        Assert.Empty(embedded.Except(PlantedCopy.TextsOf(Repository.Root).Keys));
+    }
+
+    [Fact]
     public void Every_one_of_them_changes_something()
     {
         var catalogue = BugCatalogue.Read(Repository.Root);

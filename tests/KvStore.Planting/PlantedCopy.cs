@@ -21,7 +21,7 @@ public sealed class PlantedCopy(string root)
     private static readonly string[] Files =
     [
         "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "tests/Directory.Build.props",
-        "BannedSymbols.txt", "global.json", ".editorconfig",
+        "BannedSymbols.txt", "global.json", ".editorconfig", "docs/operating/monitoring.md",
     ];
     private static readonly string[] Built = ["bin", "obj"];
 
