@@ -25,6 +25,19 @@ public sealed class ShellTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Theory]
+    [InlineData("--user ann --password-file p", "get k", "--user ann --password-file p get k")]
+    [InlineData("--user ann --password-file p", "get k --user bob", "get k --user bob")]
+    [InlineData("--user ann --password-file p", "get k --cert bob.crt", "get k --cert bob.crt")]
+    [InlineData("--ca ca.crt --cert ann.crt --key ann.key", "get k --cert bob.crt", "--ca ca.crt get k --cert bob.crt")]
+    public void A_line_with_its_own_identity_inherits_no_credentials(string options, string line, string expected)
+    {
+        using var console = NewConsole();
+        var started = Kvctl.Parse(Kvctl.Build(console), ["shell", .. options.Split(' ')]);
+        using var session = new ShellSession(started, console);
+        Assert.Equal(expected, string.Join(' ', session.WithSharedOptions(line.Split(' '))));
+    }
+
+    [Theory]
     [InlineData("get missing", 3, "does not exist")]
     [InlineData("put k 'open", 2, "shell: the closing quote is missing")]
     [InlineData("put k -", 1, "cannot read standard input")]

@@ -46,14 +46,21 @@ internal sealed class ShellSession(ParseResult started, CliConsole console) : ID
 
     public void Dispose() => _connections.Dispose();
 
-    /// <summary>Adds the shell's global options that the line does not set itself. Drops a leading "kvctl".</summary>
-    private string[] WithSharedOptions(string[] words)
+    /// <summary>
+    /// Adds the shell's global options that the line does not set itself, and drops a leading "kvctl". A line that
+    /// names its own user or certificate does not inherit the credentials that belong to the shell's identity.
+    /// </summary>
+    public string[] WithSharedOptions(string[] words)
     {
         if (words is [ProgramName.Usual, .. var rest]) words = rest;
         var root = started.RootCommandResult.Command;
         var parsed = Kvctl.Parse(root, words);
+        var overridden = root.Options.Where(option => parsed.GetResult(option) is { Implicit: false })
+            .Select(option => option.Name).ToHashSet();
+        if (overridden.Contains("--cert")) overridden.UnionWith(["--key", "--user"]);
+        if (overridden.Contains("--user")) overridden.Add("--password-file");
         var shared = from option in root.Options
-                     where parsed.GetResult(option) is not { Implicit: false }
+                     where !overridden.Contains(option.Name)
                      let given = started.GetResult(option)
                      where given is { Implicit: false, Tokens.Count: 1 }
                      select (string[])[option.Name, given.Tokens[0].Value];
