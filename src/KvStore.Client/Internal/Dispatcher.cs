@@ -35,6 +35,9 @@ internal sealed class Dispatcher
     /// </summary>
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>A full node refuses every attempt of every write, so only one refusal per interval is logged.</summary>
+    private static readonly TimeSpan LackOfSpaceLogInterval = TimeSpan.FromMinutes(1);
+
     private readonly TimeProvider _time;
     private readonly Backoff _backoff;
     private readonly SessionDirectory _sessions = new();
@@ -43,6 +46,7 @@ internal sealed class Dispatcher
     private readonly DeadlineTimer _pulse;
     private readonly long _leaderPollTicks;
     private readonly List<Operation> _swept = [];
+    private long _nextLackOfSpaceLog = long.MinValue;
     private volatile bool _disposed;
 
     public Dispatcher(ConnectionTable connections, TopologySource topology, KvClientOptions options, Backoff backoff,
@@ -181,7 +185,10 @@ internal sealed class Dispatcher
         if (failure.LacksSpace)
         {
             LastLackOfSpace = failure;
-            Internal.Log.LackOfSpace(Log, failure.Message);
+            var due = Interlocked.Read(ref _nextLackOfSpaceLog);
+            if (Now >= due && due
+                == Interlocked.CompareExchange(ref _nextLackOfSpaceLog, DeadlineAfter(LackOfSpaceLogInterval), due))
+                Internal.Log.LackOfSpace(Log, failure.Message);
         }
         if (operation.IsClaimed)
         {

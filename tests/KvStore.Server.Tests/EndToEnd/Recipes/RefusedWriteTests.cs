@@ -83,7 +83,7 @@ public sealed class RefusedWriteTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_worker_that_must_wait_for_disk_space_logs_the_cause()
+    public async Task A_worker_that_must_wait_for_disk_space_logs_the_cause_but_not_every_refusal()
     {
         await new KvWorkQueue(_client, "q").EnqueueAsync("at most once");
         await _node.CrashAsync();
@@ -96,6 +96,10 @@ public sealed class RefusedWriteTests : IAsyncLifetime
 
         await Patiently.UntilAsync(() => log.Lines.Any(line => line.Contains("disk", StringComparison.Ordinal)),
             "the client has logged the cause");
+        var brief = new KvWriteOptions { Timeout = TimeSpan.FromSeconds(1) };
+        await Task.WhenAll(Enumerable.Range(0, 50).Select(_ =>
+            Assert.ThrowsAnyAsync<KvException>(async () => await client.PutAsync("refused", "1", brief))));
+        Assert.InRange(log.Lines.Count(line => line.Contains("lack of disk space", StringComparison.Ordinal)), 1, 10);
         disk.IsFull = false;
         await (await taking).CompleteAsync();
     }
