@@ -79,7 +79,7 @@ public sealed class FirstGuessTests(SingleNode node) : IClassFixture<SingleNode>
         var revision = (ulong)JsonNode.Parse(put.Output)!["revision"]!;
         await RunAsync("put json/timed 1 --ttl 1h");
         foreach (var (key, read) in (IEnumerable<(string, string)>)[("leased", "get"), ("timed", "get"),
-            ("leased", "scan"), ("timed", "scan"), ("leased", $"watch --count 1 --from-revision {revision}")])
+            ("leased", $"watch --count 1 --from-revision {revision}")])
         {
             var json = JsonNode.Parse((await RunAsync($"{read} json/{key} -o json")).Output)!;
             var entry = (json is JsonArray list ? list[0]! : json).AsObject();

@@ -139,11 +139,10 @@ internal static class ScanCommand
     {
         var rows = new List<object?[]>();
         await foreach (var entry in entries)
-        {
-            object[] value = content == KvScanContent.KeysAndValues ? [entry.Value.Memory] : [];
-            rows.Add([keys.Write(entry.Key), .. value, entry.ModRevision, entry.Version, .. ExpiryCells.Of(entry)]);
-        }
-        string[] first = content == KvScanContent.KeysAndValues ? ["key", "value"] : ["key"];
-        return CommandOutput.List([.. first, "mod_revision", "version", .. ExpiryCells.Columns], rows);
+            rows.Add(content == KvScanContent.KeysAndValues
+                ? [keys.Write(entry.Key), entry.Value.Memory, entry.ModRevision, entry.Version]
+                : [keys.Write(entry.Key), entry.ModRevision, entry.Version]);
+        return CommandOutput.List(content == KvScanContent.KeysAndValues
+            ? ["key", "value", "mod_revision", "version"] : ["key", "mod_revision", "version"], rows);
     }
 }
