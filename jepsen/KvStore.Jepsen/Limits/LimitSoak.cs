@@ -34,7 +34,7 @@ internal static class LimitSoak
         var (server, began, peaks) = (arguments.Server(), Stopwatch.GetTimestamp(), new List<string>());
         foreach (var round in rounds)
         {
-            var limits = Choose(arguments.Text("only") ?? (sizes == LimitSizes.Full ? "all" : null));
+            var limits = Choose(arguments.Text("only") ?? (round == LimitSizes.Full ? "all" : null));
             var every = arguments.Integer("every", limits.Count, 1, 100);
             var directory = arguments.Text("directory") is { } parent
                 ? Path.Combine(parent, $"{round.MemoryMebibytes}")
@@ -77,6 +77,7 @@ internal static class LimitSoak
             new Keyspaces(), new Ranges(), new Sessions(), new IdempotencyKeys(), new Locks(), new Leases(),
         ];
         // Reaching the range limit takes minutes of splits, and no setting lowers it, so the small size omits it.
+        // The round with little memory omits it too, because a reseeded node there has no room for that many ranges.
         if (names is null) return all.FindAll(limit => limit is not Ranges);
         return names == "all" ? all : [.. names.Split(',').Select(name => all.Find(each => each.GetType().Name == name)
             ?? throw new UsageException(
