@@ -7,10 +7,10 @@ namespace KvStore.Node;
 public static class SessionErrors
 {
     /// <summary>
-    /// Adds the cause and the remedy to an error if the group did not find a session of another group, and otherwise
-    /// returns the error unchanged. The code stays the same, because clients open a new session when they receive it.
-    /// The outcome also stays unknown, because the session's own group may have applied an earlier attempt before the
-    /// range moved.
+    /// If a write failed because its client session belongs to another group, adds that cause and the remedy to the
+    /// error. Other errors are returned unchanged. The error code stays the same, because it makes clients open a new
+    /// session. The outcome also stays unknown, because the session's own group may have applied an earlier attempt of
+    /// the write before the range moved.
     /// </summary>
     /// <param name="error">The error of a write.</param>
     /// <param name="session">The write's session.</param>

@@ -25,22 +25,25 @@ internal sealed class BackgroundAdmission
     private const double SlowFactor = 2.5;
 
     /// <summary>
-    /// The fraction of slow writes that is tolerated per measurement window, and the factor by which a larger fraction
-    /// is multiplied to give the reduction of the rate. In a window with few writes, a single outlier exceeds the
-    /// tolerated fraction. The factor is therefore chosen so that, near that fraction, reductions and growth cancel
-    /// out.
+    /// The first constant is the fraction of slow writes that is tolerated per measurement window. Above it, the
+    /// background rate is reduced by the fraction of slow writes times the second constant. In a window with few
+    /// writes, a single outlier exceeds the tolerated fraction. The second constant is therefore chosen so that, near
+    /// that fraction, reductions and growth cancel out.
     /// </summary>
     private const double SlowShareMax = 0.01, ReductionPerSlowShare = 3;
 
     /// <summary>
-    /// A copy may always run at this multiple of the write rate, so that two concurrent copies can catch up. The write
-    /// rate is taken from the busiest recent window, because bulk loads write in bursts.
+    /// A data copy may always run at <c>CopyMultiple</c> times the clients' write rate, so that even two concurrent
+    /// copies can catch up with the writes. The write rate is taken from the busiest recent measurement window, because
+    /// bulk loads write in bursts.
     /// </summary>
     private const double CopyMultiple = 4, WriteRateDecay = 0.9;
 
     internal static readonly TimeSpan Window = TimeSpan.FromMilliseconds(100), IdleAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>The longest time that a task waits for other tasks, however many there are.</summary>
+    /// <summary>
+    /// The longest time that a background task waits for other background tasks, however many there are.
+    /// </summary>
     internal static readonly TimeSpan QueueMax = TimeSpan.FromMilliseconds(25);
 
     /// <summary>

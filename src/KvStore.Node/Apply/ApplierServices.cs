@@ -32,7 +32,10 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
 
     public required BackgroundAdmission Admission { get; init; }
 
-    /// <summary>Takes over responding to a batch in which a command was blocked by a key lock.</summary>
+    /// <summary>
+    /// Receives a batch in which a command was blocked by a key lock, and becomes responsible for answering the batch's
+    /// caller.
+    /// </summary>
     public Action<GroupReplica, WriteBatch, CommandResult[]> Park { get; init; } =
         static (_, batch, results) => batch.Applied(results);
 

@@ -50,8 +50,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private string? _deferredStop;
     private bool _configurationApplied;
     /// <summary>
-    /// The index of the last installed snapshot. Until a later entry is applied, the WAL may still contain the log that
-    /// the snapshot replaces.
+    /// The index of the last installed snapshot. Until an entry after that index is applied, the WAL may still contain
+    /// the replica's old log from before the snapshot.
     /// </summary>
     private LogIndex? _installedAt;
 
@@ -199,8 +199,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         {
             _lastHandOff = _machine.HandOffs.LastEnded;
             services.HandOffChanged();
-            // Request a checkpoint, because the hand-off has changed this group's ranges. If the node restarts without
-            // a quorum, a recovery sees only the ranges in the checkpoint.
+            // Request a checkpoint, because a range split, move or merge has changed this group's ranges. If the node
+            // restarts without a quorum, a quorum-loss recovery sees only the ranges in the checkpoint.
             if (services.Options.CheckpointsEachMap) Checkpoint.Request(this);
         }
         if (_machine.Users.Version > _usersVersion)

@@ -35,7 +35,8 @@ internal sealed class SlowApplyWorker : NodeWorker
             Interlocked.Decrement(ref _pending);
             applier.Replica.ApplyWorker.Post(ApplyJob.Return(applier));
         }
-        // The next turn may never come, and a job keeps the state of a removed replica in memory.
+        // Clear the list now, because the worker may not run again for a long time. A finished job would otherwise keep
+        // the state of a removed replica in memory.
         jobs.Clear();
         return null;
     }

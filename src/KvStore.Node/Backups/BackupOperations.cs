@@ -73,8 +73,8 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
         {
             var until = deadline + SecondReleaseTime.Negate();
             foreach (var handOff in HandOffs(now)) await handOffs.WaitAsync(handOff.Id, until);
-            // An earlier refusal still counts only if one of the hand-offs has not ended. Its closed range could then
-            // still carry the retention hold to a group that has already applied the release.
+            // Keep a refusal from the first attempt only if one of those range moves is still running. The moving range
+            // could then still carry the retention hold to a group that has already applied the release.
             isRefused &= HandOffs(now).Any(handOff => Map?.HandOffs.Any(other => other.Id == handOff.Id) == true);
             var repeated = await ProposeToAllAsync(Holders(now), command, deadline);
             isRefused |= repeated.Exists(IsRefused);

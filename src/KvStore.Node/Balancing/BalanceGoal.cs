@@ -1,6 +1,6 @@
 namespace KvStore.Node.Balancing;
 
-/// <summary>Why the planner begins a hand-off.</summary>
+/// <summary>Why the planner begins a hand-off (a range split, move or merge).</summary>
 internal enum BalanceGoal
 {
     Load,

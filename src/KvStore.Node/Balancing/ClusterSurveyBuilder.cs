@@ -110,8 +110,8 @@ internal sealed class ClusterSurveyBuilder(BalancingPolicy policy)
     /// <summary>Records that the planner has chosen this step.</summary>
     public void NoteBegun(PlannedStep step)
     {
-        // The target group inherits the time for which the source has been busy. The load has already proved to be
-        // persistent, so the target may move some of it on without waiting again.
+        // The target group inherits the time for which the source group has been too busy. The load has already proved
+        // to be persistent, so the target may pass part of it to a third group without waiting again.
         if (step.Goal == BalanceGoal.Load) _groups[step.Target].BusyFor = _groups[step.Range.Group].BusyFor;
         // Reset the ranges' idle times, so that a failed step is not retried immediately.
         _idle.Remove(step.Range.Id);

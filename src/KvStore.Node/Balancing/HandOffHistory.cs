@@ -48,7 +48,7 @@ internal sealed class HandOffHistory
 
     public bool HasEntriesSince(MonotonicTime time) => _entries.Any(entry => entry.EndedAt >= time);
 
-    /// <summary>The key intervals that have left the group since that time.</summary>
+    /// <summary>Returns the key intervals that have left the group since <paramref name="since"/>.</summary>
     public List<RangeDescriptor> DeparturesFrom(GroupId group, MonotonicTime since) =>
     [
         .. _entries.Where(entry => entry.EndedAt > since && entry.HandOff.SourceGroup == group

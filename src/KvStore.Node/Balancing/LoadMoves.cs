@@ -48,8 +48,8 @@ internal static class LoadMoves
         double level)
     {
         var (surplus, gap, bytesMax) = (source.Load - level, source.Load - target.Load, draft.MoveBytes);
-        // Let a target accept more load than would bring it to the mean. Otherwise, when all groups already have some
-        // load, the moves would be small and would create many tiny ranges.
+        // Let the target group's load rise above the mean. Otherwise, when all groups already have some load, each move
+        // could transfer only a little load, and the moves would create many tiny ranges.
         var room = Math.Max(level - target.Load, Math.Min(level / 2, Headroom * survey.LoadLimit - target.Load));
         var wanted = surplus > SerialMovesMax * room ? gap / 2 : Math.Min(surplus, room);
         return draft.TryMove(BalanceGoal.Load, source.Ranges.SelectMany(RangePart.All), target,

@@ -49,8 +49,8 @@ internal static class Planner
             .SelectMany(group => new[] { policy.LoadDelay - group.BusyFor, policy.SizeDelay - group.UnevenFor })
             .Where(time => time > TimeSpan.Zero).Min();
         var blocker = survey.Groups.Select(group => group.Blocker).FirstOrDefault(each => each is not null);
-        // Ignore the obstacle of a group that is backing off after an aborted move. The end of the backoff would not
-        // remove the cause, so the state is still reported as stuck.
+        // A group that is backing off after an aborted move does not count as a temporary obstacle. The cause of the
+        // abort will remain when the backoff ends, so balancing is still reported as stuck.
         var isOnlyBlocked = survey.Obstacle is null && left is null
             && survey.Groups.All(group => group.Obstacle is null || group.Aborts > 0);
         return survey.Map.Balancing switch

@@ -12,7 +12,10 @@ namespace KvStore.Node.Checkpoints;
 internal sealed class CheckpointScheduler(GroupStore recovered, ApplierServices services)
 {
     private const int CutStepGrowth = 8;
-    /// <summary>An attempt that finds no memory costs a garbage collection, so it is not repeated at once.</summary>
+    /// <summary>
+    /// The pause after a checkpoint has failed for lack of memory. It is needed because each such attempt forces a
+    /// garbage collection.
+    /// </summary>
     private static readonly TimeSpan PauseWithoutMemory = TimeSpan.FromSeconds(5);
 
     private CheckpointTrigger _trigger = new(recovered.WrittenRecords, recovered.RecoveredStateBytes);
@@ -34,7 +37,9 @@ internal sealed class CheckpointScheduler(GroupStore recovered, ApplierServices 
 
     public void CountApplied(Entry entry) => _trigger.LogBytes += entry.Size;
 
-    /// <summary>Starts counting again, because a snapshot has replaced the store.</summary>
+    /// <summary>
+    /// Resets the counters that trigger the next checkpoint, because a snapshot has replaced the store.
+    /// </summary>
     public void Restart(GroupStore store) => _trigger = new CheckpointTrigger(store.WrittenRecords, stateBytes: 0);
 
     public void RequestIfDue(ReplicaApplier applier)
@@ -58,12 +63,13 @@ internal sealed class CheckpointScheduler(GroupStore recovered, ApplierServices 
     /// <summary>Makes the next checkpoint truncate the log, regardless of its trigger. Thread-safe.</summary>
     public void RequireTruncation() => _mustTruncateLog = true;
 
-    /// <summary>Begins the checkpoint that the <see cref="MaintenanceQueue"/> has admitted.</summary>
+    /// <summary>Begins a requested checkpoint when the <see cref="MaintenanceQueue"/> allows it to run.</summary>
     public void Cut(ReplicaApplier applier)
     {
         var (store, applied) = (applier.Store, applier.Machine.Applied);
-        // A checkpoint would write the whole backlog at once, so this job writes a part and requeues itself instead.
-        // The parts grow slowly, so that further deletes cannot postpone the checkpoint indefinitely.
+        // A checkpoint would write all pending tombstones at once, so this job first writes some of them and requeues
+        // itself until none remain. Each step writes slightly more than the previous one, so that further deletes
+        // cannot postpone the checkpoint indefinitely.
         store.TombstoneBacklog.Write(TombstoneBacklog.StepRecords + CutStepGrowth * _cutSteps++);
         if (!store.TombstoneBacklog.IsEmpty)
         {
@@ -73,8 +79,8 @@ internal sealed class CheckpointScheduler(GroupStore recovered, ApplierServices 
         var (truncatesUpTo, keptBytes) =
             _requested == Requested.KeepingLog && !_mustTruncateLog ? (LogIndex.None, _trigger.LogBytes) : (applied, 0);
         (_requested, _mustTruncateLog, _cutSteps) = (Requested.None, false, 0);
-        // A checkpoint must not include entries that are missing from the local WAL. This happens only while the log
-        // reset after an installed snapshot is still being written.
+        // Skip the checkpoint if it would include entries that are not yet durable in the local WAL. That happens only
+        // just after a snapshot was installed, while the WAL is still writing the reset of the replica's log.
         if (applied > applier.Replica.Durable)
         {
             services.Maintenance.Finished(applier);
@@ -92,7 +98,10 @@ internal sealed class CheckpointScheduler(GroupStore recovered, ApplierServices 
         Invariant.That(begun, "one checkpoint of a store runs at a time");
     }
 
-    /// <summary>Returns no state if there is no memory for it, or for its serialized form.</summary>
+    /// <summary>
+    /// Captures the group state for a checkpoint. Returns a null state if there is not enough memory for the state or
+    /// for its serialized form.
+    /// </summary>
     private (GroupState? State, int Bytes) TryCapture(ReplicaApplier applier)
     {
         if (_pausedUntil is { } until && services.Time.Now < until) return default;

@@ -15,9 +15,9 @@ internal sealed class CheckpointTrigger(long writtenRecords, int stateBytes)
     internal const long RecordsMin = 128 << 10;
 
     /// <summary>
-    /// Divisors for the number of written records that triggers a checkpoint. That number is the configured checkpoint
-    /// interval in bytes divided by the first constant, or the size of the state that each checkpoint rewrites divided
-    /// by the second, whichever is larger.
+    /// These constants determine how many written records trigger a checkpoint. The threshold is the larger of two
+    /// values: the configured checkpoint interval in bytes divided by <c>LogBytesPerRecord</c>, and the size of the
+    /// group state (which each checkpoint rewrites) divided by <c>StateBytesPerRecord</c>.
     /// </summary>
     private const int LogBytesPerRecord = 512, StateBytesPerRecord = 64;
 

@@ -7,21 +7,24 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Checkpoints;
 
 /// <summary>
-/// Runs the checkpoints, the steps of log sweeps, and the replacements of a node's stores in the order of their
-/// requests. Jobs run one at a time, because they compete for the disk, but a slow job holds up only its own replica.
-/// Unless a method is marked as thread-safe, it must be called on the background worker.
+/// Runs the maintenance jobs of a node's stores in the order of their requests: checkpoints, steps of record log
+/// compaction (called sweeps), and store replacements. Jobs run one at a time, because they compete for the disk. If a
+/// job takes too long, the jobs of other replicas start without waiting for it. Unless a method is marked as
+/// thread-safe, it must be called on the background worker.
 /// </summary>
 internal sealed class MaintenanceQueue
 {
     /// <summary>
-    /// The interval at which stores with garbage get a checkpoint. Normally, writes trigger the checkpoints after which
-    /// sweeps begin. This timer covers stores without writes, for example because the disk was full.
+    /// The interval at which a checkpoint is queued for each store whose record log needs compaction. Compaction begins
+    /// after a checkpoint, and normally writes trigger checkpoints. This timer covers stores that receive no writes,
+    /// for example because the disk was full.
     /// </summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// After this time, a job no longer delays other replicas, whose writes would otherwise fill the WAL. A job can
-    /// wait much longer, for example for a large transaction or for the tombstones of a large deletion.
+    /// After a job has run for this long, the jobs of other replicas may start. Their checkpoints must not wait longer,
+    /// or their writes would fill the WAL. A job can take much longer than this, for example if it waits for a large
+    /// transaction or for the tombstones of a large deletion.
     /// </summary>
     private static readonly TimeSpan ExclusiveTime = TimeSpan.FromSeconds(2);
 
@@ -35,13 +38,15 @@ internal sealed class MaintenanceQueue
     /// <summary>The job that was started last, until it has ended or run for <see cref="ExclusiveTime"/>.</summary>
     private (Job Job, MonotonicTime Began)? _exclusive;
     /// <summary>
-    /// Steps of sweeps go first for as long as the last other job took, unless that was overdue. With only one step per
-    /// checkpoint, a sweep would fall behind a fast writer.
+    /// Until this time, log compaction steps have priority. After a checkpoint or a store replacement, they get as much
+    /// time as that job took, unless it exceeded <c>ExclusiveTime</c>. With only one step per checkpoint, compaction
+    /// would fall behind a fast writer.
     /// </summary>
     private MonotonicTime _sweepsFirstUntil;
     /// <summary>
-    /// On a scarce disk, the only replica that may sweep, until a checkpoint has deleted the file that it is emptying.
-    /// The copies of several replicas could fill the disk before any of them frees space.
+    /// When disk space is low, only this replica may compact its record log, until a checkpoint has deleted the file
+    /// that it is emptying. Compaction copies live records before it frees space, so several replicas compacting at
+    /// once could fill the disk.
     /// </summary>
     private ReplicaApplier? _emptying;
     private MonotonicTime _nextLook;
@@ -74,7 +79,9 @@ internal sealed class MaintenanceQueue
     /// <summary>Completes the replica's running job. Thread-safe.</summary>
     public void Finished(ReplicaApplier applier) => _background.Post(() => End(applier));
 
-    /// <summary>Completes the replica's checkpoint, and queues the step of a sweep if the store needs one.</summary>
+    /// <summary>
+    /// Completes the replica's checkpoint job, and queues a log compaction step if the store needs one.
+    /// </summary>
     public void Checkpointed(ReplicaApplier applier)
     {
         End(applier);
@@ -82,7 +89,8 @@ internal sealed class MaintenanceQueue
     }
 
     /// <summary>
-    /// Like <see cref="Checkpointed"/>, for a checkpoint that found no disk space or memory. It is retried later.
+    /// Like <see cref="Checkpointed"/>, for a checkpoint that failed for lack of disk space or memory. The checkpoint
+    /// is retried later.
     /// </summary>
     public void Refused(ReplicaApplier applier)
     {
@@ -120,8 +128,9 @@ internal sealed class MaintenanceQueue
     }
 
     /// <summary>
-    /// A sweep continues after the disk has room again, so that all deleted data frees its space. A corrupt store is
-    /// skipped, because each step would copy records and then fail at the corrupt record.
+    /// Whether the store's record log should be compacted. A compaction that has begun continues even after the disk
+    /// has room again, so that the space of all deleted data is freed. A corrupt store is skipped, because each step
+    /// would copy records and then fail at the corrupt record.
     /// </summary>
     private bool NeedsSweep(ReplicaApplier applier) =>
         applier.Replica is { Corruption: null, StoppedReason: null } && applier.Store.LogSweep is var sweep
@@ -131,14 +140,18 @@ internal sealed class MaintenanceQueue
     private void EnqueueCheckpoint(ReplicaApplier applier) =>
         EnqueueOnce(new(applier, JobKind.Checkpoint, () => applier.Replica.ApplyWorker.Post(ApplyJob.Cut(applier))));
 
-    /// <summary>The step is posted, so that the worker handles its other work between two steps.</summary>
+    /// <summary>
+    /// Queues one log compaction step. The step is posted to the background worker instead of running inline, so that
+    /// the worker handles its other work between two steps.
+    /// </summary>
     private void EnqueueSweepStep(ReplicaApplier applier) =>
         EnqueueOnce(new(applier, JobKind.SweepStep, () => _background.Post(() => TakeSweepStep(applier))));
 
     private void TakeSweepStep(ReplicaApplier applier)
     {
         End(applier);
-        // The replica may have stopped or received another store while the step was queued.
+        // Check again, because the replica may have stopped or its store may have been replaced while the step was
+        // queued.
         if (!NeedsSweep(applier)) return;
         try
         {

@@ -49,7 +49,7 @@ internal sealed class ReplicaCheckpoints(
                 maintenance.Checkpointed(applier);
                 break;
             case DiskFullException:
-                // Nothing was written. The log is kept, and the next checkpoint may find enough space.
+                // The failed checkpoint wrote nothing. Keep the log and retry later, when there may be enough space.
                 NodeLogMessages.CheckpointRefused(logger, replica.Group, failure.Message);
                 maintenance.Refused(applier);
                 break;

@@ -36,7 +36,9 @@ internal sealed class CatchingUpFollowers
                 ? LogIndex.Min(known.Has, applied) : applied, now,
                 new LogIndex(ulong.MaxValue), now);
 
-    /// <summary>Records that the snapshot stream was extended to a later index.</summary>
+    /// <summary>
+    /// Records that the follower's snapshot transfer now also includes the writes up to a later index.
+    /// </summary>
     public void Raise(ReplicaId follower, LogIndex index)
     {
         if (_returns.TryGetValue(follower, out var known))

@@ -101,8 +101,9 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
         var above = new StartAbove { Number = Microseconds, LeaseGap = LeaseGap };
         if (OnlyMember is not null) above.LeaseNumber = LeaseNumberBound(map!);
         entry.Add(new GroupCommand { StartAbove = above });
-        // On an empty replica, mark the group's past hand-offs as ended. Replaying them would briefly make the replica
-        // serve their ranges. Also end a running hand-off out of this group, because there is no data left to send.
+        // On an empty replica, mark the group's past range splits, moves and merges as ended. Replaying them would
+        // briefly make the replica serve their ranges. Also end a running move out of this group, because there is no
+        // data left to send.
         if (!hasState && map!.EndedHandOffs.Where(each => each.SourceGroup == group || each.TargetGroup == group)
             .Concat(map.HandOffs.Where(each => each.SourceGroup == group))
             .MaxBy(each => each.Id) is { } last)
@@ -126,8 +127,8 @@ internal sealed class ForcedReconfiguration(GroupId group, QuorumRecovery recove
     /// if the replica already has the range.
     /// </summary>
     /// <param name="map">The current cluster map.</param>
-    /// <param name="hasState">Whether the replica was a learner of the lost group. It then gets the ranges that have
-    /// moved by replaying their hand-offs.</param>
+    /// <param name="hasState">Whether the replica was a learner of the lost group. If so, only ranges that have never
+    /// moved are recreated, because the replica gets the others by replaying their moves.</param>
     private IEnumerable<GroupCommand> RecreateRanges(ClusterMap map, bool hasState)
     {
         // Do not recreate a range that is being moved into this group. The source group may still have the range, and

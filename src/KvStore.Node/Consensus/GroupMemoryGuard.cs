@@ -52,12 +52,16 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
     }
 
     /// <summary>
-    /// Whether this replica must refuse the message's entries for lack of memory. The entries may store too much data
-    /// if the leader admitted them long ago, or if the leader ignores this replica's memory level (as it does for a
-    /// learner, and as earlier releases do). Other entries must be accepted even when memory is full, because they
-    /// delete keys, compact history and renew leases. Accepted entries are added to the replica's backlog of unapplied
-    /// entries.
+    /// Whether this replica must refuse the message's entries for lack of memory. Accepted entries are added to the
+    /// replica's backlog of unapplied entries.
     /// </summary>
+    /// <remarks>
+    /// A replica whose memory is full refuses entries that the leader did not check against its current memory level.
+    /// That applies to entries that the leader proposed long ago, and to all entries if the leader ignores this
+    /// replica's level (because the replica is a learner, or the leader runs an earlier release). Entries that the
+    /// leader did check must be accepted even when memory is full, because they delete keys, compact history and renew
+    /// leases.
+    /// </remarks>
     public bool HasNoRoomFor(RaftMessage message)
     {
         if (message.Entries.Count == 0 || replica.Group == GroupId.Meta) return false;
@@ -85,7 +89,7 @@ internal sealed class GroupMemoryGuard(GroupReplica replica, RaftNode raft, Foll
             _backlogBytes -= _backlog.Dequeue().Bytes;
         var bytesMax = services.Memory.FreeBytes / MemoryPerEntryByte / services.Budgets.Shares;
         if (_backlog.Count > 0 && _backlogBytes + bytes > bytesMax) return false;
-        // Entries that the Raft core rejects are never applied, so they must not count.
+        // Do not add entries that the Raft core will reject to the backlog, because they are never applied.
         if (raft.TermAt(message.Index) != message.LogTerm || message.Term < raft.Term || message.Index > raft.LastIndex)
             return true;
         _backlog.Enqueue((LogIndex.Min(message.Commit, message.Entries[^1].Index), bytes));

@@ -11,11 +11,15 @@ namespace KvStore.Node.Consensus;
 internal sealed class GroupTimeExchange(RaftNode raft, GroupClock clock)
 {
     /// <summary>
-    /// Adopts the group time from a message. A follower accepts it only from the leader of the current term, because an
-    /// old leader's time may be far behind. A candidate accepts it from vote responses, because the candidate may have
-    /// been down and may be elected before it hears from any leader. The candidate trusts only voters with the same
-    /// log: the clock of a partitioned voter has drifted since its last entry, and leases have been renewed since then.
+    /// Adopts the group time from a message. A follower accepts the time only from the leader of the current term,
+    /// because an old leader's time may be far behind.
     /// </summary>
+    /// <remarks>
+    /// A candidate accepts the time from vote responses, because the candidate may have been down and may be elected
+    /// before it hears from any leader. It trusts only voters that have the same log as itself. The clock of a
+    /// partitioned voter has drifted since that voter's last entry, and could wrongly expire leases that were renewed
+    /// in the meantime.
+    /// </remarks>
     public void Learn(GroupMessage message, RaftMessage decoded, MonotonicTime now)
     {
         if (message.GroupTimeUs == 0) return;

@@ -36,7 +36,8 @@ internal sealed class ProposalWindow(RoundTrips roundTrips, int entryBytesMax)
     public void Appended(long bytesInFlight, MonotonicTime now) => (_bytesInFlight, _appendedAt) = (bytesInFlight, now);
 
     /// <summary>
-    /// Records a commit. A latency below two round trips shows that the link can carry the bytes in flight.
+    /// Records the commit latency of an entry. A latency below two round trips shows that the link can carry the bytes
+    /// that are in flight, so the window may grow to twice that amount.
     /// </summary>
     public void Committed(TimeSpan latency) => _bytesProven = latency < 2 * roundTrips.Distance ? _bytesInFlight : 0;
 }

@@ -399,8 +399,8 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// Publishes the replica's indexes and lease. This must precede any output of the iteration, so that no other node
-    /// or caller ever knows more than local readers see.
+    /// Publishes the replica's log indexes and leader lease to readers on this node. Call it before the loop iteration
+    /// sends any message or result, so that local readers never see older values than other nodes or callers do.
     /// </summary>
     private void Publish(MonotonicTime now)
     {

@@ -153,7 +153,7 @@ internal sealed class WalWriter : NodeWorker
         _batch.Records.Add(WalRecord.Compacted(group, until, last.Term));
         _wal.Write(_batch);
         _batch.Clear();
-        // The next iteration seals the WAL, which releases the segments.
+        // Run another iteration, which seals the WAL and thereby releases the segments that are no longer needed.
         Wake();
     }
 

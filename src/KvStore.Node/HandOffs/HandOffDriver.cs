@@ -196,7 +196,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         }
         catch (StepFailedException e) when (e.Failure == StepFailure.Refused)
         {
-            // The target has lost its copy in a recovery. The range is copied again if the source still has it.
+            // The target group has lost its copy of the range in a quorum-loss recovery. Copy the range again if the
+            // source still has it. Otherwise force the target to finish the move without the data.
             if (replica.Machine?.HandOffs.LastEnded >= Id) finish = HandOffRecovery.ForcedFinish(committed);
             else await PrepareAsync();
             await _steps.RunAsync(committed.TargetGroup, finish, PauseTimeout);

@@ -20,17 +20,22 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
     private readonly TimeSpan _timeLimit = services.Options.LeaderTimeout;
 
     /// <summary>
-    /// Whether the hand-off began before a recovery. A recovery skips many map revisions, so the id of such a hand-off
-    /// is far below the current revision.
+    /// Whether the hand-off began before a quorum-loss recovery, which may have lost its outcome. A hand-off's id is a
+    /// revision of the cluster map, and a recovery skips many revisions, so such an id is far below the map's current
+    /// revision.
     /// </summary>
     public static bool MayHaveLostOutcome(ClusterMap map, HandOff handOff) =>
         map.Recoveries.Count > 0 && map.Revision >= handOff.Id + NodeChanges.LostChangesMax;
 
     /// <summary>
-    /// Determines whether the hand-off was committed. It asks the source and the target first. The keys can move again
-    /// only after both have ended the hand-off, so the other groups must answer only if one of the two has ended it.
-    /// Otherwise an unrelated group without a quorum would keep the range closed.
+    /// Determines whether the hand-off was committed, by asking the groups which ranges they own, starting with the
+    /// source and the target.
     /// </summary>
+    /// <remarks>
+    /// The keys can move to a third group only after the source and the target have ended the hand-off. While neither
+    /// has ended it, a third group that does not answer is therefore skipped. Otherwise an unrelated group without a
+    /// quorum would keep the range closed.
+    /// </remarks>
     public static async Task<bool> WasCommittedAsync(HandOff handOff, HandOffStepSender steps, ClusterMap map)
     {
         // Check the cluster map first. It proves the commit even if the target has lost its Finish step, in which case

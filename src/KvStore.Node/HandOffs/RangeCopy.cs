@@ -71,8 +71,8 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
             await SettleLeasesAsync();
             // Wait for the target's slowest replica now, so that waiting for it does not prolong the write pause later.
             await _guard.AwaitCopiesAsync(_targetIndex, TimeLimit);
-            // Stop once a round is small. If the first round had leases to register, run another round anyway, because
-            // the registration may have taken a long time even with little data.
+            // Stop once a copy round has transferred little data. If the first round had to register leases with the
+            // target, run another round anyway, because many writes may have arrived during the registration.
             if (bytes <= _chunks.Capacity && (round > 0 || !hadLeases)) return;
             if (bytes > previous / 4 * 3) SlowWriters();
             previous = bytes;
@@ -125,7 +125,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
 
     private async Task SendChunkAsync(RecordPosition from, CopyThrottling speed)
     {
-        // Each chunk costs a consensus round, so small chunks are used only while no writer is waiting for the copy.
+        // Use small chunks only while no writer is waiting for the copy, because each chunk costs a consensus round.
         var chunk = await ReadChunkAsync(from, speed == CopyThrottling.Limited && _slowdown == 0
             ? _pace.ChunkBytes(HandOffSteps.ChunkBytes, _worker.Now) : HandOffSteps.ChunkBytes);
         var bytes = chunk.Records.Sum(record => record.Length);

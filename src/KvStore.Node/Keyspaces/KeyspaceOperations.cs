@@ -58,7 +58,8 @@ public sealed class KeyspaceOperations
         var (map, keyspace) = FindLive(id);
         var announced = AnnounceAsync(map);
         await SendQuotaAsync(map, keyspace, deadline);
-        // The group ignores the command if it has the range already, or if the range has left it.
+        // Create the keyspace's first range. The group ignores this command if it already has the range, or if the
+        // range has since moved to another group.
         if (map.Resolve(id, default) is { Epoch: 1 } range)
             await CallAsync(range.Group, KeyspaceProposals.CreateRange(map, range), deadline);
         await announced;
@@ -84,7 +85,8 @@ public sealed class KeyspaceOperations
     {
         ArgumentNullException.ThrowIfNull(policy);
         if (PolicyRules.FormatProblem(policy) is { } problem) throw Error(NodeErrorCode.InvalidArgument, problem);
-        // A leader of an earlier release would not know that it must refuse the change.
+        // Check the cluster version here, because a leader that runs an earlier release would not know that it must
+        // refuse the change.
         Map.Require(ClusterFeature.Regions);
         await ChangeAsync(new() { PlaceKeyspace = new() { Id = id.Value, Placement = policy.ToRecord() } }, deadline);
         var (map, keyspace) = FindLive(id);
@@ -178,7 +180,8 @@ public sealed class KeyspaceOperations
             if (error is null) done.SetResult(result);
             else done.SetException(new NodeException(error));
         });
-        // Task.WhenAll would continue this task on the thread pool, where the simulator cannot schedule it.
+        // Await the task here instead of returning it. If the caller passed it directly to Task.WhenAll, the
+        // continuation would run on the thread pool, where the simulator cannot schedule it.
         return await done.Task;
     }
 

@@ -52,7 +52,7 @@ internal sealed class QuotaMonitor(GroupCalls calls)
         var isExceeded = ranges.Count > 1 && (bytes >= quota.Bytes || (quota.Exceeded && !isComplete));
         if (isExceeded == quota.Exceeded) return;
         var change = new KeyspaceQuota(quota) { Exceeded = isExceeded };
-        // The next round repeats a change that has failed.
+        // Ignore the result. If the change fails, the next quota check proposes it again.
         calls.Call(GroupId.Meta, KeyspaceProposals.ForMap(new() { SetKeyspaceQuota = change }), deadline,
             CallRetry.UntilAnswered, static (_, _, _) => { });
     }

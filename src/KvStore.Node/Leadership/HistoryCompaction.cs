@@ -89,9 +89,10 @@ internal sealed class HistoryCompaction(NodeOptions options)
                 RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch, Revision = revision.Value,
             };
         if (FloorOf(owned, groupTime) is not { } floor || revision <= floor) return command;
-        // If a backup retains too much history, compact only one revision past the slowest backup's position. That
-        // breaks only its retention hold; other backups may be within the limit. Postpone this decision while compacted
-        // history is still being freed, because those bytes would be counted against the backup.
+        // If the slowest backup retains too much history, compact to just one revision past its position. That breaks
+        // only this backup's retention hold and spares the other backups, which may be within the limit. Do not break
+        // the hold while already compacted history is still being freed, because those bytes would be counted against
+        // the backup.
         command.BeyondHolds = !owned.Store.IsFreeingHistory
             && HoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
         command.Revision = command.BeyondHolds ? floor.Next.Value : floor.Value;

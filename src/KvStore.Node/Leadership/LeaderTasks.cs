@@ -65,8 +65,8 @@ internal sealed class LeaderTasks : ILeaderTasks
 
     public void Run(MonotonicTime now)
     {
-        // Skip the tasks on a follower, which reaches this point twice per entry. Followers in the meta group are the
-        // exception, because they keep the balancer's history of hand-offs.
+        // Skip the tasks on a follower to save CPU time, because a follower runs this method twice per log entry.
+        // Followers in the meta group still run them, because they record past range moves for the balancer.
         var isLeader = _raft.Role == RaftRole.Leader;
         if (isLeader || _ranAsLeader || _replica.Group == GroupId.Meta) RunDuties(now);
         _ranAsLeader = isLeader;

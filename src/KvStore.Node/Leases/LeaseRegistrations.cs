@@ -17,14 +17,16 @@ namespace KvStore.Node.Leases;
 internal sealed class LeaseRegistrations(GroupCalls calls, Func<ClusterMap?> map, GroupExistenceCheck groups)
 {
     /// <summary>
-    /// The callbacks of each admission in progress. Only the <see cref="GroupCalls"/> worker accesses them.
+    /// The callbacks that wait for each lease registration in progress. Only the <see cref="GroupCalls"/> worker
+    /// accesses them.
     /// </summary>
     private readonly SortedDictionary<(GroupId Group, LeaseId Lease), List<Action<NodeError?>>> _waiting = [];
 
     /// <summary>
-    /// Admits the leases to the group, and then calls back on a worker. Thread-safe. The callback receives a definite
-    /// error if the owner or the group could not be reached, and otherwise null. It also receives null if a lease has
-    /// ended or never existed, because the state machine reports that when it applies the write.
+    /// Registers the leases so that keys in the group can be attached to them, and then calls back on a worker. The
+    /// callback receives an error if the group or a lease's owning group could not be reached, and otherwise null. The
+    /// error guarantees that the write had no effect. A lease that has ended or never existed causes no error here,
+    /// because the state machine reports that when it applies the write. Thread-safe.
     /// </summary>
     public void Admit(GroupId group, IReadOnlyList<LeaseId> leases, MonotonicTime deadline,
         Action<NodeError?> completed) => calls.Post(() =>

@@ -14,14 +14,14 @@ public sealed record LockAcquisition(string Lock, LeaseId Lease)
     public LockWaitMode TimeLimit { get; init; }
     /// <summary>
     /// The client session that identifies retries. Without a session, a retry is recognized only by its lease, and only
-    /// while the claim exists.
+    /// while that lease still holds or waits for the lock.
     /// </summary>
     public SessionId Session { get; init; }
     public ulong Sequence { get; init; }
     public ulong LowestAwaited { get; init; }
 }
 
-/// <summary>Specifies whether a claim waits if the lock is not free.</summary>
+/// <summary>Specifies whether a request to acquire a lock waits if the lock is not free.</summary>
 public enum LockWaitMode
 {
     Queue = 0,

@@ -5,8 +5,9 @@ using KvStore.StateMachine.Locks;
 namespace KvStore.Node.Locks;
 
 /// <summary>
-/// A caller on this node that waits for the outcome of a claim. The wait is registered before the claim is proposed, so
-/// that it misses no event. Events from before the claim's own log entry are ignored. The callback runs once.
+/// A caller on this node that waits for the outcome of a claim (a request to acquire a lock). The wait is registered
+/// before the claim is proposed, so that it misses no lock event. Events from before the claim's own log entry are
+/// ignored. The callback runs once.
 /// </summary>
 public sealed class LockWait
 {

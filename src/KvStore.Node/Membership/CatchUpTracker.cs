@@ -9,7 +9,8 @@ namespace KvStore.Node.Membership;
 internal sealed class CatchUpTracker(TimeSpan behindMax)
 {
     /// <summary>
-    /// The last log index as of one to two <c>behindMax</c> intervals ago, and the sample that will replace it.
+    /// Two samples of the leader's last log index. Followers are compared with <c>_before</c>, which is one to two
+    /// <c>behindMax</c> intervals old. <c>_newest</c> will replace it.
     /// </summary>
     private (LogIndex Last, MonotonicTime At)? _before, _newest;
 

@@ -74,7 +74,7 @@ internal sealed class CorruptReplicaReplacer(
         }
         catch (DiskFullException)
         {
-            // A node with a full disk still serves reads. The next check tries again.
+            // Tolerate a full disk, so that the node keeps serving reads. The next check tries to store the id again.
             _named.Remove(held.Group);
         }
     }

@@ -5,19 +5,20 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Memory;
 
-/// <summary>
-/// Samples the memory of the process and sets the node's memory level. Garbage must not cause refusals, so the level
-/// rises only after a garbage collection. A collection starts at a margin above the next level's threshold. The process
-/// must therefore allocate at least that margin between two collections, even if its live data is just below the
-/// threshold.
-/// </summary>
+/// <summary>Samples the memory of the process and sets the node's memory level.</summary>
+/// <remarks>
+/// The level rises only after a forced garbage collection, so that garbage does not make the node refuse requests. The
+/// monitor forces a collection when usage exceeds the next level's threshold by a margin. That margin prevents
+/// back-to-back collections when the live data is just below the threshold.
+/// </remarks>
 internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryPressure pressure,
     Func<List<MemoryUse>> estimate, Func<long> spareBytes, ITimeSource time, NodeFailure failure, ILogger logger)
     : NodeWorker("memory", failure)
 {
     private const double Tight = 0.70, NearlyFull = 0.80, Full = 0.88, Margin = 0.04;
     /// <summary>
-    /// Spare index memory counts as free, but only up to the gap between the used fraction and this fraction.
+    /// Memory that the indexes have freed but keep for reuse is subtracted from the used fraction of the memory limit.
+    /// The amount subtracted is at most this value minus the used fraction, so it shrinks to zero near the limit.
     /// </summary>
     private const double SpareUsableBelow = 0.92;
     /// <summary>The highest allocation rate that is assumed when choosing the sampling interval.</summary>
@@ -35,7 +36,10 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     private double _reclaimAtFill = Tight + Margin;
     private MonotonicTime _reclaimAtTime;
     private double _retrySeconds;
-    /// <summary>The fraction of the limit that counts as used because it is kept free for copies.</summary>
+    /// <summary>
+    /// The fraction of the memory limit that is kept free for copying the largest record or group state. It counts as
+    /// used memory.
+    /// </summary>
     private double _reserved;
 
     /// <summary>Returns the size of the largest group state, which a checkpoint or a snapshot must copy.</summary>
@@ -72,15 +76,15 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
         return time.Now + TimeSpan.FromSeconds(Math.Clamp(seconds, IntervalSecondsMin, IntervalSecondsMax));
     }
 
-    /// <summary>No caller waits for this worker.</summary>
+    /// <summary>Does nothing, because no caller waits for this worker.</summary>
     protected override void Abandon(NodeError error)
     {
     }
 
     /// <summary>
-    /// A full node must still be able to copy its largest record and its largest group state. Returns the fraction of
-    /// the limit that they need in addition to the memory above <see cref="Full"/>. The result is capped, so that a
-    /// small node still has room for data.
+    /// Returns the fraction of the memory limit to reserve so that a full node can still copy its largest record and
+    /// its largest group state. Only the amount that does not fit above the <see cref="Full"/> threshold is reserved.
+    /// The result is capped, so that a small node still has room for data.
     /// </summary>
     private double ReserveForCopies()
     {

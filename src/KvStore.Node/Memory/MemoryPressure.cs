@@ -5,7 +5,9 @@ namespace KvStore.Node.Memory;
 /// <summary>Publishes a node's memory level to the components that must react to a shortage. Thread-safe.</summary>
 internal sealed class MemoryPressure(NodeId node)
 {
-    /// <summary>The margins of the levels leave room for an allocation of this size.</summary>
+    /// <summary>
+    /// An allocation up to this size needs no check, because the thresholds of the memory levels leave room for it.
+    /// </summary>
     private const long SmallBytes = 1 << 20;
     /// <summary>The fraction of the limit that the process may reach with a short-lived copy.</summary>
     public const double CopyFillMax = 0.96;
@@ -24,7 +26,9 @@ internal sealed class MemoryPressure(NodeId node)
     /// <summary>The memory that the messages of client calls have reserved.</summary>
     public long CallBytes { get => Volatile.Read(ref _callBytes); set => Volatile.Write(ref _callBytes, value); }
 
-    /// <summary>The size of the messages of streams that wait for such a reservation.</summary>
+    /// <summary>
+    /// The total size of the stream messages that are waiting to reserve memory before they are sent.
+    /// </summary>
     public long UnsentBytes => Volatile.Read(ref _unsentBytes);
 
     public void AddUnsentBytes(long bytes) => Interlocked.Add(ref _unsentBytes, bytes);
@@ -44,8 +48,9 @@ internal sealed class MemoryPressure(NodeId node)
     }
 
     /// <summary>
-    /// Whether a short-lived copy of a group's state fits. It may use most of the margin above
-    /// <see cref="MemoryLevel.Full"/>, because a full node still needs checkpoints. The call may pause the process.
+    /// Whether there is memory for a short-lived copy of a group's state. The copy may use most of the memory above the
+    /// <see cref="MemoryLevel.Full"/> threshold, because a full node still needs checkpoints. The call may pause the
+    /// process for a garbage collection.
     /// </summary>
     public bool HasRoomToCopy(long bytes)
     {

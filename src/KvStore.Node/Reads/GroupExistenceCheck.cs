@@ -5,8 +5,8 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Reads;
 
 /// <summary>
-/// Decides whether a group exists. Lease ids name their group, and a node whose map is behind must not report a lease
-/// of a new group as expired.
+/// Determines whether a group exists, even if this node's cluster map is outdated. A lease id contains the id of its
+/// group, so without this check the node could report a lease of a newly added group as expired.
 /// </summary>
 internal sealed class GroupExistenceCheck(ReplicaRegistry replicas, ReadPath reads)
 {

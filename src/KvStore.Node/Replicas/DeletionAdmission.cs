@@ -84,8 +84,8 @@ internal sealed class DeletionAdmission
             if (level == MemoryLevel.Normal || TryTake(keys, room, time.Now)) return null;
             batch.ReleaseDeletion();
         }
-        // The refusal of a batch of several commands is always retryable. On the retry, the server proposes each
-        // command separately.
+        // If the refused batch has several commands, the error is always retryable. Set a flag so that the server
+        // proposes each command separately on the retry.
         if (commands.Count > 1) _hasRefusedBatch = true;
         var isFinal = commands.Count == 1 && keys > finalAbove;
         // If the error has no retry delay, the SDK does not repeat the request, but splits it if it can.

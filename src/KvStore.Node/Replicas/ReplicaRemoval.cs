@@ -34,8 +34,8 @@ internal sealed class ReplicaRemoval(
             ForgetUnreadable(replica);
             return;
         }
-        // Retire the replica in the same way as a snapshot is installed, which ensures that no checkpoint is running
-        // and nothing uses the store.
+        // Queue the shutdown of the replica as the same kind of maintenance job as a snapshot installation. That
+        // ensures that no checkpoint is running and nothing uses the store.
         maintenance.Install(applier, () => replica.ApplyWorker.Post(
             ApplyJob.Inspect(applier, Retire)));
     });

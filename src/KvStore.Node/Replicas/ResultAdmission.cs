@@ -13,7 +13,10 @@ namespace KvStore.Node.Replicas;
 /// </summary>
 internal sealed class ResultAdmission(OwnedRange owned, long bytesMax)
 {
-    /// <summary>Apply holds the results twice, which then takes an eighth of the memory limit.</summary>
+    /// <summary>
+    /// A transaction's results may use the node's memory limit divided by this number. Applying the transaction keeps
+    /// two copies of the results, which together take up to an eighth of the limit.
+    /// </summary>
     private const int MemoryDivisor = 16;
     /// <summary>The size of a returned key's revisions, version, lease and framing.</summary>
     private const long OverheadBytesPerKey = 64;

@@ -87,7 +87,8 @@ internal sealed class QueryServer(ReadPath reads, RangeReports reports, Keyspace
             {
                 Ranges = { machine.Owned.All.Select(range => range.Descriptor.ToRecord()) },
                 LastEndedHandOff = machine.HandOffs.LastEnded,
-                // A lease without keys counts as shared, because its first key may be attached in any group.
+                // A lease is shared if keys in other groups may be attached to it. That includes a lease without keys,
+                // because its first key may be attached in any group.
                 OwnsNoSharedLeases = !machine.Leases.All.Any(lease => lease is { IsOwn: true, Keyspace.Value: 0 }
                     and { Phase: LeasePhase.Live } and ({ Users.Count: > 0 } or { Keys.Count: 0 })),
             };

@@ -47,7 +47,8 @@ internal static class Recovery
                     : replica with { Id = FoundingReplica(Described(replica.Group), directory.Identity.Node) }),
         ];
 
-        // Without a map, BootstrapSettingsCheck verifies that the initial members are the same as at the first start.
+        // For the meta group, the configured initial members can be used instead of a cluster map. If there is no map,
+        // BootstrapSettingsCheck verifies that they are the same as at the first start.
         GroupDescriptor? Described(GroupId group) =>
             group == GroupId.Meta && directory.HasInitialMetaReplica
                 ? InitialClusterMap.MetaGroup(options.Founders) : map?.Find(group);
@@ -137,7 +138,8 @@ internal static class Recovery
                 + "votes are lost");
         if (applied < log.CompactedIndex)
         {
-            // The replica had stopped, and the WAL discarded its entries because they would have filled the disk.
+            // The log has a gap, so treat the replica as corrupt. This happens if the replica had stopped and the WAL
+            // discarded its entries, which would otherwise have filled the disk.
             return Corrupt(
                 $"{path} has applied entry {applied}, but the entries from there up to {log.CompactedIndex} are no "
                 + "longer in the WAL");

@@ -83,10 +83,10 @@ internal sealed class ReplicaFactory(
     }
 
     /// <summary>
-    /// Whether the replica may have voted before the data directory was rolled back. If the rollback goes back to
-    /// before a group was added, the directory has no trace of that group's votes, so the replica id must decide. Ids
-    /// only increase, so every such replica has a lower id than the meta group's replica that was rebuilt after the
-    /// rollback.
+    /// Whether the replica may have voted before the data directory was rolled back to an older copy. If that copy
+    /// predates the replica's group, the directory has no record of the votes, so this method compares replica ids
+    /// instead. Ids only increase, so such a replica has a lower id than this node's replica of the meta group, which
+    /// was rebuilt after the rollback.
     /// </summary>
     private bool MayHaveRunBeforeRollback(ReplicaDescriptor own) =>
         !own.Joins && outdated.Last != ReplicaId.None && own.Id > outdated.Last

@@ -78,7 +78,7 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
                 await Task.WhenAll(parts.Zip(first, (part, read) => CheckAsync(part, read.Revision, deadline)));
             if (second.All(check => check.IsUnchanged))
                 return [.. parts.Zip(second, (part, check) => new RangeRevision(part.Range, check.Revision))];
-            // A failed second round serves as the first round of the next attempt.
+            // The revisions have changed. Use the newly read revisions as the baseline for the next check.
             first = second;
         }
         return await TakeUnderLocksAsync(scope, deadline);

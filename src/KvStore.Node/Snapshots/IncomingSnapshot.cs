@@ -34,8 +34,8 @@ internal sealed class IncomingSnapshot : IDisposable
             now, now, (long)first.RecordBytes);
 
     /// <summary>
-    /// The group state from the stream's newest part. Until all its pieces have arrived, it has only the group id and
-    /// the applied index.
+    /// The most recent group state in the snapshot stream. A large state arrives in pieces, and until all of them have
+    /// arrived, this value has only the group id and the applied index.
     /// </summary>
     public GroupState State { get; private set; }
     public NodeId Node { get; }
@@ -90,15 +90,15 @@ internal sealed class IncomingSnapshot : IDisposable
     {
         var keyBytes = _heldKeyBytes / Math.Max(1, _heldKeys);
         var expiring = State.Ranges.Sum(range => (double)range.ExpiringKeys) - (replaced?.Expiries.Count ?? 0);
-        // The records include history, so they can outnumber the keys.
+        // Cap the count of leased records at the number of keys, because the records also include old versions of keys.
         var leased = Math.Min(_leasedKeys, _install.Store.Ranges.Sum(range => range.Keys));
         return (long)((_pieces is null ? 0 : _stateBytes) + Math.Max(0, expiring) * (ExpiringKeyBytes + keyBytes)
             + State.Leases.Count * LeaseLimits.LeaseBytes + leased * (LeaseLimits.KeyBytes + keyBytes));
     }
 
     /// <summary>
-    /// The memory that the state needs briefly: one serialized copy, in pieces or for the checkpoint, and the parsed
-    /// form if the state has not arrived yet.
+    /// The temporary memory that the group state needs. That is one serialized copy (the received pieces, or later the
+    /// copy for the checkpoint), plus the parsed state if some pieces have not arrived yet.
     /// </summary>
     public long CopyBytes => (_pieces is null ? 1 : 2) * _stateBytes;
 

@@ -20,12 +20,16 @@ internal sealed class OutgoingSnapshot : IDisposable
 {
     private const int ChunkBytes = 256 << 10;
     private const int ChunksUnderWayMin = 4;
-    /// <summary>A record or state of this size is acknowledged and released before more is read.</summary>
+    /// <summary>
+    /// After sending a record or group state of at least this size, the stream waits for its acknowledgement, which
+    /// frees its memory, before reading more.
+    /// </summary>
     private const int LargeBytes = 8 << 20;
-    /// <summary>Reading the largest record takes twice its size.</summary>
+    /// <summary>The memory needed to read the largest possible record, which is twice the record's size.</summary>
     private const int ReadBytesMax = 40 << 20;
     /// <summary>
-    /// If a part took less than this time, no further part follows, and the follower catches up from the log.
+    /// A snapshot is sent in parts, each with the writes made while the previous part was sent. If a part took less
+    /// than this time, no further part follows, and the follower catches up from the log.
     /// </summary>
     private static readonly TimeSpan PartMin = TimeSpan.FromMilliseconds(250);
     /// <summary>
@@ -38,7 +42,9 @@ internal sealed class OutgoingSnapshot : IDisposable
     private IEnumerator<(RecordId Id, byte[] Record)> _records;
     private readonly TransferWindow _window = new(ChunksUnderWayMin);
     private readonly Queue<(SnapshotChunk Chunk, InFlightPiece Flight, MonotonicTime At)> _underWay = new();
-    /// <summary>The unacknowledged chunks that follow those in <see cref="_underWay"/>.</summary>
+    /// <summary>
+    /// The unacknowledged chunks that must be sent again. They follow those in <see cref="_underWay"/>.
+    /// </summary>
     private Queue<SnapshotChunk> _presumedLost = new();
     private readonly long _bytes;
     private GroupState? _state;

@@ -95,7 +95,7 @@ internal sealed class SnapshotReceiver
         var group = applier.Replica.Group;
         if (ChunkChecksum.Of(chunk) != chunk.Crc)
         {
-            // The sender repeats every chunk that is not acknowledged.
+            // Drop the corrupt chunk without acknowledging it, so that the sender sends it again.
             NodeLogMessages.SnapshotRefused(_logger, group,
                 $"chunk {chunk.Number} of stream {chunk.StreamId} fails its checksum");
             return;
@@ -104,8 +104,8 @@ internal sealed class SnapshotReceiver
         if (stream is { IsInstalling: true }) return;
         if (stream?.StreamId != chunk.StreamId)
         {
-            // Without an acknowledgement, a new leader keeps offering its stream until the current stream has finished
-            // or stalled.
+            // Ignore a new stream while the current stream is still in use. A new leader gets no acknowledgement, so it
+            // keeps offering its stream until the current stream has finished or stalled.
             if (stream is not null
                 && (stream.Node == from
                     ? stream.Term.Value > chunk.Term : _time.Now - stream.LastChunkAt < SilentAfter))
@@ -114,8 +114,9 @@ internal sealed class SnapshotReceiver
             stream = Begin(chunk, applier, from);
             if (stream is null)
             {
-                // The leader may not know that the snapshot was installed, because the acknowledgement was lost or this
-                // node restarted. It must be told here, because without writes it has no newer state to send.
+                // Tell the leader whether this replica already has the snapshot. The leader may not know that, because
+                // the acknowledgement was lost or this node restarted. In a group without writes, it would otherwise
+                // keep sending the same snapshot.
                 Acknowledge(chunk, from, chunk.Number, IsHeld(chunk, applier)
                     ? ChunkOutcome.Held : ChunkOutcome.Refused);
                 return;
@@ -197,8 +198,9 @@ internal sealed class SnapshotReceiver
     private bool HasMemory(GroupReplica replica, IncomingSnapshot? stream, long bytes, long copyBytes)
     {
         var group = replica.Group;
-        // A leader accepts locks and leases until it is full, so a follower that holds or receives many of them
-        // accepts the snapshots of all groups for as long. Otherwise the order of the snapshots would decide.
+        // Snapshots are normally refused from the memory level NearlyFull on. A leader accepts locks and leases up to
+        // the level Full, however, so a node that has or is receiving many of them accepts snapshots up to Full too.
+        // This applies to all its groups, so that the result does not depend on the order in which snapshots arrive.
         var refusedFrom = Math.Max(Memory.StateBytes, stream?.StateBytes ?? 0) >= LargeStateBytes
             ? MemoryLevel.Full : MemoryLevel.NearlyFull;
         if (group == GroupId.Meta
@@ -231,7 +233,8 @@ internal sealed class SnapshotReceiver
         {
             if (detached.Replica.StoppedReason is not null || detached.Machine.Applied >= stream.Index)
             {
-                // In the meantime, the replica has stopped, or has caught up with the snapshot from the log.
+                // Refuse the snapshot, because in the meantime the replica has stopped or has reached its index through
+                // the log.
                 _background.Post(() => End(stream, detached, ChunkOutcome.Refused));
                 return;
             }
@@ -297,7 +300,8 @@ internal sealed class SnapshotReceiver
 
     private void Drop(IncomingSnapshot stream, GroupReplica replica)
     {
-        // The removal of the replica may already have dropped the stream while it was queued for installation.
+        // Do nothing if the stream is gone. Removing the replica may have dropped it while it was queued for
+        // installation.
         if (_streams.GetValueOrDefault(replica.Group).Stream != stream) return;
         _streams.Remove(replica.Group);
         replica.Receiving = null;

@@ -83,7 +83,8 @@ internal sealed class SnapshotSender
     public void Start(ReplicaApplier applier, ReplicaId to, NodeId node, Term term) => _background.Post(() =>
     {
         var request = new Request(applier, to, node, term);
-        // A stream that this leader started in an earlier term is still valid, and its outcome will be reported.
+        // Do not start a second stream to the same follower. A stream that this leader started in an earlier term is
+        // still valid, and its outcome will be reported.
         if (_streams.ContainsKey(request.Key) || _beginning.ContainsKey(request.Key)
             || _waiting.Any(other => other.Key == request.Key))
             return;
@@ -91,7 +92,9 @@ internal sealed class SnapshotSender
         BeginWaiting(_time.Now);
     });
 
-    /// <summary>Records whether a follower accepts a state in pieces. Thread-safe.</summary>
+    /// <summary>
+    /// Records whether a follower accepts a group state that is split across several chunks. Thread-safe.
+    /// </summary>
     public void Observe(ReplicaId follower, bool takesPieces) => _takesPieces[follower] = takesPieces;
 
     private void BeginWaiting(MonotonicTime now)
@@ -241,7 +244,8 @@ internal sealed class SnapshotSender
     {
         foreach (var (key, (stream, applier)) in _streams.ToArray())
         {
-            // Resending a large chunk that is merely slow would fill the link and delay the heartbeats.
+            // Wait longer before resending a large chunk. Resending a chunk that is merely slow would saturate the link
+            // and delay the heartbeats.
             var timeLimit = _roundTrips.Stretch(SendAgainAfter) * (1 + (stream.AwaitedBytes >> 20));
             if (applier.Replica.StoppedReason is not null) End(key, SnapshotOutcome.Failed, "this replica has stopped");
             else if (now - stream.LastProgress >= FailAfter)

@@ -6,7 +6,9 @@ public enum AdmissionState
     /// <summary>The directory was created for an initial member, from the list in its configuration.</summary>
     InitialMember,
 
-    /// <summary>The directory has an incarnation, but no cluster has assigned it a node id yet.</summary>
+    /// <summary>
+    /// The directory has its own random id (its incarnation), but no cluster has assigned it a node id yet.
+    /// </summary>
     Unassigned,
 
     /// <summary>The directory has the id of a lost node and waits for <c>kvctl node replace</c>.</summary>

@@ -4,8 +4,9 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// The data directory of a node that has no node id yet. It stays locked while the node asks to join. Its incarnation
-/// is durable before the first request, so a repeated request, even after a crash, gets the same id.
+/// The data directory of a node that has no node id yet. The directory stays locked while the node asks to join. Its
+/// random id (the incarnation) is stored durably before the first join request, so a repeated request gets the same
+/// node id, even after a crash.
 /// </summary>
 public sealed class JoiningDirectory : IDisposable
 {

@@ -7,8 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// The incarnations of the other nodes, recorded in the file PEERS at first contact. A node that returns with a
-/// different incarnation has lost its data, including its votes, and is refused until it is replaced. Thread-safe.
+/// The incarnations (the random ids of the data directories) of the other nodes, recorded in the file PEERS at first
+/// contact. A node that returns with a different incarnation has lost its data, including its votes, and is refused
+/// until it is replaced. Thread-safe.
 /// </summary>
 public sealed class PeerIdentities
 {
@@ -99,8 +100,8 @@ public sealed class PeerIdentities
     }
 
     /// <summary>
-    /// The highest lost replica id that is known for any incarnation of the peer. The file stores it too, because the
-    /// map after a restart may be older than the map that admitted the peer.
+    /// The highest replica id that the peer is known to have lost with an earlier data directory. The PEERS file stores
+    /// it too, because after a restart this node's cluster map may predate the peer's replacement.
     /// </summary>
     internal ReplicaId LostReplicaOf(NodeId peer)
     {

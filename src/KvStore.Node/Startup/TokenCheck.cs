@@ -111,7 +111,7 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
         }
         catch (DiskFullException full)
         {
-            // A node with a full disk still serves reads. The next start writes the file.
+            // Tolerate a full disk, so that the node can still start and serve reads. The next start writes the file.
             IdentityLogMessages.NotStored(logger, FileName, full.Message);
         }
     }

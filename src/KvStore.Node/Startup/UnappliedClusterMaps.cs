@@ -23,7 +23,8 @@ internal static class UnappliedClusterMaps
         if (meta.LogIsDiscarded) return maps;
         foreach (var change in meta.Log.EntriesAfter(new LogIndex(meta.State!.AppliedIndex)).SelectMany(ChangesIn))
         {
-            // This release cannot interpret the entries that follow.
+            // Stop at an upgrade to a cluster version that this release does not support, because this release cannot
+            // interpret the entries after it.
             if (change.RaiseClusterVersion > ClusterVersions.Newest) break;
             if (ClusterMapChanges.Apply(maps[^1], change).Map is { } changed) maps.Add(changed);
         }

@@ -20,7 +20,8 @@ internal sealed class AttemptIds(NodeId node, Func<DateTimeOffset> wallClock)
 
     /// <param name="coordinator">The group that this node leads.</param>
     /// <param name="term">The term in which it leads the group.</param>
-    /// <param name="floor">The group's abort floor. Attempts up to it can no longer commit.</param>
+    /// <param name="floor">The group's abort floor: transaction attempts with ids up to this one can no longer
+    /// commit.</param>
     public AttemptId Next(GroupId coordinator, Term term, AttemptId floor)
     {
         if (floor.Term == term.Value) _counter = Math.Max(_counter, floor.Counter);

@@ -26,7 +26,10 @@ internal sealed class PartResolver(GroupReplica replica, Participants participan
     private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(10);
     private static readonly MonotonicTime Never = new(long.MaxValue);
 
-    /// <summary>The earliest time of the next outcome query, for each part that has already been queried.</summary>
+    /// <summary>
+    /// For each prepared transaction whose coordinator was already asked for the outcome, the earliest time to ask
+    /// again.
+    /// </summary>
     private readonly Dictionary<AttemptId, MonotonicTime> _notBefore = [];
     private MonotonicTime _nextWarning;
     private bool _isExpiring;

@@ -26,12 +26,16 @@ internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeS
     public void Call(GroupId group, GroupCommand command, Action<CommandResult, NodeError?>? completed = null) =>
         Call(group, command, time.Now + KeyLockTimeouts.CallTimeout, completed ?? (static (_, _) => { }));
 
-    /// <summary>Divides the time of a Prepare that has just returned into lock wait and replication.</summary>
+    /// <summary>
+    /// Returns how much of a completed Prepare call's duration was spent waiting for locks, and how much on
+    /// replication.
+    /// </summary>
     public CallStages StagesOf(GroupId group, PreparePart prepare, MonotonicTime sent, in CommandResult result,
         NodeError? error)
     {
         var elapsed = time.Now - sent;
-        // A Prepare that times out gets no answer, but a local replica of the group shows which lock blocks it.
+        // A Prepare that has timed out has no response that reports its lock wait. Look up the blocking lock in this
+        // node's replica of the group instead.
         if (error is { Code: NodeErrorCode.DeadlineExceeded } && FindConflict(group, prepare) is { } conflict)
             return new CallStages { LockWait = elapsed, Conflict = conflict };
         var stages = error is null && result.Status == CommandStatus.Ok

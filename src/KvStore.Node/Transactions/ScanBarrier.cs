@@ -4,8 +4,9 @@ using KvStore.StateMachine.CrossRange;
 namespace KvStore.Node.Transactions;
 
 /// <summary>
-/// Holds back the Prepares that write in an interval, while a scan waits for the parts that are already open there. It
-/// is never proposed, and it leaves the queue when the scan disposes it.
+/// An entry in the key lock queue that keeps new transactions from locking an interval for writing, while a scan waits
+/// for the transactions that already hold locks there. The barrier is never proposed to the log, and it leaves the
+/// queue when the scan disposes it.
 /// </summary>
 internal sealed class ScanBarrier(KeyLocks locks, MonotonicTime arrived, Action<ScanBarrier> remove)
     : LockWaiter(arrived), IDisposable

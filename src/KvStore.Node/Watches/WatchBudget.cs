@@ -19,8 +19,8 @@ internal sealed class WatchBudget(int bytesPerWatch, long bytesMax, MemoryPressu
     public int BytesPerWatch { get; } = bytesPerWatch;
 
     /// <summary>
-    /// Whether non-empty queues may grow. Events that a stream has dequeued count against the budget until the stream
-    /// can send them.
+    /// Whether watch queues that already contain events may accept more. Events that have left a queue still count
+    /// against the budget until their stream can send them.
     /// </summary>
     public bool HasRoom => Volatile.Read(ref _bytes) + memory.UnsentBytes < bytesMax;
 

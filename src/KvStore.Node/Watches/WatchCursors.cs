@@ -14,7 +14,8 @@ internal static class WatchCursors
             : null;
         if (from < owned.ReadFloor && owned.ReadFloor > owned.Store.CompactRevision)
             throw new NodeException(Compacted(from.Value, new Revision(owned.ReadFloor.Value - 1)));
-        // A watch with a future start revision follows the range from now on, and skips the events before it.
+        // If the start revision is in the future, open the cursor at the range's current revision. The watch then skips
+        // events until it reaches its start revision.
         return query.AllowsFuture && from > owned.Store.Revision.Next
             ? OpenCursorBefore(owned.Store, from.Value) : OpenCursor(owned.Store, from);
     }

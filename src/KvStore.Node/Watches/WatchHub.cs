@@ -190,8 +190,8 @@ internal sealed class WatchHub : NodeWorker
         }
         else if (feed.Range.Epoch != range.Epoch)
         {
-            // The epochs differ, so end the old feed's watches. The next call of Follow checks whether the new feed's
-            // epoch is the range's current epoch.
+            // The new watch has a different range epoch than the existing feed, so end that feed's watches and replace
+            // it. The next call of Follow checks whether the new feed's epoch is the range's current epoch.
             EndAll(feed,
                 new NodeError(NodeErrorCode.EpochNotMatch,
                     $"range {range.Id} has epoch {range.Epoch}, not {feed.Range.Epoch}")

@@ -31,7 +31,8 @@ internal sealed class BackgroundWorker : NodeWorker
     {
         var posted = _inbox.Drain();
         foreach (var work in posted) work();
-        // The next turn may never come, and the work can refer to the whole state of a replica.
+        // Clear the list now, because the worker may not run again for a long time. A finished work item could
+        // otherwise keep the whole state of a replica in memory.
         posted.Clear();
         MonotonicTime? again = null;
         foreach (var timer in _timers)

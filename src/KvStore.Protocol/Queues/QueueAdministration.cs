@@ -8,9 +8,15 @@ namespace KvStore.Protocol.Queues;
 internal sealed class QueueAdministration(IQueueStore store, QueueKeys keys)
 {
     private const int PageKeys = 64;
-    /// <summary>Limits the memory of a bulk change, because each requeue holds a whole payload.</summary>
+    /// <summary>
+    /// The number of dead letters that a bulk change processes at once. It is limited because each requeue keeps a
+    /// whole payload in memory.
+    /// </summary>
     private const int ConcurrentChanges = 8;
-    /// <summary>Delayed jobs are ordered by due time, so the oldest job is only sought among this many.</summary>
+    /// <summary>
+    /// The number of delayed jobs that the search for the oldest job examines. The search must scan them, because they
+    /// are ordered by due time and not by age.
+    /// </summary>
     private const int WaitingExaminedMax = 1000;
 
     /// <summary>Lists the names of the queues in key order. It skips their jobs, so a backlog costs nothing.</summary>
@@ -26,7 +32,8 @@ internal sealed class QueueAdministration(IQueueStore store, QueueKeys keys)
                 yield return NameOf(entry);
             if (page.Count < PageKeys) break;
             var last = page[^1];
-            // The jobs of a queue sort before its sequence key, so the search continues there.
+            // If the page ends among a queue's jobs, skip the remaining jobs by continuing at the queue's sequence key,
+            // which sorts after them.
             var isJob = Utf8.IsValid(last.Key.Span) && (KeysOf(last).ParseJob(last.KeyText) is not null
                 || last.KeyText.StartsWith(KeysOf(last).Failed, StringComparison.Ordinal));
             within = isJob
@@ -63,7 +70,7 @@ internal sealed class QueueAdministration(IQueueStore store, QueueKeys keys)
         var older = waiting.Select(entry => (entry.KeyText, keys.ParseJob(entry.KeyText)?.Id))
             .Where(job => job.Id is not null && (ready is null || string.CompareOrdinal(job.Id, ready.Id) < 0))
             .OrderBy(job => job.Id, StringComparer.Ordinal);
-        // A worker may have completed a job since its key was listed.
+        // Return the first of these jobs that still exists. A worker may have completed a job since its key was listed.
         foreach (var (key, _) in older)
             if (await ReadJobAsync(QueueInterval.OfKey(key), cancellationToken).ConfigureAwait(false) is { } job)
                 return job;
@@ -98,8 +105,8 @@ internal sealed class QueueAdministration(IQueueStore store, QueueKeys keys)
         store.DeleteAsync(KeysOfDeadLetter(id), cancellationToken);
 
     /// <summary>
-    /// Changes each dead letter in its own transaction, and returns how many changes succeeded. The ids only ascend, so
-    /// a requeued job that fails again meanwhile is not changed twice.
+    /// Changes each dead letter in its own transaction, and returns how many changes succeeded. Dead letters are
+    /// visited once, in ascending order of id, so a requeued job that fails again in the meantime is not changed twice.
     /// </summary>
     public async Task<long> ChangeAllAsync(Func<string, CancellationToken, Task<bool>> change,
         CancellationToken cancellationToken)
@@ -123,7 +130,8 @@ internal sealed class QueueAdministration(IQueueStore store, QueueKeys keys)
         if (await FirstAsync(interval, cancellationToken).ConfigureAwait(false) is not { } entry
             || keys.ParseJob(entry.KeyText) is not var (id, due, attempts))
             return null;
-        // A job that was put back at a shutdown has a due time at the start of the Unix epoch, which means no delay.
+        // Report no delay for a due time at the start of the Unix epoch. A worker that shuts down uses that time when
+        // it returns a job to the queue.
         return new QueuedJob(id, entry.Value, attempts + (long)entry.Version - 1,
             due > DateTimeOffset.UnixEpoch.AddSeconds(1) ? due : null);
     }

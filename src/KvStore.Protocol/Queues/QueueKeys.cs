@@ -39,7 +39,10 @@ internal sealed class QueueKeys(string name, string prefix = "")
     public string FirstDelayed(DateTimeOffset now) =>
         string.Create(CultureInfo.InvariantCulture, $"{Waiting}{now.ToUnixTimeMilliseconds() + 1:D20}");
 
-    /// <summary>Returns null unless the key is a job. <c>Attempts</c> counts those before this key.</summary>
+    /// <summary>
+    /// Parses a job's key, or returns null for any other key. <c>Attempts</c> is the number of attempts that were made
+    /// before the job was stored under this key.
+    /// </summary>
     public (string Id, DateTimeOffset Due, long Attempts)? ParseJob(string key)
     {
         if (key.StartsWith(Ready, StringComparison.Ordinal)) return (key[Ready.Length..], DateTimeOffset.MinValue, 0);

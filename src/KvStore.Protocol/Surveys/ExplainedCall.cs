@@ -4,7 +4,7 @@ using KvStore.Protocol.V1;
 namespace KvStore.Protocol.Surveys;
 
 /// <summary>A slow call with the cause that the reports of all nodes suggest.</summary>
-/// <param name="Time">When the call ended, by the clock of the survey's caller.</param>
+/// <param name="Time">When the call ended, by the clock of the process that collected the reports.</param>
 /// <param name="Stage">The longest stage: queue, lock_wait, sync, replication, apply or other.</param>
 /// <param name="SlowDisks">The nodes whose disks explain the longest stage.</param>
 internal sealed record ExplainedCall(ulong Node, DateTimeOffset Time, TimeSpan Duration, SlowCallRecord Record,

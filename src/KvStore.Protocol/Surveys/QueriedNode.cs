@@ -17,7 +17,10 @@ internal sealed class QueriedNode(NodeFanOut nodes, ulong id, string address, Ca
     public Task<T> CallAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send) =>
         nodes.CallAsync(this, send, options);
 
-    /// <summary>Returns the most precise of a few readings, because any one of them may be delayed.</summary>
+    /// <summary>
+    /// Reads the node's clock a few times and returns the most precise reading, because any single response may be
+    /// delayed.
+    /// </summary>
     public async Task<ClockReading> ReadClockAsync()
     {
         var readings = new ClockReading[ClockReadings];

@@ -29,12 +29,12 @@ internal static class CertificateCheck
     public static string? RefusalOfValid(X509Chain chain) =>
         new TrustedAuthorities(chain.ChainPolicy.CustomTrustStore).Refusal(ChainLink.Of(chain));
 
-    /// <summary>
-    /// Returns the reason to refuse a chain that the platform has rejected, or null to accept it. The platform trusts
-    /// only self-signed roots, so a chain is accepted if its only fault is the lack of such a root and it passes
-    /// through an intermediate CA of the CA file. The platform has then verified all signatures, but perhaps not the
-    /// validity period of the last certificate.
-    /// </summary>
+    /// <summary>Returns the reason to refuse a chain that the platform has rejected, or null to accept it.</summary>
+    /// <remarks>
+    /// The platform trusts only self-signed roots, but the CA file may list only an intermediate CA. A chain is
+    /// therefore accepted if it passes through such an intermediate and its only fault is the missing root. The
+    /// platform has then verified all signatures, but perhaps not the validity period of the last certificate.
+    /// </remarks>
     public static string? RefusalOfInvalid(X509Chain chain)
     {
         var (policy, links) = (chain.ChainPolicy, ChainLink.Of(chain));

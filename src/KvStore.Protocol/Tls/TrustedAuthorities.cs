@@ -3,9 +3,9 @@ using System.Security.Cryptography.X509Certificates;
 namespace KvStore.Protocol.Tls;
 
 /// <summary>
-/// Decides whether a valid certificate chain is covered by the CA file. Chain validation alone trusts everything below
-/// a root, but a file that lists intermediates means only those intermediates, and not their siblings. The file
-/// need not list their root.
+/// Decides whether a valid certificate chain is trusted according to the CA file. Chain validation alone trusts every
+/// certificate below a root. If the file lists intermediate CAs, however, only those are trusted, and other
+/// intermediates of the same root are not. The file need not list that root.
 /// </summary>
 /// <remarks>
 /// Each root is evaluated separately, so that a rotation can replace a root that has no intermediates with a root that
