@@ -355,9 +355,9 @@ public sealed class KvCluster : IKvCluster
         TakeOverAbandoningAsync(endpoint, group, lostNodes, [], cancellationToken);
 
     /// <summary>
-    /// Works like <see cref="TakeOverAsync"/>, but can also restart a group that has lost all its voters. Such a group
-    /// is restarted only if <paramref name="keyspaces"/> lists every keyspace that it stores, because all its keys are
-    /// lost.
+    /// Works like <see cref="TakeOverAsync"/>, but can also restart a group that has lost all its voters. All keys of
+    /// such a group are lost. To confirm that loss, the caller must list every keyspace that the group stores in
+    /// <paramref name="keyspaces"/>, or the group is not restarted.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task TakeOverAbandoningAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,

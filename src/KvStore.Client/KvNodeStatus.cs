@@ -101,8 +101,8 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
     public IReadOnlyList<string> TornTransactions { get; init; } = [];
 
     /// <summary>
-    /// An upper bound on the replica's lag: it has applied every write that was acknowledged longer ago than this. Null
-    /// if unknown.
+    /// An upper bound on the replica's lag. The replica has applied every write that was acknowledged more than this
+    /// time ago. Null if unknown.
     /// </summary>
     public TimeSpan? CompleteAgo { get; init; }
 

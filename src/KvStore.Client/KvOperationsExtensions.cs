@@ -17,8 +17,8 @@ public static class KvOperationsExtensions
     // overloads that take only a token therefore have a lower priority.
     private const int Last = -1;
 
-    // A value that converts to KvBytes must bind to an untyped write. Priorities apply only within one class, which is
-    // why the typed writes are declared here.
+    // The typed writes have the lowest overload priority, so that a value that converts to KvBytes binds to an untyped
+    // write instead. C# compares priorities only within one class, so the typed writes must be declared in this class.
     private const int Typed = -2, TypedLast = -3;
 
     /// <inheritdoc cref="KvKeyspace.GetAsync"/>
@@ -151,9 +151,9 @@ public static class KvOperationsExtensions
     /// <summary>
     /// Deletes the keys in an interval. Keys that share the prefix up to and including the first <c>/</c> are deleted
     /// in one transaction, which can cover at most 1,000,000 keys. An interval with several such prefixes is deleted in
-    /// several steps, so keys that are written concurrently may or may not be deleted. The same applies to a
-    /// larger prefix if it is spread or its keyspace is sharded anywhere, and to any prefix that a node has too little
-    /// memory to delete at once.
+    /// several transactions (steps), so keys that are written concurrently may or may not be deleted. A single prefix
+    /// also takes several steps in two cases: if it has more keys than that limit and the cluster may split it (it is
+    /// spread, or its keyspace is sharded anywhere), or if a node has too little memory to delete it at once.
     /// </summary>
     /// <param name="keys">The client or keyspace.</param>
     /// <param name="range">The interval. Use <see cref="KvRange.Prefix"/> for a prefix.</param>

@@ -83,7 +83,7 @@ public static class KvPagingExtensions
         var whole = new PagedScan(range.Start.Memory, range.End.Memory, options.Order == KvScanOrder.Descending);
         var rest = whole.Resume(cursor) ?? throw new KvInvalidArgumentException(PagedScan.InvalidCursorMessage);
         List<KvEntry> entries = [];
-        // One more key than the page holds shows whether another page follows.
+        // Read one key more than the page size, to find out whether another page follows.
         var keys = scan(new KvRange(rest.Start, rest.End), options with { Limit = size + 1L }, cancellationToken);
         await foreach (var entry in keys.ConfigureAwait(false))
         {

@@ -10,7 +10,7 @@ public sealed record KvRunOptions
     public KvFence? Fence { get; init; }
 
     /// <summary>
-    /// The timeout of each read, each commit and each wait for a turn on a contended key, or null for
+    /// The timeout of each read, each commit and each wait in the queue of a contended key, or null for
     /// <see cref="KvClientOptions.Timeout"/>. To limit the whole call, use a cancellation token.
     /// </summary>
     public TimeSpan? Timeout { get; init; }

@@ -86,7 +86,10 @@ public sealed class KvUpdate
     public KvUpdate WithInitialTimeToLive(TimeSpan timeToLive) =>
         new(new(Message) { InitialTtlMs = KeyTtl.ToMilliseconds(timeToLive) });
 
-    /// <summary>Returns a copy of this increment for a value that consists of a label and the integer.</summary>
+    /// <summary>
+    /// Returns a copy of this increment for a stored value that consists of a fixed text prefix (the label) followed by
+    /// the integer.
+    /// </summary>
     internal KvUpdate WithLabel(KvBytes label) =>
         new(new(Message) { Increment = new(Message.Increment) { Label = Copy(label) } });
 

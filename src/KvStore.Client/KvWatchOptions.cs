@@ -5,9 +5,10 @@ public sealed class KvWatchOptions
 {
     /// <summary>
     /// The first revision to deliver. The default of 0 delivers the writes that follow the establishment of the watch.
-    /// Revisions belong to one range, so any other value requires an interval within one range. In a keyspace that is
-    /// sharded anywhere it requires a single key, and under a spread prefix a single colocation unit. This option
-    /// cannot be combined with <see cref="ResumeFrom"/>.
+    /// Each range counts its own revisions, so any other value requires an interval that always stays in one range. In
+    /// a keyspace that may be split at any key, the interval must be a single key. Under a spread prefix, it must lie
+    /// within one colocation unit, such as <c>user/17/</c>. This option cannot be combined with
+    /// <see cref="ResumeFrom"/>.
     /// </summary>
     public ulong FromRevision { get; set; }
 

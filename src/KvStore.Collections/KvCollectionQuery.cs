@@ -54,8 +54,8 @@ public sealed class KvCollectionQuery
     }
 
     /// <summary>
-    /// Compares the types of the bounds with a stored field. Types do not sort among each other, so a bound of another
-    /// type would silently select all records or none.
+    /// Checks that the query's bounds have the same type as the stored field. Values of different types sort by their
+    /// type, so a bound of another type would silently select all records or none.
     /// </summary>
     private async Task CheckBoundsAsync(IKvReader reader, KvKey prefix, KvPage<KvEntry> page,
         CancellationToken cancellationToken)

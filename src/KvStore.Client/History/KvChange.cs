@@ -16,9 +16,9 @@ public readonly record struct KvChange(KvEntry Entry, long Second)
     public TimeSpan Overdue { get; init; }
 
     /// <summary>
-    /// The lowest <see cref="Second"/> among this write and all later writes that the same read call returns. The value
-    /// is 0 if the node runs a release without transactions across ranges. On such a node, no later write has an
-    /// earlier time than this write.
+    /// The lowest <see cref="Second"/> among this write and all later writes that the same read call returns. It can be
+    /// lower than this write's time, because transactions across ranges may commit out of time order. A node of a
+    /// release without such transactions reports 0, and its writes are always in time order.
     /// </summary>
     public long EarliestSecond { get; init; }
 

@@ -2,7 +2,9 @@ using System.ComponentModel;
 
 namespace KvStore.Client.History;
 
-/// <summary>Identifies a retention hold and its owner.</summary>
+/// <summary>
+/// Identifies a retention hold, which keeps a range's history from being compacted, and the backup that owns it.
+/// </summary>
 /// <param name="Name">The backup's name: 1 to 64 letters, digits, <c>-</c> and <c>_</c>.</param>
 /// <param name="Log">The id of the backup's change log, which is one sequence of saved writes without gaps.</param>
 /// <param name="Run">The sequence number of the backup process. Once a process with a greater number has used the hold,

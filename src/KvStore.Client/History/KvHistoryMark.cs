@@ -10,9 +10,9 @@ namespace KvStore.Client.History;
 public readonly record struct KvHistoryMark(ulong Revision, long Second)
 {
     /// <summary>
-    /// An upper bound on write timestamps, in Unix seconds. No write up to <see cref="Revision"/> has a timestamp after
-    /// the greater of this value and <see cref="Second"/>. It exceeds <see cref="Second"/> only while a transaction
-    /// across ranges is open.
+    /// An upper bound on the timestamps of the writes up to <see cref="Revision"/>, in Unix seconds. If this value is
+    /// less than <see cref="Second"/>, then that time is the bound instead. This value exceeds <see cref="Second"/>
+    /// only while a transaction across ranges is open.
     /// </summary>
     public long LatestSecond { get; init; }
 

@@ -91,8 +91,8 @@ internal static class BulkLoader
     }
 
     /// <summary>
-    /// Returns the index after the last entry of the next command, and the command's size in bytes. A long key is sent
-    /// alone.
+    /// Chooses the entries of the next load command. Returns the index after its last entry, and its size in bytes. An
+    /// entry whose key exceeds the ordinary key length limit gets a command of its own.
     /// </summary>
     private static (int End, int Bytes) Cut(KvKeyspace keyspace, KvLoadEntry[] entries, int start)
     {
@@ -113,8 +113,8 @@ internal static class BulkLoader
     }
 
     /// <summary>
-    /// Sends load commands until all entries are applied. A node applies only the first entries of a command if the
-    /// range has been split or a later put fails.
+    /// Sends load commands until all entries are applied. Several commands may be needed, because a node stops partway
+    /// through a command if the range has been split or one of the puts fails.
     /// </summary>
     private static async Task LoadAsync(KvKeyspace keyspace, ReadOnlyMemory<KvLoadEntry> entries, int bytes,
         CancellationToken cancellationToken)

@@ -35,7 +35,10 @@ internal sealed class Dispatcher
     /// </summary>
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>A full node refuses every attempt of every write, so only one refusal per interval is logged.</summary>
+    /// <summary>
+    /// The minimum time between two log messages about a node whose disk or memory is full. Such a node refuses every
+    /// attempt of every write, so logging each refusal would flood the log.
+    /// </summary>
     private static readonly TimeSpan LackOfSpaceLogInterval = TimeSpan.FromMinutes(1);
 
     private readonly TimeProvider _time;
@@ -119,7 +122,8 @@ internal sealed class Dispatcher
     }
 
     /// <summary>
-    /// Whether enough cluster maps have arrived to conclude that a keyspace or a cluster version is missing.
+    /// Whether the client has fetched enough cluster maps to fail a call because its keyspace does not exist or the
+    /// cluster version is too low. A single map may simply be outdated.
     /// </summary>
     public bool MayRefuseAfter(int maps) => maps >= MapsBeforeRefusal && Topology.HasAskedOthers;
 
@@ -176,9 +180,9 @@ internal sealed class Dispatcher
     /// <summary> Retries or fails an operation after a failed attempt. Takes ownership of the operation. </summary>
     public void OnFailure(Operation operation, Failure failure)
     {
-        // Ignore the unknown outcome of an attempt whose session had expired, because such an attempt is never applied.
-        // The node reports an unknown outcome only because it cannot know about earlier attempts, and MayBeApplied
-        // already records those.
+        // Record whether this attempt may have applied the write. An attempt that failed with SessionExpired was never
+        // applied, although the node reports an unknown outcome for it. The node does so only because it cannot know
+        // about earlier attempts, and MayBeApplied already accounts for those.
         operation.MayBeApplied |=
             failure.OutcomeUnknown && operation.IsWrite && failure.Code != ErrorCode.SessionExpired;
         operation.LastFailure = failure.After(operation.LastFailure);
@@ -328,8 +332,9 @@ internal sealed class Dispatcher
     private OperationTarget? Locate(Operation operation, RangeRoute? route, int attempt)
     {
         if (route is null) return null;
-        // Each wait for a cluster map counts as an attempt, and each further attempt selects the next replica. Subtract
-        // those waits, so that the nearest replica is not skipped.
+        // For a read from any replica, the attempt number selects the replica, starting with the nearest one. A wait
+        // for a cluster map also increments that number. Subtract those waits, so that the nearest replica is not
+        // skipped.
         var node = operation.FromAnyReplica
             ? Nearest.NodeFor(route.Group, Math.Max(0, attempt - operation.MapsAwaited)) : route.Group.Leader;
         if (Paths.To(route.Group, node, attempt) is not { } path) return null;
@@ -339,8 +344,8 @@ internal sealed class Dispatcher
     }
 
     /// <summary>
-    /// Whether a node has redirected to a leader that has the same advertised address, which happens behind a load
-    /// balancer.
+    /// Whether a node has redirected the operation to a leader whose advertised address equals the node's own address.
+    /// This happens when the nodes are behind one load balancer.
     /// </summary>
     private bool RedirectsToSameAddress(Operation operation, Failure failure) =>
         failure.Code == ErrorCode.NotLeader && Topology.AddressOf(failure.LeaderNode) is { } address

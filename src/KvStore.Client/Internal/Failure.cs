@@ -38,8 +38,8 @@ internal sealed record Failure(ErrorCode Code, string Message)
 
     /// <summary>
     /// Whether a deletion needs more memory than the node has free, so that the caller must split it into smaller
-    /// deletions. This case is recognized as an out-of-memory refusal without a retry delay, because all other such
-    /// refusals include one.
+    /// deletions. The node reports this case as a MemoryFull error without a retry delay. Every other MemoryFull error
+    /// has a retry delay.
     /// </summary>
     private bool ExceedsFreeMemory =>
         Code == ErrorCode.ResourceExhausted && Reason == KvErrorReason.MemoryFull && RetryAfter == TimeSpan.Zero;
@@ -72,7 +72,9 @@ internal sealed record Failure(ErrorCode Code, string Message)
             Reason = KvErrorReason.ClusterVersionTooLow,
         };
 
-    /// <summary>Adds the cause of an earlier attempt to a timeout, which has no cause of its own.</summary>
+    /// <summary>
+    /// If this failure is a timeout without a known cause, attaches the previous attempt's failure as its cause.
+    /// </summary>
     public Failure After(Failure? previous) =>
         this is { Code: ErrorCode.DeadlineExceeded, Reason: KvErrorReason.None }
         && (previous is { Code: ErrorCode.DeadlineExceeded } ? previous.Earlier : previous) is { } earlier

@@ -12,8 +12,9 @@ internal static class FailureTranslation
     /// <summary>Creates the exception for an operation that has failed and cannot be retried.</summary>
     public static KvException ToException(Operation operation, Failure failure)
     {
-        // An error from the state machine is definitive even for a retried write, because all attempts have the same
-        // write id.
+        // An error from the state machine proves that the write was not applied, even if an earlier attempt had an
+        // unknown outcome. All attempts have the same write id, so if one had been applied, the state machine would
+        // have returned that attempt's result instead.
         var fromApply = !failure.IsVersionRefusal
             && failure.Code is ErrorCode.FailedPrecondition or ErrorCode.Fenced or ErrorCode.LockNotFound
                 or ErrorCode.NotColocated or ErrorCode.QuotaExceeded or ErrorCode.LeaseNotFound;

@@ -98,8 +98,8 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
     }
 
     /// <summary>
-    /// Returns the current route of a range. The range comes from a map that this client has fetched, so the client's
-    /// cached map is at least as new.
+    /// Returns the current route of a range from the client's cached cluster map. That map is recent enough, because
+    /// the caller took the range from a map that this same client had fetched.
     /// </summary>
     private Route RouteOf(KvRangePlace range)
     {

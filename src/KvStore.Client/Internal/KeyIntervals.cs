@@ -53,8 +53,9 @@ internal static class KeyIntervals
     public static KvRange Copy(KvRange interval) => new(interval.Start.ToArray(), interval.End.ToArray());
 
     /// <summary>
-    /// Returns an interval that contains the same keys, but whose start does not exceed the maximum key length, as
-    /// transactions require. The start can be one byte too long if it is the successor of a key of the maximum length.
+    /// Returns an interval that contains the same keys, but whose start is within the maximum key length, as
+    /// transactions require. An interval that starts just after a key has that key plus a zero byte as its start, so
+    /// the start is one byte too long if the key has the maximum length.
     /// </summary>
     /// <returns>The interval, or null if it can contain no key.</returns>
     public static KvRange? WithValidStart(KvRange interval, SizeLimits limits)

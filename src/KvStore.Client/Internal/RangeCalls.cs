@@ -56,8 +56,8 @@ internal sealed class RangeCalls(KvClient client)
         };
         await CallAsync("spread", (ranges, options) => ranges.SpreadAsync(request, options), cancellationToken)
             .ConfigureAwait(false);
-        // Spreading a prefix changes no range epoch, so no later request would fail as stale and trigger a refresh. The
-        // map is therefore refreshed here.
+        // Refresh the cluster map now, so that the client learns that ranges may be split inside the prefix. Nothing
+        // else would trigger a refresh: the change increments no range epoch, so no later request fails as stale.
         await client.Dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 

@@ -18,8 +18,8 @@ internal sealed class ReplicaRangeReader(Dispatcher dispatcher, KvRangePlace ran
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var deadline = dispatcher.DeadlineAfter(options.Timeout);
-        // The range may have been merged with its lower neighbour, so the read must not start before the requested
-        // range.
+        // Start no earlier than the first key of the requested range. The range may have been merged with its lower
+        // neighbour, and the read would otherwise return that neighbour's keys too.
         if (start.Span.SequenceCompareTo(range.Keys.Start.Span) < 0) start = range.Keys.Start;
         for (var attempt = 0; ; attempt++)
         {
@@ -57,8 +57,8 @@ internal sealed class ReplicaRangeReader(Dispatcher dispatcher, KvRangePlace ran
     private RangeRoute? RouteFor(KvBytes start, ulong revision)
     {
         var topology = dispatcher.Topology.Current;
-        // A read of the current revision cannot follow a split, because the resulting ranges have different current
-        // revisions.
+        // A read at the current revision (0) must stay in the original range, and fails if that range has been split.
+        // It cannot continue in the resulting ranges, because their current revisions differ.
         var epoch = revision == 0 ? topology.Follow(range).Epoch : range.Epoch;
         var next = KeyIntervals.Contains(range.Keys, start) ? start : range.Keys.Start;
         return topology.Find(range.Keyspace, next.Span) is { } route && route.Epoch >= epoch

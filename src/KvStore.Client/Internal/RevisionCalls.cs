@@ -32,7 +32,8 @@ internal sealed class RevisionCalls(KvClient client, string keyspace, KeyPrefix 
                 return new KvQueryResult(entries, options.CountOnly ? (long)page.Count : entries.Count,
                     (long)first.TotalCount, !page.Next.IsEmpty, first.Header.Revision);
             (request.Resume, request.TotalCount) = (page.Next, false);
-            // The next page may come from another replica, which must have reached the first page's revision.
+            // Use a follower read for the later pages. They may come from another replica, and a follower read makes
+            // that replica catch up to at least the revision of the first page.
             if (request.Consistency is Consistency.Stale or Consistency.Bounded)
                 request.Consistency = Consistency.Follower;
         }

@@ -112,8 +112,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     var page =
                         await connection.Kv.ScanAsync(Request(cursor, limit, countOnly), call).ConfigureAwait(false);
                     cursor.PageSize.Received(dispatcher.Elapsed(sentAt));
-                    // Accept the page only if it came from the expected range. A request with a resume token carries no
-                    // route, so a range that has replaced the expected one may have answered it.
+                    // Accept the page only if it came from the expected range. A request with a resume token does not
+                    // name its range, so after a split or a merge, a different range may have answered it.
                     if (cursor.Resume.IsEmpty || page.Header is not { RangeId: > 0 } header
                         || header.RangeId == cursor.Route!.RangeId)
                         return page;
@@ -126,7 +126,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     failure = FailureReader.Read(e, connection.Address).After(attempt == 0 ? null : failure);
                     telemetry?.Failed(failure);
                     cursor.PageSize.Failed();
-                    // The previous page came from a replica that is ahead of this replica, so the request is retried.
+                    // If this replica has not yet reached the revision at which another replica served the previous
+                    // page, retry the request instead of failing the scan.
                     var isBehind = failure.Code == ErrorCode.FutureRevision && cursor.Snapshot is not null;
                     if (!failure.IsTransient && !isBehind)
                         throw FailureTranslation.ToException(failure, $"scan: {failure.Message}", KvOutcome.NotApplied);
@@ -159,8 +160,9 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             throw new KvNotFoundException($"scan: the keyspace '{keyspace}' was dropped during the scan");
         if (!cursor.Resume.IsEmpty && cursor.Route!.RangeId != route.RangeId)
         {
-            // The range was split or merged between two pages. The new ranges continue its revisions, so the scan
-            // restarts after the last returned key.
+            // The range was split or merged between two pages, so the resume token is no longer valid. Restart the scan
+            // after the last returned key. The snapshot's revision stays valid, because the new ranges continue the old
+            // range's revisions.
             if (countOnly == CountOnly.Yes)
                 throw new KvUnavailableException("count: a range moved during the count; retry the call");
             cursor.Resume = ByteString.Empty;

@@ -24,7 +24,7 @@ internal sealed class UserCalls(KvClient client)
     public Task ChangeAsync(string operation, Func<UsersClient, CallOptions, AsyncUnaryCall<UsersChanged>> send,
         CancellationToken cancellationToken)
     {
-        // The client checks this itself, so that a password is never sent in plaintext.
+        // Refuse the change in the client if it has no TLS, so that a password is never sent in plaintext.
         if (!client.HasTls)
             return Task.FromException(new KvPreconditionFailedException(
                 $"{NameOf(operation)}: this client does not use TLS; users need Tls = required on all nodes"));
@@ -38,8 +38,8 @@ internal sealed class UserCalls(KvClient client)
     {
         const string Operation = "user.import";
         if (!HasOnlyEtcdUsers(request.Content)) return ChangeAsync(Operation, Send, cancellationToken);
-        // Every bcrypt hash starts with "$2". An import without password hashes needs no TLS, because any cluster can
-        // have etcd roles and users without passwords.
+        // If the client has no TLS and the import contains no password hash (every bcrypt hash starts with "$2"), send
+        // it without the TLS check. Any cluster can have etcd roles, and etcd users without passwords.
         return client.HasTls || request.Content.Span.IndexOf("$2"u8) >= 0
             ? ImportEtcdAsync(Send, cancellationToken) : CallAsync(Operation, Send, cancellationToken);
 
@@ -71,8 +71,8 @@ internal sealed class UserCalls(KvClient client)
     }
 
     /// <summary>
-    /// Whether an export contains only etcd users. Its protobuf fields are in ascending order, and the cluster's own
-    /// users precede field 7, so it is enough to check the first tag.
+    /// Whether an export contains only etcd users, which are stored in protobuf field 7. Checking the first tag is
+    /// enough, because fields are serialized in ascending order and the cluster's own users have lower field numbers.
     /// </summary>
     private static bool HasOnlyEtcdUsers(Google.Protobuf.ByteString exported) => exported.Span is [7 << 3 | 2, ..];
 

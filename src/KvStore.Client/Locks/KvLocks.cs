@@ -121,8 +121,8 @@ public sealed class KvLocks : IKvLocks
             catch (Exception e) when (e is KvLeaseNotFoundException or OperationCanceledException
                 && !cancellationToken.IsCancellationRequested)
             {
-                // The lease expired while the claim was queued, for example because the cluster was unreachable. The
-                // retry uses a new lease and joins the end of the queue.
+                // The lease expired while the caller was waiting in the lock's queue, for example because the cluster
+                // was unreachable. The retry uses a new lease and joins the end of the queue.
                 Log.LeaseLeft(_client.Dispatcher.Log, name, e.Message);
             }
             finally
@@ -132,7 +132,7 @@ public sealed class KvLocks : IKvLocks
         }
     }
 
-    /// <summary>Revokes the lease, which also removes its claim on the lock.</summary>
+    /// <summary>Revokes the lease, which also releases the lock or removes the caller from the lock's queue.</summary>
     internal Task LetGoAsync(KvLease lease, string name) => new RecipeEnvironment(_client).LetGoAsync(lease, name);
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;

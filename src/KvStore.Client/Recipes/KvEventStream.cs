@@ -86,8 +86,8 @@ public sealed class KvEventStream
         ArgumentNullException.ThrowIfNull(events);
         transaction = await RecipeTransaction.JoinAsync(_client, transaction, $"append to '{Name}'", cancellationToken)
             .ConfigureAwait(false);
-        // The version is returned before the commit, so it must be read. Reading only the value lets concurrent appends
-        // share a commit.
+        // Read the stream's version, because this method must return the new version before the transaction commits.
+        // Read only the value, without its revision, so that concurrent appends can still be committed in one batch.
         var stored = await IValueReader.ReadAsync(transaction, _versionKey, cancellationToken).ConfigureAwait(false);
         var version = RequireVersion(NumberOf(stored), expectedVersion);
         foreach (var data in events) transaction.Put(EventKey(++version), data);
@@ -144,8 +144,9 @@ public sealed class KvEventStream
             using var arrivals = new NewKeyNotifier(_client, _eventPrefix, environment.Time, stop.Token);
             try
             {
-                // After a batch has been halved, the smaller size is kept until the group has caught up, so that the
-                // handler runs twice for only a few events.
+                // If a batch exceeded a transaction limit and had to be halved, keep the smaller size until the
+                // consumer group has caught up. Otherwise each batch could fail again, and the handler would run twice
+                // for many events.
                 for (var size = batchSize; ;)
                 {
                     (var handled, size) =
@@ -203,12 +204,14 @@ public sealed class KvEventStream
     {
         ArgumentNullException.ThrowIfNull(handler);
         if (batchSize < 1) throw new KvInvalidArgumentException($"batchSize is {batchSize}; it must be at least 1.");
-        // The transaction reads only up to this version, so that later appends do not conflict with it.
+        // Read the stream's version outside the transaction. The transaction then reads events only up to that version,
+        // so that later appends do not conflict with it.
         var version = GetVersionAsync(cancellationToken);
         var progress = _client.GetAsync(groupKey, null, cancellationToken).AsTask();
         await Task.WhenAll(version, progress).ConfigureAwait(false);
         var last = await version.ConfigureAwait(false);
-        // An idle consumer commits nothing, so it also keeps running while the cluster refuses writes.
+        // If there are no new events, return without running a transaction. An idle consumer therefore keeps running
+        // even while the cluster refuses writes.
         if (NumberOf(await progress.ConfigureAwait(false)) >= last) return (0, batchSize);
         var submitted = 0;
         while (true)

@@ -126,16 +126,16 @@ public sealed class KvJobRun : IAsyncDisposable
         _held.ThrowIfReleased();
         var fence = _held.CommitFence;
         var end = await RunAsync(fence).ConfigureAwait(false);
-        // The job has changed. Repeat the commit with the fence, because only that shows whether another worker has
-        // claimed the job.
+        // The job has changed since this attempt started. Repeat the commit with the lock's fencing token, because only
+        // the fence check shows whether another worker has taken the job.
         if (end is null && fence is null) end = await RunAsync(_held.ShareFence()).ConfigureAwait(false);
         await _held.ReleaseAsync(end ?? JobReleaseReason.Kept).ConfigureAwait(false);
         if (end is null)
             throw new KvNotFoundException($"end the run of job '{Job}': the job was deleted or scheduled again, or an "
                 + "earlier call with an unknown outcome has ended this run");
 
-        // If the job has changed, the body returns null instead of throwing, so that the commit can report a lost lock
-        // first.
+        // If the job has changed, the transaction's body returns null instead of throwing. The commit then still checks
+        // the fence, so a caller that has lost the lock gets KvFencedException rather than KvNotFoundException.
         Task<JobReleaseReason?> RunAsync(KvFence? commitFence) =>
             _client.RunAsync<JobReleaseReason?>(async transaction =>
         {

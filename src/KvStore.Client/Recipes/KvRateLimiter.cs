@@ -35,7 +35,9 @@ public sealed class KvRateLimiter
     private readonly string _key;
     /// <summary>Lets one caller at a time open a window, because each attempt creates a lease.</summary>
     private readonly CallGate _opening = new();
-    /// <summary>The number of finished attempts to open a window. It changes only within the gate.</summary>
+    /// <summary>
+    /// The number of finished attempts to open a window. It changes only within a call that <c>_opening</c> runs.
+    /// </summary>
     private volatile int _openings;
     /// <summary>The state that was last seen, which saves a read before each grant. It may be stale.</summary>
     private volatile RateLimitWindow? _seen;
@@ -92,7 +94,8 @@ public sealed class KvRateLimiter
             if (window?.Given <= Permits - permits
                 && await TryCountAsync(window, permits, cancellationToken).ConfigureAwait(false) is { } granted)
                 return granted;
-            // A refusal needs only reads, so a flood of requests adds nothing to the Raft log.
+            // Read the window's state before writing again. If the limit is reached, the request is refused using reads
+            // alone, so a flood of refused requests adds nothing to the Raft log.
             var openings = _openings;
             var entry = await _client.GetAsync(_key, null, cancellationToken).ConfigureAwait(false);
             _seen = window = entry is { } found ? RateLimitWindow.Read(found) : null;
@@ -100,7 +103,8 @@ public sealed class KvRateLimiter
             if (window is not null
                 && await RemainingAsync(window.Lease, cancellationToken).ConfigureAwait(false) is { } remaining)
                 return new(false, Math.Max(0, Permits - window.Given), remaining);
-            // If another caller has tried to open a window since the read, the entry is already outdated.
+            // Try to open a new window. Skip that if another caller has tried since the read above, because the entry
+            // that was read is then outdated.
             if (await _opening.RunAsync(async () => openings == _openings
                 && await TryOpenAsync(entry, permits, cancellationToken).ConfigureAwait(false), cancellationToken)
                 .ConfigureAwait(false))
@@ -138,7 +142,8 @@ public sealed class KvRateLimiter
             _seen = window with { Given = given };
             return new KvRateLimit(true, Permits - given, default);
         }
-        // A value with another window's label is refused as not being an integer.
+        // OutOfBounds means that the window has too few permits left. NotAnInteger means that another window has
+        // replaced it, because the stored value then starts with another lease id than the increment expects.
         catch (KvPreconditionFailedException e)
             when (e.Reason is KvErrorReason.OutOfBounds or KvErrorReason.NotAnInteger)
         {

@@ -84,8 +84,8 @@ public sealed class KvSemaphore
         if (await HasSparePermitAsync(cancellationToken).ConfigureAwait(false)
             && await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false) is { } permit)
             return permit;
-        // Waiters queue on the gate lock, and only its holder waits for the slots. Losing the gate lock affects only
-        // the order of the waiters.
+        // Waiters queue on one extra lock, the gate, and only the gate's holder waits for the slots' locks. If a waiter
+        // loses the gate lock, only the order of the waiters is affected, and never the number of permits.
         await using var gate =
             await _client.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
         return await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false)
@@ -137,8 +137,9 @@ public sealed class KvSemaphore
 
     /// <summary>
     /// Whether there are more free permits than waiters. A new caller can then take a permit without depriving a
-    /// waiter, so it skips the gate lock on which the waiters queue. Skipping must be allowed even while callers are
-    /// queued: the gate lock admits only one caller at a time, so under load its queue would otherwise never drain.
+    /// waiter, so it does not join the waiters' queue. This shortcut must be allowed even while the queue is not empty.
+    /// The queue serves only one caller at a time, so under load it would never drain if every new caller had to join
+    /// it.
     /// </summary>
     private async Task<bool> HasSparePermitAsync(CancellationToken cancellationToken)
     {

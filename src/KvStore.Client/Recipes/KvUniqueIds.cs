@@ -205,8 +205,8 @@ public sealed class KvUniqueIds : IAsyncDisposable
         }
         catch (KvTimeoutException)
         {
-            // The interface throws the same exception whether the lock stays held or the cluster does not respond, so
-            // both count as a held lock.
+            // Treat the lock as held by another generator. The lock API throws the same exception whether the lock
+            // stays held or the cluster does not respond, so the two cases cannot be distinguished.
             return null;
         }
     }

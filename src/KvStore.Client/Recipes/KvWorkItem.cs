@@ -196,8 +196,9 @@ public sealed class KvWorkItem : IAsyncDisposable
         _held.ThrowIfReleased();
         List<KvOperation> operations = [.. writes, KvOperation.Delete(_before.Key)];
         var fence = _held.CommitFence;
-        // If the key has changed, the commit is repeated with the fence, because only that shows whether another worker
-        // has taken the job.
+        // First try to commit without a fence, on condition that the job's key is unchanged. If the key has changed,
+        // commit again with the lock's fencing token, because only the fence check shows whether another worker has
+        // taken the job.
         var result = (fence is not null ? null : await CommitAsync(null,
                 KvCompare.CreateRevision(_before.Key).EqualTo(_before.CreateRevision),
                 KvCompare.Version(_before.Key).EqualTo(_before.Version + 1)).ConfigureAwait(false))

@@ -1,8 +1,9 @@
 namespace KvStore.Client.Recipes;
 
 /// <summary>
-/// How the workers of a <see cref="KvWorkQueue"/> retry a job. Give all workers the same options, and a hosted worker
-/// in <see cref="KvQueueWorkerOptions.Queue"/>. A job does not store the options of the handle that enqueued it.
+/// How the workers of a <see cref="KvWorkQueue"/> retry a job. Give all workers the same options. For a hosted worker,
+/// set them in <see cref="KvQueueWorkerOptions.Queue"/>. The options of the handle that enqueued a job have no effect,
+/// because they are not stored with the job.
 /// </summary>
 public sealed record KvWorkQueueOptions
 {

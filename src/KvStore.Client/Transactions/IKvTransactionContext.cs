@@ -60,10 +60,11 @@ public interface IKvTransactionContext : IKvReader
     /// update is refused, <see cref="KvKeyspace.RunAsync"/> throws and nothing is written.
     /// </summary>
     /// <remarks>
-    /// If the body reads the key or a key that a numbered put may create, or writes the key twice, the client reads the
-    /// key and computes the update itself. The transaction can then conflict as after any read. Repeated numbered puts
-    /// with the same prefix and options need no read. A put or delete of such a key throws
-    /// <see cref="KvInvalidArgumentException"/> if it follows the update without a read in between.
+    /// <para>The client reads the key and computes the update itself if the body also reads the key, reads a key that a
+    /// numbered put may create, or writes the key twice. The transaction can then conflict, as after any read. Repeated
+    /// numbered puts with the same prefix and options need no read.</para>
+    /// <para>A put or delete that would overwrite the result of the update throws
+    /// <see cref="KvInvalidArgumentException"/>, unless the body has read the key in between.</para>
     /// </remarks>
     /// <param name="key">The key. For a numbered put, it is the counter.</param>
     /// <param name="update">The update.</param>

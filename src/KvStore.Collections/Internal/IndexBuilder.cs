@@ -76,7 +76,8 @@ internal sealed class IndexBuilder<T>(IKvOperations keys, Schema<T> schema) wher
                        let entry = schema.EntryOf(index, stored.Key, record)
                        where entry is not null
                        select (Entry: entry.Value, stored.Key, Record: record)).ToList();
-        // The transaction caches its reads, so this one batch saves a round trip per record.
+        // Prefetch the index entries of all records in one batch. The transaction caches its reads, so the uniqueness
+        // checks below need no round trip per record.
         if (index.IsUnique)
             await transaction.GetAsync(entries.Select(each => each.Entry), cancellationToken).ConfigureAwait(false);
         foreach (var (entry, key, record) in entries)
@@ -114,7 +115,10 @@ internal sealed class IndexBuilder<T>(IKvOperations keys, Schema<T> schema) wher
         return true;
     }
 
-    /// <summary>Changes an index's state, or removes the index for null, and discards its build's progress.</summary>
+    /// <summary>
+    /// Stores an index's new state in the catalog, or removes the index if the state is null. Also deletes the saved
+    /// progress of the index's build.
+    /// </summary>
     private void Store(IKvTransactionContext transaction, Catalog catalog, string index, StoredIndex? stored)
     {
         if (stored is null) catalog.Indexes.Remove(index);
@@ -123,6 +127,9 @@ internal sealed class IndexBuilder<T>(IKvOperations keys, Schema<T> schema) wher
         transaction.Delete(ProgressKey(index));
     }
 
-    /// <summary>A build stores its cursor apart from the catalog, whose changes conflict with all writes.</summary>
+    /// <summary>
+    /// Returns the key that stores the cursor of an index's build. The cursor is not kept in the catalog, because every
+    /// write reads the catalog and would conflict with each update of the cursor.
+    /// </summary>
     private KvBytes ProgressKey(string index) => schema.CatalogKey.Append(index);
 }

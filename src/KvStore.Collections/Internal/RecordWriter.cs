@@ -5,8 +5,8 @@ using KvStore.Client.Transactions;
 namespace KvStore.Collections.Internal;
 
 /// <summary>
-/// Writes a record together with its index entries. A write that throws leaves the records and indexes in the
-/// transaction as they were, because the body may catch the exception and commit.
+/// Writes a record together with its index entries. If a write throws, it leaves the transaction's records and indexes
+/// as they were, because the transaction's body may catch the exception and still commit.
 /// </summary>
 internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
 {
@@ -21,8 +21,9 @@ internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
     {
         ArgumentNullException.ThrowIfNull(record);
         var (key, value) = (schema.KeyOf(schema.PrimaryKeyOf(record)), schema.Serialize(record));
-        // Later writes compute the entries to remove from the stored value. Computing the new entries from that value,
-        // too, keeps both equal even if serialization loses or changes a field.
+        // Compute the index entries from the record as it will be read back, not from the caller's object. A later
+        // write uses the stored value to find the entries to remove, so both computations must agree even if
+        // serialization loses or changes a field.
         record = schema.Deserialize(new KvEntry(key, value, 0, 0, 0, KvLeaseId.None));
         await WriteAsync(transaction, key, record, value, existing, cancellationToken).ConfigureAwait(false);
     }
@@ -36,7 +37,8 @@ internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
         ExistingRecord existing, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        // The transaction caches its reads, so this one batch saves the round trips of the reads below.
+        // Prefetch the record, the catalog and the unique index entries in one batch. The transaction caches its reads,
+        // so reading them again below needs no round trips.
         var uniqueEntries = schema.Indexes.Where(index => index.IsUnique)
             .Select(index => schema.EntryOf(index, key, record)).OfType<KvBytes>();
         KvBytes[] needed = [key, schema.CatalogKey, .. uniqueEntries];
@@ -78,8 +80,9 @@ internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
         async Task<KvBytes?> OwnerAsync(KvBytes entry) =>
             (await transaction.GetAsync(entry, cancellationToken).ConfigureAwait(false))?.Value;
 
-        // Returns the old record's entry, or null if it has none. During a build, the entry can belong to a duplicate,
-        // or the index can be unable to hold the old record. The application must be able to repair such a record.
+        // Returns the index entry of the old record, or null if that record has no entry to delete. While the index is
+        // being built, the entry may belong to another record with the same unique value, or the old record may be
+        // invalid for the index. Both cases return null, so that the application can still change or delete the record.
         async Task<KvBytes?> OldEntryAsync(KvIndex<T> index, bool isBuilding, T? old, KvBytes? added)
         {
             try
@@ -97,8 +100,8 @@ internal sealed class RecordWriter<T>(Schema<T> schema) where T : class
     }
 
     /// <summary>
-    /// Buffers the new entries and then the record. If the transaction refuses a key or the value as too long, the
-    /// entries are removed again.
+    /// Adds the new index entries and then the record to the transaction's buffered writes. If the transaction refuses
+    /// a key or the value as too long, the index entries are removed again.
     /// </summary>
     private static void WriteAllOrNone(IKvTransactionContext transaction, KvBytes key, KvBytes? value,
         List<KvBytes> entries)

@@ -62,8 +62,9 @@ internal sealed class Schema<T>(IKvOperations keys, string name, Func<T, KvKeyPa
     }
 
     /// <summary>
-    /// Reads the catalog, or returns the initial one. Without records, the declared indexes are complete from the
-    /// start. Records without a catalog were written as plain keys, so their indexes need a build.
+    /// Reads the catalog of indexes, or returns an initial catalog if none is stored. If the collection has no records,
+    /// the initial catalog lists all declared indexes as ready. If it has records, they were written as plain keys
+    /// without index entries, so the initial catalog lists no index, and each index must be built.
     /// </summary>
     public async Task<Catalog> ReadCatalogAsync(IKvReader reader, CancellationToken cancellationToken)
     {

@@ -11,7 +11,9 @@ internal sealed class ClientSettings(Func<string, string?> find, string source)
     private static readonly (string Unit, double Milliseconds)[] Units = [("ms", 1), ("s", 1000), ("m", 60_000),
         ("h", 3_600_000)];
 
-    /// <summary>The names of all settings, which are those that <see cref="Fill(KvClientOptions)"/> asks for.</summary>
+    /// <summary>
+    /// The names of all settings, which are the names that <see cref="Fill(KvClientOptions)"/> looks up.
+    /// </summary>
     public static IReadOnlyList<string> Names { get; } = ListNames();
 
     /// <exception cref="KvInvalidArgumentException">A setting is malformed.</exception>

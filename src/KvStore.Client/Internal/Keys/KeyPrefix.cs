@@ -67,7 +67,7 @@ internal sealed class KeyPrefix
         return new KvUpdate(copy);
     }
 
-    /// <summary>Whether the caller can see a stored key.</summary>
+    /// <summary>Whether a stored key starts with the prefix and is longer, so that the caller can see it.</summary>
     public bool Covers(KvBytes stored) => stored.Length > _bytes.Length && stored.Span.StartsWith(_bytes);
 
     public KvBytes Strip(KvBytes stored) => stored.Memory[_bytes.Length..];

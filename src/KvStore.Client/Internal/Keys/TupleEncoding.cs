@@ -92,8 +92,8 @@ internal static class TupleEncoding
     }
 
     /// <summary>
-    /// Encodes a number as its floor, followed by the rest. The rest is never negative, so its digits sort in the same
-    /// way for both signs.
+    /// Encodes a decimal number as its floor, followed by the fraction that remains after subtracting the floor. That
+    /// fraction is never negative, so its digits sort in the same way for positive and negative numbers.
     /// </summary>
     private static string EncodeDecimal(decimal value)
     {

@@ -44,8 +44,8 @@ internal sealed class LockCalls(KvClient client)
     }
 
     /// <summary>
-    /// Acquires a lock and returns its fencing token, or 0 if the wait timed out. After a timeout, the claim keeps its
-    /// position in the queue until the lease expires or is revoked.
+    /// Acquires a lock and returns its fencing token, or 0 if the wait timed out. After a timeout, the caller's entry
+    /// in the lock's queue (its claim) keeps its position until the lease expires or is revoked.
     /// </summary>
     /// <param name="name">The name of the lock.</param>
     /// <param name="lease">The lease that owns the claim.</param>

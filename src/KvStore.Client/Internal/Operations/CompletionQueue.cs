@@ -12,8 +12,8 @@ namespace KvStore.Client.Internal.Operations;
 internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
 {
     /// <summary>
-    /// The number of continuations that run before the operations that they have started are sent. Without this limit,
-    /// the nodes would be idle until a long queue has been processed.
+    /// After this many continuations, the operations that they have started are sent to the nodes. Without this limit,
+    /// nothing would be sent, and the nodes would be idle, until all continuations in a long queue had run.
     /// </summary>
     private const int FlushEvery = 256;
 
@@ -116,7 +116,7 @@ internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
 
     private static void Flush()
     {
-        // Flushing one sender may add further senders to the list.
+        // Loop until the list is empty, because flushing one sender may add further senders to it.
         while (_unflushed is { Count: > 0 } unflushed)
         {
             var sender = unflushed[^1];

@@ -20,7 +20,10 @@ internal sealed class Operation
         IValueTaskSource<CompareAndSwapResult>, IValueTaskSource<IncrementResult>,
         IValueTaskSource<KvTransactionResult>, IValueTaskSource<TransactionRead>, IValueTaskSource<int>
 {
-    /// <summary>Marks a result as consumed. It cannot be mistaken for a version, which has only 16 bits.</summary>
+    /// <summary>
+    /// The marker for a result that the caller has consumed. It never equals an operation's version, because versions
+    /// have only 16 bits.
+    /// </summary>
     private const int Taken = int.MaxValue;
 
     private readonly OperationPool _pool;
@@ -87,8 +90,8 @@ internal sealed class Operation
     // completion.
     public Exception? Error;
     /// <summary>
-    /// Whether the caller's token cancelled the call. The operation's current owner then still has its own reference,
-    /// which it releases separately.
+    /// Whether the caller's token cancelled the call. If so, the queue or stream that holds the operation still has its
+    /// own reference to the operation, and releases that reference separately.
     /// </summary>
     public bool Cancelled;
     public bool Flag;
@@ -148,7 +151,10 @@ internal sealed class Operation
         else LetGo();
     }
 
-    /// <summary>Releases the current owner's reference and the write's sequence number in its session.</summary>
+    /// <summary>
+    /// Releases the reference of the queue or stream that holds the operation. For a write, also releases its sequence
+    /// number in the client session.
+    /// </summary>
     public void LetGo()
     {
         DropSession();
@@ -176,8 +182,8 @@ internal sealed class Operation
     public void OnCompleted(Action<object?> continuation, object? state, short token,
         ValueTaskSourceOnCompletedFlags flags)
     {
-        // Throwing here on a second await would crash the process. The continuation is scheduled instead, so that
-        // GetResult throws the exception.
+        // If the caller awaits the result a second time, do not throw here, because that would crash the process.
+        // Schedule the continuation instead, so that GetResult throws the exception to the caller.
         if (Volatile.Read(ref _unconsumedVersion) != token || Interlocked.Exchange(ref _isAwaited, 1) != 0)
             ThreadPool.UnsafeQueueUserWorkItem(continuation, state, preferLocal: false);
         else _source.OnCompleted(continuation, state, token, flags);

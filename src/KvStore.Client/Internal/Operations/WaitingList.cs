@@ -3,8 +3,8 @@ namespace KvStore.Client.Internal.Operations;
 internal static class WaitingList
 {
     /// <summary>
-    /// Moves the operations that have expired or are already claimed to another list. The remaining operations keep
-    /// their order.
+    /// Moves to another list the operations that have expired, and those whose result is already being set, for example
+    /// by a cancellation. The remaining operations keep their order.
     /// </summary>
     public static void TakeExpired(List<Operation> waiting, long now, List<Operation> expired)
     {

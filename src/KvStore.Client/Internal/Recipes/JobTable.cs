@@ -9,9 +9,10 @@ using KvStore.Client.Transactions;
 namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>
-/// The keys of one scheduler under <c>scheduler/NAME/</c>: <c>jobs/JOB</c> is the job, <c>due/MILLISECONDS/JOB</c> is
-/// an index by the time of the next attempt, and <c>failed/JOB</c> is the job's last failed occurrence. An index value
-/// is empty unless an attempt has started. The value is only a hint, because releases up to 0.3.0 do not write it.
+/// The keys of one scheduler under <c>scheduler/NAME/</c>. <c>jobs/JOB</c> stores the job, and <c>failed/JOB</c> stores
+/// its last failed occurrence. <c>due/MILLISECONDS/JOB</c> is an index of the jobs by the time of their next attempt.
+/// An index entry has a non-empty value once an attempt has started. That value is only a hint, because releases up to
+/// 0.3.0 always leave it empty.
 /// </summary>
 internal sealed partial class JobTable(string name)
 {

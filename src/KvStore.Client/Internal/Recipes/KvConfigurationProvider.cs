@@ -98,7 +98,8 @@ internal sealed class KvConfigurationProvider(IKvClient client, string prefix, K
         }
         catch (Exception e)
         {
-            // Change callbacks and options binding run here. Later changes must arrive even if these fail.
+            // The application's change callbacks and options binding have thrown. Only log the exception, so that later
+            // configuration changes are still delivered.
             Log.CallbackFailed(_environment.Log, $"reload of configuration '{prefix}'", e);
         }
     }

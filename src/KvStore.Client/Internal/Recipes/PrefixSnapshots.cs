@@ -44,8 +44,9 @@ internal static class PrefixSnapshots
     }
 
     /// <summary>
-    /// Whether the state is known to reflect the event. If the event is a put of a key that the state lacks, their
-    /// order is unknown, so the result is false and the state must be read again.
+    /// Whether the entries that were read are known to include the change that a watch event reports. If the event is a
+    /// put of a key that is missing from the entries, it is unknown whether the put came before or after the read. The
+    /// result is then false, and the entries must be read again.
     /// </summary>
     internal static bool IsIn(Dictionary<string, KvEntry> state, KvWatchEvent happened)
     {

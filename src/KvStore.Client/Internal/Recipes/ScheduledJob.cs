@@ -52,7 +52,9 @@ internal sealed record ScheduledJob(JobSchedule Times, byte[] Payload, KvMissedR
         _ => this,
     };
 
-    /// <summary>Starts an attempt. The retry is planned now, because a worker that crashes cannot plan it.</summary>
+    /// <summary>
+    /// Starts an attempt, and already sets the time of its retry, because a worker that crashes could not set it later.
+    /// </summary>
     public ScheduledJob Start(ulong token, DateTimeOffset now) =>
         (this with { Attempts = Attempts + 1 }).RetryLater(now) with { Token = token };
 

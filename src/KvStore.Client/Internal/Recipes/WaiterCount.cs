@@ -9,8 +9,8 @@ namespace KvStore.Client.Internal.Recipes;
 internal sealed class WaiterCount(IKvClient client, string gateName, TimeProvider time)
 {
     /// <summary>
-    /// The maximum age of a call that a new caller may share. An older call may have an outdated result and has already
-    /// used part of its timeout.
+    /// A new caller reuses the result of a running request only if that request is at most this old. An older request
+    /// may return an outdated count, and has already used part of its timeout.
     /// </summary>
     private static readonly TimeSpan SharedAgeMax = TimeSpan.FromMilliseconds(20);
 
@@ -39,7 +39,10 @@ internal sealed class WaiterCount(IKvClient client, string gateName, TimeProvide
         return gate.WaitingCount + (gate.Holder is null ? 0 : 1);
     }
 
-    /// <summary>Keeps a failure from being reported as unobserved if all callers have been cancelled.</summary>
+    /// <summary>
+    /// Awaits the request and ignores its error. Otherwise the error would be reported as an unobserved task exception
+    /// if all callers have been cancelled.
+    /// </summary>
     private static async Task ObserveAsync(Task call) =>
         await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }

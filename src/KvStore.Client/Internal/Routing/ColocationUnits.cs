@@ -1,7 +1,8 @@
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
-/// Determines whether a sharding mode or a spread prefix allows the cluster to split an interval of keys.
+/// Determines whether the cluster may split an interval of keys into several ranges. That depends on the keyspace's
+/// sharding mode, and on the prefixes inside which an operator has allowed splits (spread prefixes).
 /// </summary>
 internal static class ColocationUnits
 {
@@ -27,7 +28,10 @@ internal static class ColocationUnits
         return null;
     }
 
-    /// <summary>Whether the interval has keys under the prefix, and is not within one of its subdirectories.</summary>
+    /// <summary>
+    /// Whether a split inside the prefix could divide the interval. That is the case if the interval overlaps the
+    /// prefix, unless all its keys also share the next '/'-separated segment after the prefix.
+    /// </summary>
     private static bool Divides(KvBytes prefix, KvRange interval)
     {
         if (KeyIntervals.Overlap(interval, KvRange.Prefix(prefix)) is null) return false;

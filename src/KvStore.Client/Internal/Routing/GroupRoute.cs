@@ -40,9 +40,9 @@ internal sealed class GroupRoute(ulong groupId)
     }
 
     /// <summary>
-    /// Records the leader that a cluster map names. A map with an older term is ignored, and so is a map with the same
-    /// term if a leader is already known, because that leader may come from a more recent redirect. Term 0 means that
-    /// the term is unknown. Such a map is accepted, because a wrong leader costs only one redirect.
+    /// Records the leader that a cluster map names. A map with an older Raft term is ignored. A map with the same term
+    /// is ignored if a leader is already known, because the client may have learned that leader from a more recent
+    /// redirect. A map with term 0 (unknown) is accepted, because a wrong leader costs only one redirect.
     /// </summary>
     /// <returns>Whether the known leader has changed.</returns>
     public bool Learn(ulong leader, ulong term)

@@ -45,7 +45,8 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
         {
-            // The result of the direct call is used instead, because its error names the node's address.
+            // Ignore the failure of the forwarded call. The result of the direct call is returned below, because its
+            // error names the node's own address.
         }
         catch (RpcException e) when (MayConcernEndpoint(e))
         {
@@ -56,9 +57,10 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
     }
 
     /// <summary>
-    /// Whether an error may come from the endpoint instead of the target node. An endpoint that forwards the call
-    /// echoes the node header as a trailer, so an error without the trailer is the endpoint's own. Authentication and
-    /// authorization errors apply to the target too, because all nodes have the same users.
+    /// Whether an error of a forwarded call may come from the endpoint that should forward it, and not from the target
+    /// node. An endpoint that has forwarded a call returns the node header as a trailer, so an error without that
+    /// trailer is the endpoint's own. Authentication and authorization errors are treated as the target's, because all
+    /// nodes have the same users.
     /// </summary>
     private static bool MayConcernEndpoint(RpcException error) => error.Trailers.Get(CallHeaders.Node) is null
         && error.StatusCode is not (StatusCode.Unauthenticated or StatusCode.PermissionDenied);

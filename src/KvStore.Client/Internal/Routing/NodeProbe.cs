@@ -36,8 +36,9 @@ internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher
         {
             null when kind == KvReplicaKind.Voter =>
                 (connection.Reachability.HasAnswered ? ReplicaHealth.Connected : ReplicaHealth.Unknown, default),
-            // Nodes of earlier releases do not report their replicas. Their voters are assumed to be up to date, and
-            // their learners are always still catching up.
+            // Nodes of earlier releases do not report the state of their replicas. Assume that a voter on such a node
+            // is up to date. A learner does not match this case, because in those releases a learner is always still
+            // catching up.
             { Answer.NodeId: 0 } report when kind == KvReplicaKind.Voter => (ReplicaHealth.Current, report.RoundTrip),
             // Use the answer only if it came from the expected node, because the address may be a load balancer that
             // leads to another node.

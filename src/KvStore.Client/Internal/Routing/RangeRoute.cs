@@ -13,8 +13,8 @@ internal sealed record RangeRoute(ulong RangeId, ulong Epoch, string Keyspace, R
     public bool IsShardedAnywhere { get; init; }
 
     /// <summary>
-    /// The spread prefixes that overlap the range. A range that was learned from an error has none until the next
-    /// cluster map arrives.
+    /// The prefixes that overlap the range and inside which an operator has allowed splits. If the client learned about
+    /// the range from a node's error response, the list is empty until the next cluster map arrives.
     /// </summary>
     public IReadOnlyList<KvBytes> SpreadPrefixes { get; init; } = [];
 

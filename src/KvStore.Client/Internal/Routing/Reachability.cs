@@ -38,9 +38,9 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
             && (!_hasAnswered || time.GetElapsedTime(since) >= OutageMax));
 
     /// <summary>
-    /// Returns a shortened connect timeout, or null for the normal timeout. An advertised address that has never
-    /// answered gets the short timeout, because an endpoint can serve the request instead. Probes, and calls that only
-    /// this node can answer, get the normal timeout.
+    /// Returns a shortened connect timeout, or null for the normal timeout. The short timeout applies to an address
+    /// from the cluster map that has never answered, because the request can be sent through one of the client's
+    /// configured endpoints instead. Probes, and calls that only this node can answer, always get the normal timeout.
     /// </summary>
     public TimeSpan? DialLimit(HttpRequestMessage request)
     {

@@ -32,8 +32,9 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     private bool _refreshing;
     private int _rotation = Random.Shared.Next(1024);
     /// <summary>
-    /// A separate rotation counter for refreshes. A retry also refreshes the map, so with a shared counter, retries
-    /// would skip every other node.
+    /// The round-robin counter that selects the nodes for a refresh of the map. Retries have their own counter. Each
+    /// retry also refreshes the map, so a shared counter would advance twice per retry, and retries would skip every
+    /// other node.
     /// </summary>
     private int _refreshRotation = Random.Shared.Next(1024);
     private long _refreshedAt;
@@ -56,9 +57,9 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     /// <summary>
     /// Whether a node refused a request only because it has not yet seen a cluster upgrade that another node has
-    /// already reported. Such a refusal carries a retry delay. Nodes add that delay only for features that the client
-    /// checks before it uses them. The failure does not name the feature, so the method checks for key TTLs, which are
-    /// the oldest of these features.
+    /// already reported. That is the case if the refusal has a retry delay and the client knows that the cluster
+    /// supports key TTLs. Nodes add the delay only for features that the client checks before it uses them. The refusal
+    /// does not name its feature, so key TTLs, the oldest such feature, represent all of them.
     /// </summary>
     public bool IsFromOutdatedMap(Failure failure) =>
         failure.IsVersionRefusal && failure.RetryAfter > TimeSpan.Zero && Supports(ClusterFeature.KeyTtl);
@@ -272,7 +273,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         catch (TimeoutException)
         {
             if (connections.To(address).Reachability is { HasAnswered: false } silent) silent.MarkFailing();
-            // The timeout is reported instead, so a later failure of the call is only marked as observed.
+            // This method reports the timeout. If the call fails later, only observe its exception, so that it is not
+            // reported as an unobserved task exception.
             _ = answer.ContinueWith(static late => late.Exception, TaskScheduler.Default);
             throw new RpcException(new Status(StatusCode.DeadlineExceeded, ""));
         }

@@ -37,8 +37,8 @@ internal sealed class SessionOpener(Dispatcher dispatcher, SessionDirectory sess
         {
             failure = FailureReader.Read(e, connection!.Address);
         }
-        // If the session was opened but the response was lost, the unused session is harmless, because its group
-        // expires it.
+        // Hand the result to the writes that were waiting for the session. If the session was opened but the response
+        // was lost, no cleanup is needed, because the cluster expires the unused session.
         foreach (var operation in sessions.Opened(route.Group.GroupId, session))
         {
             operation.Route = route;

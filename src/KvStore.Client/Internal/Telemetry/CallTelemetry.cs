@@ -145,7 +145,8 @@ internal sealed class CallTelemetry
         }
         catch (Exception e)
         {
-            // The application's listeners run here, on the thread that completes other callers' operations too.
+            // One of the application's telemetry listeners has thrown. Report the exception without rethrowing it,
+            // because this thread also completes the operations of other callers.
             ListenerFailures.Instance.ListenerFailed(e.ToString());
         }
     }

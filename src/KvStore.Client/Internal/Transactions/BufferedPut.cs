@@ -13,7 +13,10 @@ internal sealed record BufferedPut(KvBytes Key, KvBytes Value, KvLeaseId Lease, 
 
     public bool IsAddition => Delta is not null;
 
-    /// <summary>The entry that reads in the same transaction return. A blind increment has no value yet.</summary>
+    /// <summary>
+    /// The entry that later reads in the same transaction return. For an increment that has not read the key, the value
+    /// is not known yet.
+    /// </summary>
     public KvEntry Entry => new(Key, Value, 0, 0, 0, Lease) { TimeToLive = TimeToLive };
 
     /// <exception cref="KvInvalidArgumentException">The key, the value or an option is invalid.</exception>
@@ -33,7 +36,10 @@ internal sealed record BufferedPut(KvBytes Key, KvBytes Value, KvLeaseId Lease, 
             options?.KeepTimeToLive ?? false);
     }
 
-    /// <summary>Resolves a blind increment to a put of the sum. An ordinary put is returned unchanged.</summary>
+    /// <summary>
+    /// Converts an increment that has not read the key into a put of the stored value plus the delta. An ordinary put
+    /// is returned unchanged.
+    /// </summary>
     /// <exception cref="KvPreconditionFailedException">The value is not an integer, or the sum overflows.</exception>
     public BufferedPut AppliedTo(KvEntry? stored) =>
         Delta is { } delta ? this with { Value = Counter.ToValue(Counter.Add(stored, delta)), Delta = null } : this;
@@ -47,7 +53,8 @@ internal sealed record BufferedPut(KvBytes Key, KvBytes Value, KvLeaseId Lease, 
     {
         var put = (earlier?.Delta, Delta) is ({ } first, { } second)
             ? this with { Delta = Counter.Add(Key, first, second) } : AppliedTo(earlier?.Entry);
-        // Keeping the TTL refers to the TTL after the earlier write, which may differ from the stored TTL.
+        // If this put keeps the key's TTL, it must keep the TTL that the earlier buffered write leaves, which may
+        // differ from the TTL that is stored in the cluster.
         return KeepsTtl
             ? put with { TimeToLive = earlier?.TimeToLive ?? TimeToLive, KeepsTtl = earlier?.KeepsTtl ?? false } : put;
     }

@@ -4,8 +4,8 @@ namespace KvStore.Client.Internal.Transactions;
 internal enum ReadScope
 {
     /// <summary>
-    /// The body sees only the value. It needs no revision, so the value may be an uncommitted write of an earlier
-    /// transaction that is committed in the same batch.
+    /// The transaction's body sees only the value, and no revision. The value may therefore come from an uncommitted
+    /// write of an earlier transaction that is committed in the same batch.
     /// </summary>
     Value,
 

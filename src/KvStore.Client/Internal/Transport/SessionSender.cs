@@ -19,8 +19,9 @@ internal sealed class SessionSender : IOperationSender
     private const int BulkRequestBytesMax = 64 << 10;
 
     /// <summary>
-    /// The limits for delaying writes until the previous batch has been answered: the number of queued writes, and the
-    /// size of a value. Above either limit, the writes are sent at once, because further batching would gain nothing.
+    /// New writes normally wait until the previous batch has been answered, so that they form a larger batch. They are
+    /// sent at once if this many writes are queued or a value is larger than this size, because further batching would
+    /// gain nothing.
     /// </summary>
     private const int HeldWritesMax = 256, HeldValueBytesMax = 4 << 10;
 

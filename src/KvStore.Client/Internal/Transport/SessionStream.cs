@@ -15,9 +15,8 @@ namespace KvStore.Client.Internal.Transport;
 internal sealed class SessionStream
 {
     /// <summary>
-    /// The minimum size of a batch that delays later writes. While at least this many writes are unanswered, new writes
-    /// wait for their results and are then sent together. A lightly loaded client stays below this number, so its
-    /// writes never wait.
+    /// While at least this many writes of the latest request are unanswered, new writes wait for their results and are
+    /// then sent together in one batch. A lightly loaded client stays below this number, so its writes never wait.
     /// </summary>
     private const int BatchWritesMin = 4;
 
@@ -53,7 +52,9 @@ internal sealed class SessionStream
             isBulk ? new CallOptions(new Metadata { { CallHeaders.Bulk, "1" } }) : default);
     }
 
-    /// <summary>Whether the results of a batch of writes are expected at any moment. Takes no lock.</summary>
+    /// <summary>
+    /// Whether a batch of writes was sent so recently that new writes should wait for its results. Takes no lock.
+    /// </summary>
     public bool AwaitsBatch => Volatile.Read(ref _unansweredWrites) >= BatchWritesMin
         && _dispatcher.Elapsed(Volatile.Read(ref _sentAt)) < BatchWaitMax;
 

@@ -5,8 +5,10 @@ using V1 = KvStore.Protocol.V1;
 namespace KvStore.Client.Internal.Updates;
 
 /// <summary>
-/// One attempt of <see cref="UpdateFallback"/>. It replaces a transaction's updates with ordinary puts and its integer
-/// conditions with constants. The rewritten transaction is nested in one that requires the used keys to be unchanged.
+/// One attempt of <see cref="UpdateFallback"/> to run a transaction on a cluster without atomic updates. Using the
+/// values that the client has read, it replaces each update with ordinary puts, and each integer comparison with a
+/// condition that is always true or always false. The rewritten transaction is nested in an outer transaction, which
+/// checks that the keys that were read have not changed.
 /// </summary>
 internal sealed class EmulatedTransaction
 {
@@ -30,7 +32,8 @@ internal sealed class EmulatedTransaction
             AcrossRanges = original.AcrossRanges, Reservation = original.Reservation, Turn = original.Turn,
             Success = { new V1.TransactionOperation { Transaction = rewritten } },
         };
-        // Keep the first key, which routes the transaction and selects the range whose revision is returned.
+        // Add an always-true condition on the original transaction's first key, so that it remains the first key. That
+        // key routes the transaction and selects the range whose revision is returned.
         if (KvTransaction.FirstKey(original) is { IsEmpty: false } first)
             Request.Compares.Add(Constant(first.Memory, holds: true));
         Request.Compares.AddRange(_usedKeys.Select(
@@ -89,7 +92,8 @@ internal sealed class EmulatedTransaction
         }
         catch (KvException refusal)
         {
-            // The refusal matters only if the conditions select this branch, which must then write nothing.
+            // An update of this branch was refused. Make the branch write nothing, and keep the exception, which is
+            // thrown only if the transaction's conditions select this branch.
             return new Branch([], [], refusal);
         }
     }
@@ -100,7 +104,10 @@ internal sealed class EmulatedTransaction
         return _entries.TryGetValue(key, out var entry) ? entry : null;
     }
 
-    /// <summary>A rewritten branch. A result is null if the operation is not an update.</summary>
+    /// <summary>
+    /// The rewritten operations of a transaction's success or failure branch. Each operation has a result that the
+    /// client computed if it was an atomic update, and null otherwise.
+    /// </summary>
     private sealed record Branch(List<V1.TransactionOperation> Operations, List<KvOperationResult?> Results,
         KvException? Refusal = null);
 }

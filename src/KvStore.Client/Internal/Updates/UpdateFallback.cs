@@ -6,12 +6,16 @@ using V1 = KvStore.Protocol.V1;
 namespace KvStore.Client.Internal.Updates;
 
 /// <summary>
-/// Commits a transaction with atomic updates or integer conditions below the cluster version that has them. It reads
-/// the keys, computes the outcome in the client, and commits it if the keys have not changed (compare-and-swap).
+/// Commits a transaction with atomic updates or integer conditions when the cluster version is too low to support them.
+/// It reads the keys, computes the outcome in the client, and commits it if the keys have not changed
+/// (compare-and-swap).
 /// </summary>
 internal static class UpdateFallback
 {
-    /// <summary>Limits the backoff, because a caller that pauses longer than its competitors keeps losing.</summary>
+    /// <summary>
+    /// The maximum number of times that the retry delay doubles. The limit is low, because a caller that pauses longer
+    /// than the other writers of a key would keep losing to them.
+    /// </summary>
     private const int BackoffStepsMax = 3;
 
     public static bool IsNeeded(KvClient client, V1.TransactionRequest request) =>
@@ -43,10 +47,12 @@ internal static class UpdateFallback
             var attempt = new EmulatedTransaction(request, entries);
             var result = await SendAsync(attempt.Request).ConfigureAwait(false);
             if (result.Succeeded) return attempt.Translate(result);
-            // The keys that a numbered put would have created are read too, in case they are what failed the commit.
+            // In the next attempt, also read the new keys that a KvUpdate.NumberedPut would have created. This attempt
+            // assumed that they do not exist, and it may have failed because one of them does.
             keys = [.. named.Union(attempt.UsedKeys)];
             if (conflicts == 0) continue;
-            // The cluster may have been upgraded since the client last fetched its map.
+            // After repeated conflicts, refresh the cluster map. If the cluster has been upgraded in the meantime, the
+            // nodes can apply the updates themselves, without conflicts.
             if (conflicts == BackoffStepsMax) _ = dispatcher.Topology.RefreshAsync();
             await Task.Delay(dispatcher.Pause(Math.Min(conflicts - 1, BackoffStepsMax)), client.Options.TimeProvider,
                 cancellationToken).ConfigureAwait(false);

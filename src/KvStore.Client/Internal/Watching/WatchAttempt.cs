@@ -69,9 +69,9 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchR
 
     /// <summary>
     /// Prepares to move the watch to another replica. Returns the request to send to that replica, or null if this
-    /// attempt has ended. If the watch has not reached any revision yet, there is nothing to preserve, so this method
-    /// ends the attempt. Otherwise the attempt keeps running, even if it is not established yet, because its node may
-    /// already be retaining history that all other replicas have compacted.
+    /// attempt has ended. If the watch has no start revision yet, no events can be lost, so this method simply ends the
+    /// attempt. Otherwise the attempt keeps running during the move, even if its node has not confirmed it yet. That
+    /// node may already be retaining history for the watch that all other replicas have compacted.
     /// </summary>
     public WatchCreate? PrepareMove()
     {
@@ -85,8 +85,8 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchR
     }
 
     /// <summary>
-    /// Closes this attempt unless it has already taken over from its predecessor. A closed attempt can no longer take
-    /// over.
+    /// Closes this attempt unless it has already taken over the watch from the attempt on the previous replica. A
+    /// closed attempt can no longer take over.
     /// </summary>
     public void CloseUnlessEstablished()
     {

@@ -23,7 +23,8 @@ internal sealed class WatchBuffer(int bytesMax)
     }
 
     /// <returns>
-    /// Whether there is room for more; if not, the part stops until <see cref="RoomAsync"/> completes.
+    /// Whether the buffer has room for more items. If not, the producer must stop until <see cref="RoomAsync"/>
+    /// completes.
     /// </returns>
     public bool Add(WatchItem item)
     {

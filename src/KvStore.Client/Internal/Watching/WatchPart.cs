@@ -129,8 +129,8 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         KvOutcome.NotApplied, last.Cause) { Reason = last.Reason };
 
     /// <summary>
-    /// Chooses the replica for an attempt. If the interval extends beyond the end of the range, a new part is started
-    /// for the remaining keys.
+    /// Chooses the replica for an attempt. If the watched interval extends beyond the end of the range, this method
+    /// also starts another WatchPart for the remaining keys.
     /// </summary>
     private WatchRoute? Aim(int attempts)
     {
@@ -152,7 +152,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
             ? new WatchRoute(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
     }
 
-    /// <summary>Runs an attempt, and then each successor that takes over from it.</summary>
+    /// <summary>Runs a watch attempt, and then each attempt at a better replica that takes over the watch.</summary>
     private async Task<WatchOutcome> TryAsync(WatchAttempt attempt, CancellationToken cancellationToken)
     {
         try

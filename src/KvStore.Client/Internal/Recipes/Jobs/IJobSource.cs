@@ -40,13 +40,13 @@ internal interface IJobSource<TJob> where TJob : class
     Task<IEnumerable<JobCandidate>> LoadAsync(IReadOnlyList<JobCandidate> candidates);
 
     /// <summary>
-    /// Records a new attempt of each job in one transaction, on condition that the job has not changed since it was
-    /// read. This condition makes a fence unnecessary, because a later holder of the lock modifies the job before
-    /// running it.
+    /// Records a new attempt of each job in one transaction, on condition that the job's key has not changed since it
+    /// was read. The transaction needs no fencing token. If another worker has taken over the job's lock, that worker
+    /// modifies the key before it runs the job, so the condition fails.
     /// </summary>
-    /// <returns>For each claim, the started job, or null if the job was not started.</returns>
+    /// <returns>For each candidate, the started job, or null if the job was not started.</returns>
     Task<TJob?[]> StartAsync(IReadOnlyList<(JobCandidate Candidate, JobLock Lock)> claims);
 
-    /// <summary>Reverts the start of a job that has reached no worker, and releases its lock.</summary>
+    /// <summary>Undoes the start of a job that was never handed to a worker, and releases the job's lock.</summary>
     Task PutBackAsync(TJob job);
 }

@@ -8,7 +8,8 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// <param name="LockName">The name of the lock that a worker holds while it runs the job. All SDK releases use the same
 /// name.</param>
 /// <param name="Due">The earliest time at which the job may start.</param>
-/// <param name="IsStarted">Whether an attempt has started. Only the lock shows whether it is still running.</param>
+/// <param name="IsStarted">Whether a worker has started an attempt at the job. That attempt is still running only if
+/// the job's lock is held.</param>
 internal sealed record JobCandidate(KvEntry Entry, string LockName, DateTimeOffset Due, bool IsStarted)
 {
     /// <summary>Whether <see cref="IJobSource{TJob}.LoadAsync"/> has prepared the candidate.</summary>

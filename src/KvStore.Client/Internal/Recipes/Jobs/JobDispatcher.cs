@@ -38,8 +38,9 @@ internal sealed class JobDispatcher<TJob> where TJob : class
     private long _servedAt, _idledAt;
 
     /// <summary>
-    /// The upper bound of a random delay before an idle dispatcher reacts to a new job. It grows when other clients win
-    /// the race for a job, so that one of many idle clients starts the job before the others make a call.
+    /// The upper bound of a random delay, in milliseconds, before an idle dispatcher tries to take a new job. The bound
+    /// grows each time another client takes a job first. With many idle clients, the delays then differ enough that one
+    /// client starts the job before the others send a request.
     /// </summary>
     private double _hesitationMs;
 
@@ -105,9 +106,9 @@ internal sealed class JobDispatcher<TJob> where TJob : class
             _search.Sweep();
             Wake();
         }
-        // Return whether the lock of a deleted job may stay held, which saves a release call. A held lock would delay a
-        // new job with the same lock name, so this is allowed only if names are never reused or other jobs are waiting
-        // anyway.
+        // Return whether the lock of a deleted job may stay held for a while, which saves the call that releases it.
+        // The held lock would delay a new job with the same lock name. It may therefore stay held only if lock names
+        // are never reused, or if the workers have a backlog of other jobs to run anyway.
         return !_source.ReusesLockNames || _search.HasBacklog;
     }
 
@@ -230,11 +231,12 @@ internal sealed class JobDispatcher<TJob> where TJob : class
             while (!isDelivered && waiting.TryDequeue(out var request)) isDelivered = request.TrySetResult(job);
             if (isDelivered) unused.Remove(held);
             else undelivered.Add(job);
-            // This job had been started before, so its worker abandoned it. That worker may have crashed while holding
-            // other jobs too, so make the next listing include started jobs.
+            // This job had been started before, so its previous worker abandoned it. That worker may have crashed while
+            // holding other jobs too, so make the next scan of the job keys also try the jobs that are already started.
             if (candidate.IsStarted) _search.Sweep();
-            // If the job's start could not be recorded, its key is unchanged, so the job stays at the head of the list
-            // even if it fails. Continue the search at another position, as after a lost race.
+            // If the cluster had no space to record the job's start, the job's key is unchanged, so the job stays at
+            // the head of the list even if it fails. Continue the search at another position in the list, as if another
+            // client had taken the job.
             if (held.IsUncounted) _search.LostRace();
         }
         await Task.WhenAll(undelivered.Select(_source.PutBackAsync)).ConfigureAwait(false);
@@ -259,7 +261,8 @@ internal sealed class JobDispatcher<TJob> where TJob : class
                 var dueIn = ((DateTimeOffset[])[arrivals.NextDue(), _search.NextDue]).Min() - _source.Clock.GetUtcNow();
                 if (limit <= TimeSpan.Zero || (dueIn <= TimeSpan.Zero && (hasHesitated || _hesitationMs < 1))) return;
                 hasHesitated = dueIn <= TimeSpan.Zero;
-                // Timers count whole milliseconds, and would otherwise fire just before the time.
+                // Add 1 ms to the wait. Timers count whole milliseconds, so the timer could otherwise fire just before
+                // the job is due or the time limit is reached.
                 var sleep = hasHesitated ? Task.Delay(Hesitation(), Time)
                     : wake.Task.WaitAsync(((TimeSpan[])[limit, dueIn, SleepMax]).Min() + TimeSpan.FromMilliseconds(1),
                         Time);

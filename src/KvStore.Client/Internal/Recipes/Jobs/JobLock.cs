@@ -5,11 +5,13 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 
 /// <summary>The lock that a worker holds during one attempt at a job. Thread-safe.</summary>
 /// <remarks>
-/// A fenced write costs four additional log entries if the lock belongs to another group. The transaction that finishes
-/// an attempt therefore normally has no fence, and checks instead that the job's key is unchanged. That check detects a
-/// later attempt, because every attempt modifies the key before its worker runs. The exception is an "uncounted"
-/// attempt, which runs without modifying the key because the cluster has no space for the write. An earlier worker
-/// could not detect such an attempt, so it is allowed only for a job that has never been started.
+/// <para>A write with a fencing token costs four additional log entries if the lock belongs to another Raft group. The
+/// transaction that finishes an attempt therefore normally has no fence, and checks instead that the job's key is
+/// unchanged. That check detects that another worker has taken over the job, because every attempt modifies the key
+/// before it runs.</para>
+/// <para>There is one exception. If the cluster has no space for that write, an attempt runs without modifying the key,
+/// and is called "uncounted". An earlier worker could not detect such an attempt, so it is allowed only for a job that
+/// has never been started.</para>
 /// </remarks>
 internal sealed class JobLock
 {
@@ -30,7 +32,9 @@ internal sealed class JobLock
 
     public KvLeaseId Lease { get; }
 
-    /// <summary>Whether the attempt runs although the cluster had no space to record its start.</summary>
+    /// <summary>
+    /// Whether the attempt runs without a record of its start, because the cluster had no space for it.
+    /// </summary>
     public bool IsUncounted { get; private set; }
 
     public CancellationToken Lost { get; }
@@ -40,16 +44,16 @@ internal sealed class JobLock
     public bool IsReleased => Volatile.Read(ref _isReleased) != 0;
 
     /// <summary>
-    /// The fence for the transaction that finishes the attempt, or null if none is needed. The fence is used in two
-    /// cases. If the lease may have expired, only the cluster can decide whether the lock is still held. If the
-    /// application has obtained the fence for its own writes, the group probably knows the fencing token already, so
-    /// checking it costs little.
+    /// The fence for the transaction that finishes the attempt, or null if checking the job's key is enough. The fence
+    /// is used in two cases. First, the lease may have expired, and then only the cluster can decide whether the lock
+    /// is still held. Second, the application has obtained the fence for its own writes. The Raft group that stores the
+    /// job then probably knows the fencing token already, so checking the token costs little.
     /// </summary>
     public KvFence? CommitFence => _isFenceShared || SafeFor == TimeSpan.Zero ? _fence : null;
 
     /// <summary>
-    /// Returns the fence for the application's own writes. After this call, finishing the attempt always releases the
-    /// lock immediately. Otherwise the lock of a deleted job may stay held until its lease is revoked.
+    /// Returns the fence for the application's own writes. Normally, the lock of a deleted job may stay held until its
+    /// lease is revoked. After this call, the lock is instead always released as soon as the attempt finishes.
     /// </summary>
     public KvFence ShareFence()
     {

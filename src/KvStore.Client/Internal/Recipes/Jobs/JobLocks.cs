@@ -5,10 +5,10 @@ using KvStore.Client.Locks;
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
 /// <summary>
-/// Acquires the locks of many jobs under one shared lease, so that each lock costs one call instead of three. A lease
-/// accepts new locks until the next call of <see cref="Rotate"/>, and is revoked when its last job has finished. The
-/// lock of a deleted job does not have to be released at once. It may "linger", which means that it stays held until
-/// its lease is revoked, but no longer than the following rotation. Only one acquisition may run at a time.
+/// Acquires the locks of many jobs under one shared lease, so that each lock costs one call instead of three. New locks
+/// use the same lease until <see cref="Rotate"/> retires it. A lease is revoked when its last job has finished. To save
+/// a call, the lock of a deleted job may "linger" instead of being released at once: it stays held until its lease is
+/// revoked, or at most until the next rotation after that lease was retired. Only one acquisition may run at a time.
 /// </summary>
 /// <param name="client">The client. If it is not a <see cref="KvClient"/>, each lock gets its own lease.</param>
 /// <param name="options">The options of all locks.</param>
@@ -39,8 +39,8 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         lock (_gate) return _leases.Exists(shared => shared.Held.Contains(name) && !shared.Lease.HasEnded);
     }
 
-    /// <param name="names">Distinct names for which <see cref="Holds"/> is false. The cluster would grant a lock again
-    /// to the lease that already holds it.</param>
+    /// <param name="names">Distinct lock names for which <see cref="Holds"/> is false. A name that is already held must
+    /// not be passed, because the cluster would grant the lock a second time to the same lease.</param>
     /// <returns>For each name, the lock, or null if another lease holds it.</returns>
     public async Task<JobLock?[]> TryAcquireAsync(IReadOnlyList<string> names)
     {
@@ -172,8 +172,8 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
     {
         lock (_gate) shared.Lingering[name] = token;
         var lingers = end == JobReleaseReason.Deleted && released(end);
-        // After a failed release, the lease accepts no more locks, because the request may still be in flight and could
-        // release the same lock after this lease has acquired it again.
+        // If the release fails, stop acquiring locks under this lease. The failed request may still be in flight, and
+        // if the lease acquired the same lock again, that request could release it.
         if (!lingers && !await TryReleaseLingeringAsync(shared, name).ConfigureAwait(false)) Close(shared);
         Forget(shared, name);
         if (end != JobReleaseReason.Deleted) released(end);
@@ -246,7 +246,8 @@ internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<Job
         public HashSet<string> Held { get; } = [];
 
         /// <summary>
-        /// The fencing tokens of the lingering locks, which no worker needs but the cluster may still hold.
+        /// The fencing tokens of the locks that no worker needs any more but that have not been released yet, by lock
+        /// name.
         /// </summary>
         public Dictionary<string, ulong> Lingering { get; } = [];
 

@@ -6,8 +6,8 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// <remarks>
 /// <para>One scan of the job keys, called a listing, supplies many candidates, which are tried in order. If a
 /// candidate's lock is taken, another client is working on the same part of the list. The search then continues at a
-/// random position among the oldest jobs. Each client thus processes its own sequence of consecutive jobs, and loses
-/// only one race per sequence.</para>
+/// random position among the oldest jobs. Each client thus works through a different series of consecutive jobs, and
+/// competes with another client for a lock only once per series.</para>
 /// <para>A started job is usually still running, so started jobs are tried only in a special listing, called a sweep. A
 /// sweep runs once per TTL, once per second while the dispatcher is idle, and before a caller is told that no job is
 /// available.</para>
@@ -18,8 +18,8 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     private const int Window = 256, ContendedWindow = 1024, LoadSize = 32;
 
     /// <summary>
-    /// How often the search restarts at the oldest job instead of at a random position: once in this many restarts.
-    /// Random positions alone would reach the oldest job too rarely.
+    /// After another client has taken a job first, the search normally restarts at a random position. Once in this many
+    /// restarts, it restarts at the oldest job instead, because random positions would reach that job too rarely.
     /// </summary>
     private const int RunsPerOldest = 8;
 
@@ -34,10 +34,10 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     private volatile bool _isSweepDue, _hasBacklog;
     private bool _isContended, _hasSeenOwnJob;
 
-    /// <summary>Whether the last listing has candidates left.</summary>
+    /// <summary>Whether the last scan of the job keys found jobs that have not been tried yet.</summary>
     public bool HasBacklog => _hasBacklog;
 
-    /// <summary>The earliest due time among the jobs that were not yet due in the last listing.</summary>
+    /// <summary>The earliest due time among the jobs that were not yet due at the last scan of the job keys.</summary>
     public DateTimeOffset NextDue { get; private set; }
 
     /// <summary>
@@ -48,11 +48,12 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
         : (_pass.HasSkipped || timeToLive < IdleSweepInterval ? IdleSweepInterval : timeToLive)
             - time.GetElapsedTime(swept);
 
-    /// <summary>Makes the next listing include the started jobs.</summary>
+    /// <summary>Makes the next scan of the job keys also try the started jobs, which may have been abandoned.</summary>
     public void Sweep() => _isSweepDue = true;
 
     /// <summary>Starts a pass over the jobs, in which each is tried at most once.</summary>
-    /// <param name="isExhaustive">Whether the pass has to try the started jobs before it ends without a result.</param>
+    /// <param name="isExhaustive">Whether the pass must also try the jobs that are already started, and may have been
+    /// abandoned, before it reports that no job is available.</param>
     public void BeginPass(bool isExhaustive)
     {
         _pass = new JobSearchPass(isExhaustive);
@@ -61,7 +62,7 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
 
     /// <summary>Returns up to <paramref name="count"/> jobs to try, or none at the end of the pass.</summary>
     /// <param name="count">The number of waiting callers.</param>
-    /// <param name="listing">Runs before each listing.</param>
+    /// <param name="listing">Runs before each scan of the job keys.</param>
     public async Task<List<JobCandidate>> NextAsync(int count, Action listing)
     {
         while (true)
@@ -70,9 +71,9 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
             {
                 listing();
                 await ListAsync().ConfigureAwait(false);
-                // Before giving up, check whether an operator has revoked one of this dispatcher's leases. The listing
-                // skipped the jobs that this dispatcher believes it holds, and those are available again if their lease
-                // is gone.
+                // Before reporting that no job is available, check whether an operator has revoked one of this
+                // dispatcher's leases. The scan skipped the jobs whose locks this dispatcher believes it holds. If
+                // their lease has been revoked, those jobs are available again, so scan once more.
                 if (_candidates.Count == 0 && _pass.IsExhaustive && _hasSeenOwnJob
                     && await locks.FindRevokedAsync().ConfigureAwait(false))
                 {
@@ -92,12 +93,15 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     /// <summary>Records that another client holds the lock of a job that had not been started.</summary>
     public void LostRace()
     {
-        // The job counts as skipped, because the other client may release the lock without starting the job.
+        // Record that this pass has skipped a job. The other client may release the lock without starting the job, and
+        // no watch event would report that, so the job must be checked again later.
         _isContended = _pass.HasSkipped = true;
         Discard();
     }
 
-    /// <summary>Drops the candidates that have not been started, because the listing is outdated.</summary>
+    /// <summary>
+    /// Drops the candidates that have not been started, because the scan that found them is outdated.
+    /// </summary>
     public void Discard() => _candidates.RemoveAll(job => !job.IsStarted);
 
     private static (KvBytes, ulong) IdentityOf(JobCandidate job) => (job.Entry.Key, job.Entry.ModRevision);
@@ -124,14 +128,14 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
         if (isSweepDue) _isSweepDue = false;
         (NextDue, _hasSeenOwnJob) = (DateTimeOffset.MaxValue, false);
         foreach (var prefix in _lists) await ScanAsync(prefix, fresh, started).ConfigureAwait(false);
-        // Rotate the order of the lists. A slow worker takes only the first job of each listing, so a fixed order could
-        // starve the later lists.
+        // Rotate the order in which the key prefixes are scanned. A slow worker takes only the first job that each scan
+        // finds, so with a fixed order the jobs under the later prefixes could starve.
         _lists.Enqueue(_lists.Dequeue());
         _listedAt = time.GetTimestamp();
         if (_sweptAt is null && fresh.Count > 0)
         {
-            // Include the oldest started job in the first listing. An abandoned job is usually the oldest, and a client
-            // that takes only a few jobs might otherwise never find it.
+            // In this client's first scan, also try the oldest job that is already started. An abandoned job is usually
+            // the oldest, and a client that takes only a few jobs might otherwise never find it.
             _candidates.AddRange(started.Take(1));
             _sweptAt = _listedAt;
         }
@@ -156,7 +160,8 @@ internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, T
     private async Task ScanAsync(string prefix, List<JobCandidate> fresh, List<JobCandidate> started)
     {
         var (now, left) = (source.Clock.GetUtcNow(), _isContended ? ContendedWindow : Window);
-        // The page is enlarged, because the first jobs of the list may be running and do not count as candidates.
+        // Request 50% more keys than are needed, because the first jobs of the list may already be running, and running
+        // jobs do not count as candidates.
         var options = new KvScanOptions { PageSize = left + (left / 2), Content = source.Content };
         await foreach (var entry in source.Client.ScanAsync(KvRange.Prefix(prefix), options).ConfigureAwait(false))
         {

@@ -3,13 +3,16 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 /// <summary>One pass of a <see cref="JobSearch{TJob}"/>, in which each job is tried at most once.</summary>
 internal sealed class JobSearchPass(bool isExhaustive)
 {
-    /// <summary>Whether the pass has to try the started jobs before it ends without a result.</summary>
+    /// <summary>
+    /// Whether the pass must also try the jobs that are already started, and may have been abandoned, before it reports
+    /// that no job is available.
+    /// </summary>
     public bool IsExhaustive => isExhaustive;
 
-    /// <summary>The candidates already tried. Later listings omit them, so that the pass terminates.</summary>
+    /// <summary>The jobs that this pass has tried. Later scans omit them, so that the pass terminates.</summary>
     public HashSet<(KvBytes Key, ulong Revision)> Tried { get; } = [];
 
-    /// <summary>Whether a listing has included the started jobs.</summary>
+    /// <summary>Whether a scan in this pass has included the jobs that are already started.</summary>
     public bool HasSwept { get; set; }
 
     /// <summary>

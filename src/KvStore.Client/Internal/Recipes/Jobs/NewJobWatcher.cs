@@ -3,8 +3,8 @@ using System.Runtime.ExceptionServices;
 namespace KvStore.Client.Internal.Recipes.Jobs;
 
 /// <summary>
-/// Watches for jobs that were added after the last listing. The watcher forgets a job when another worker starts it, so
-/// a dispatcher that reacts late sends no request for that job. Thread-safe.
+/// Watches for jobs that were added after the dispatcher last scanned the job keys. The watcher forgets a job when
+/// another worker starts it, so a dispatcher that reacts late sends no request for that job. Thread-safe.
 /// </summary>
 internal sealed class NewJobWatcher<TJob> : IDisposable where TJob : class
 {
@@ -27,7 +27,7 @@ internal sealed class NewJobWatcher<TJob> : IDisposable where TJob : class
         _listening = ListenAsync(_stop.Token);
     }
 
-    /// <summary>Returns the earliest time at which a listing can find one of the jobs that have arrived.</summary>
+    /// <summary>Returns the earliest time at which one of the newly added jobs may be due.</summary>
     /// <exception cref="KvException">The watch has failed.</exception>
     public DateTimeOffset NextDue()
     {
@@ -91,8 +91,8 @@ internal sealed class NewJobWatcher<TJob> : IDisposable where TJob : class
     {
         _dueTimes.Remove(change.Entry.Key);
         if (change.Kind != KvWatchEventKind.Put || _source.Parse(change.Entry) is not { } job) return;
-        // Ignore a started job that is already due. A started job that is not yet due is kept, because it is the
-        // planned retry of a scheduled job.
+        // Ignore a job that a worker has started, unless its due time is in the future. A future due time is the retry
+        // that the scheduler plans when it starts an attempt, and the dispatcher must wake up for that retry.
         if (job.IsStarted && job.Due <= _source.Clock.GetUtcNow()) return;
         if (_dueTimes.Count < KeysMax) _dueTimes[change.Entry.Key.ToArray()] = job.Due;
         else _hasGap = true;

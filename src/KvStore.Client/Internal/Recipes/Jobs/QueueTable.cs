@@ -12,8 +12,9 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
     private const int ReasonLengthMax = 4000;
 
     /// <summary>
-    /// The options of the write that starts a job. If the cluster is out of space, the write fails and the job runs
-    /// without it. With a limit of one attempt, the job must run at most once, so the write waits for space instead.
+    /// The options of the write that records the start of a job. If the cluster is out of space, the write normally
+    /// fails at once, and the job runs without that record. If only one attempt is allowed, the job must run at most
+    /// once, so the write is retried until there is space.
     /// </summary>
     private readonly KvWriteOptions _start = new() { FailsWithoutSpace = options.MaxAttempts > 1 };
 
@@ -75,8 +76,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     public async Task<KvWorkItem?[]> StartAsync(IReadOnlyList<(JobCandidate Candidate, JobLock Lock)> claims)
     {
-        // SetTimeToLive increases the key's version and keeps its value, so the payload is not written to the Raft log
-        // again.
+        // Count the attempt by incrementing the version of the job's key. SetTimeToLive does that while keeping the
+        // value, so the payload is not written to the Raft log again.
         var starts = claims.Select(claim => claim.Candidate.Entry).Select(seen => KvOperation.Nested(
             [KvCompare.ModRevision(seen.Key).EqualTo(seen.ModRevision)],
             [KvOperation.Get(seen.Key), KvOperation.SetTimeToLive(seen.Key, null)], []));
@@ -89,8 +90,8 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         catch (KvResourceExhaustedException e) when (_start.FailsWithoutSpace
             && e.Reason is KvErrorReason.DiskFull or KvErrorReason.MemoryFull)
         {
-            // Recording a start stores a new version of the payload, for which there is no space. The jobs run without
-            // that record, because completing them frees space.
+            // The cluster has no space to record the starts, each of which stores a new version of the payload. Run the
+            // jobs without recording their start, because completing them frees space.
             Log.AttemptsNotCounted(Environment.Log, name, e.Reason);
             return await Task.WhenAll(claims.Select(claim => DeliverUncountedAsync(claim.Candidate.Entry, claim.Lock)))
                 .ConfigureAwait(false);
@@ -145,8 +146,9 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
 
     private async Task<KvWorkItem?> DeliverUncountedAsync(KvEntry seen, JobLock held)
     {
-        // Skip a job that has been started before. This attempt cannot change the job's key, so the earlier worker
-        // would not detect it and could still finish the job without a fence.
+        // Skip a job that has been started before. The cluster has no space, so this attempt would run without
+        // modifying the job's key. The earlier worker would then not notice that it has lost the job, and could still
+        // complete it.
         if (seen.Version > 1) return null;
         if (await client.GetAsync(seen.Key).ConfigureAwait(false) is not { } job || job.ModRevision != seen.ModRevision)
             return null;

@@ -68,7 +68,8 @@ internal sealed class SchedulerSource(IKvClient client, JobTable table, TimeProv
             return (KvOperation.Nested([unchanged], writes.ToOperations(), []),
                 started is null ? null : new KvJobRun(client, table, clock, job, pending!, started, held));
         }
-        // A job that this worker cannot read, or whose time zone it lacks, must not hold up the jobs behind it.
+        // Log and skip a job that this worker cannot parse or whose time zone it does not know, so that the job does
+        // not block the jobs that are due after it.
         catch (KvException e) when (e is KvInvalidArgumentException or KvPreconditionFailedException)
         {
             Log.RecipeRetry(new RecipeEnvironment(client).Log, candidate.LockName, e.Message);
