@@ -161,7 +161,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (change.Map is not { } changed) return Unchanged with { Id = change.Number, Response = response };
         Volatile.Write(ref _map, changed);
         hash.Change(StateChangeKind.MapChanged, changed.Revision, (ulong)command.ChangeCase, change.Number);
-        // A keyspace's users stay until its drop is complete, because they guard the keys that still exist.
+        // Delete the etcd users of keyspaces that are no longer in the map. The users of a keyspace that is still being
+        // dropped are kept, because they control access to its remaining keys.
         if (_users.State.EtcdAuth.Any(auth => !HasKeyspace(auth)))
             SetEtcdAuth(_users.State.EtcdAuth.Where(HasKeyspace));
         return Changed with { Id = change.Number, Response = response };
@@ -238,8 +239,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         {
             ranges.StartAbove(new Revision(command.Number));
             HandOffs.Interrupt();
-            // Record the counters' new minimum values in the cluster map only for a restore. A recovery from quorum
-            // loss, which is recognized by a non-zero LeaseGap, affects only its own group.
+            // After a restore, record the counters' new minimum values in the cluster map. Skip this after a recovery
+            // from quorum loss (which sets a non-zero LeaseGap), because a recovery affects only its own group.
             if (command.LeaseGap == 0 && _map.Supports(ClusterFeature.MovingRanges))
                 Volatile.Write(ref _map, ClusterMapCodec.WithFloors(_map, command));
         }

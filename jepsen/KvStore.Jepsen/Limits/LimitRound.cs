@@ -17,9 +17,13 @@ internal sealed class LimitRound(ProcessCluster cluster, LimitClients clients, L
     /// <summary>The highest resident memory of any node so far.</summary>
     public long PeakMebibytes { get; private set; }
 
-    /// <summary>Runs the test. No fill removes its state, so the cluster finally has reached all limits.</summary>
+    /// <summary>
+    /// Runs the test. The data that reaches each limit stays in the cluster, so at the end the cluster is at all limits
+    /// at once.
+    /// </summary>
     /// <param name="limits">The limits in the order in which they are filled.</param>
-    /// <param name="limitsPerStep">The number of limits to fill before each run of the operations.</param>
+    /// <param name="limitsPerStep">How many limits are reached before the administrative operations (reseed, move,
+    /// backup and restart) run again.</param>
     public async Task RunAsync(IReadOnlyList<ILimit> limits, int limitsPerStep)
     {
         await MonitorNodesDuringAsync(operations.GatherAsync());
@@ -42,7 +46,7 @@ internal sealed class LimitRound(ProcessCluster cluster, LimitClients clients, L
     {
         var keys = await operations.CountKeysAsync();
         await StepAsync("  copy", operations.CopyAsync);
-        // A move stores a second copy of the range, so a full node refuses it like any other write.
+        // A move stores a second copy of the range, so a node that is out of memory may refuse it like any other write.
         await StepAsync("  move", () => TryWithinMemoryAsync(operations.MoveThereAndBackAsync));
         await StepAsync("  backup", operations.BackUpAsync);
         await StepAsync("  restart", () => RestartAsync([cluster.Nodes[LimitOperations.CopyNode - 1]]));

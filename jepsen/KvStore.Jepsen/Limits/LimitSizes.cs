@@ -14,8 +14,8 @@ internal sealed record LimitSizes(int MemoryMebibytes, int ValueBytes, int Lease
     public static LimitSizes Full { get; } = new(4096, 10 << 20, 256, 100_000, 1_000_000);
 
     /// <summary>
-    /// The reduced sizes for a short run. The size limit of a frame between peers can keep its real value, because even
-    /// at these sizes a group's locks and sessions are larger than one frame.
+    /// The reduced sizes for a short run. The maximum size of a message between nodes (a frame) is not reduced. The
+    /// test still exceeds it, because even at these sizes a group's locks and sessions do not fit into one frame.
     /// </summary>
     public static LimitSizes Small { get; } = new(1024, 1536 << 10, 8, 22_000, 1000);
 

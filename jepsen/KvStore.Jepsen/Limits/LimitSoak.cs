@@ -76,8 +76,9 @@ internal static class LimitSoak
             new SlowReaders(), new Watches(), new History(), new SnapshotHolds(), new SpreadPrefixes(),
             new Keyspaces(), new Ranges(), new Sessions(), new IdempotencyKeys(), new Locks(), new Leases(),
         ];
-        // Reaching the range limit takes minutes of splits, and no setting lowers it, so the small size omits it.
-        // The round with little memory omits it too, because a reseeded node there has no room for that many ranges.
+        // By default, only a full-size round tests the limit on the number of ranges. Reaching that limit takes minutes
+        // of splits, and no setting lowers it, so it is too slow for --size small. In the round with little memory, a
+        // reseeded node has no room for that many ranges.
         if (names is null) return all.FindAll(limit => limit is not Ranges);
         return names == "all" ? all : [.. names.Split(',').Select(name => all.Find(each => each.GetType().Name == name)
             ?? throw new UsageException(

@@ -65,8 +65,8 @@ internal sealed class NemesisContext(ProcessCluster cluster, LeaderFinder leader
         {
             var map = await leaders.AskAsync();
             if (map.Count == leaders.GroupsSeen) return;
-            // Use no random number here. The number of attempts varies, and must not change the seeded sequence of
-            // faults.
+            // Pause for a fixed time instead of a random one. The number of attempts varies between runs, so drawing
+            // random numbers here would change which faults a given seed produces.
             await Task.Delay(SettlePause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

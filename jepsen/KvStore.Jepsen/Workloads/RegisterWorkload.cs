@@ -3,9 +3,9 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Runs gets, puts and deletes on registers. Every written value is unique. A third of the clients only read. A failed
-/// write would send a client to the new leader, whereas these clients stay with a node that serves stale values and so
-/// expose it.
+/// Runs gets, puts and deletes on registers. Every written value is unique. A third of the clients only read, so that
+/// they can expose a deposed leader that serves stale values. A client that writes would leave such a node as soon as a
+/// write failed.
 /// </summary>
 internal sealed class RegisterWorkload : IWorkload
 {

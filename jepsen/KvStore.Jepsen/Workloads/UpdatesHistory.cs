@@ -5,9 +5,10 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Checks every audit and restored backup of <see cref="UpdatesWorkload"/>. A ledger is numbered from 1 to its counter
-/// without a gap. It contains each change at most once: every change that was acknowledged earlier, and none that was
-/// refused or started later. Replaying the ledger never oversells, and yields the stored stock and every response.
+/// Checks every audit and restored backup of <see cref="UpdatesWorkload"/>. The entries of a shop's ledger must be
+/// numbered from 1 up to its counter, without gaps, and no stock change may appear twice. The ledger must include every
+/// change that was acknowledged before the read, and none that was refused or started after it. Replaying the ledger
+/// must never make the stock negative, and must reproduce the stored stock and every response.
 /// </summary>
 internal sealed class UpdatesHistory
 {

@@ -16,7 +16,10 @@ internal sealed class UpdatesWorkload : IWorkload
     private static readonly TimeSpan WriterRest = TimeSpan.FromMilliseconds(30);
     private static readonly TimeSpan ReaderRest = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The first shop starts in one range, and the second in three groups.</summary>
+    /// <summary>
+    /// The shops. Initially, all keys of the first shop lie in one range, while the stock, counter and ledger of the
+    /// second lie in three different groups.
+    /// </summary>
     private static readonly Shop[] Shops =
     [
         new("a/shop/stock", "a/shop/last", "a/shop/ledger/"), new("h/shop/stock", "p/shop/last", "u/shop/ledger/"),
@@ -43,7 +46,9 @@ internal sealed class UpdatesWorkload : IWorkload
         return state;
     }
 
-    /// <summary>Splits a ledger, so that a numbered put involves several ranges.</summary>
+    /// <summary>
+    /// Returns a split key inside a shop's ledger, so that appending to the ledger involves several ranges.
+    /// </summary>
     public string PickCut(Random random)
     {
         var number = 1 + random.Next(1 + (Volatile.Read(ref _changes) / Shops.Length));

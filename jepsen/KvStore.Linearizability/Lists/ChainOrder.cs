@@ -68,9 +68,9 @@ internal sealed class ChainOrder(OperationGraph graph, IReadOnlyList<Operation> 
             var last = order.LastBefore(chain.LastCall);
             Precede(order.Junction(Math.Min(last, i - 1)), chain);
 
-            // Add a direct edge from each later chain in the sorted list that also precedes this chain. The shared path
-            // of junctions cannot represent those edges, because beyond position i it includes this chain, which would
-            // then precede itself.
+            // Chains that come later in the sorted list can also precede this chain in real time, so add a direct edge
+            // from each of them. The shared path of auxiliary nodes (`order`) cannot be used for this: its nodes from
+            // position i on also follow this chain, so the chain would precede itself.
             for (var j = i + 1; j <= last; j++)
             {
                 Precede(chains[j].End, chain);

@@ -83,7 +83,8 @@ internal sealed class CycleSearch(OperationGraph graph, IReadOnlyList<Operation>
     }
 
     /// <summary>
-    /// Returns a time for each node: an operation's call time, or the earliest call time among a junction's successors.
+    /// Returns a time for each graph node. For an operation, this is its call time. For an auxiliary node (a junction),
+    /// it is the earliest call time among the node's successors.
     /// </summary>
     private long[] EarliestCalls()
     {

@@ -79,9 +79,9 @@ internal sealed class ValueTable(MemoryAccount memory)
     }
 
     /// <summary>
-    /// Declares that the key has only appends and reads, and gives the longest text that was read (absent if there is
-    /// none). While a state is shorter than that text, the table then rejects any append whose result is not a prefix
-    /// of the text, because the read could never follow it.
+    /// Enables pruning for a key that has only appends and reads. The argument is the id of the longest value that was
+    /// read (the absent value if there was no read). Until the state reaches that length, an append is rejected unless
+    /// its result is a prefix of that value, because later appends could never produce the value that was read.
     /// </summary>
     public void GrowTo(int longest)
     {

@@ -57,7 +57,10 @@ public sealed record CommandLimits
         LargestBatch = Math.Max(BatchBytesMax, 2 * valueBytesMax + (1 << 20)), Dialect = TransactionDialect.Etcd,
     };
 
-    /// <summary>Returns the limits that apply checks. They do not depend on any setting.</summary>
+    /// <summary>
+    /// Returns the limits that replicas check when they apply a command. All replicas must agree, so these limits do
+    /// not depend on any node's settings.
+    /// </summary>
     public static CommandLimits Frozen(bool isEtcd, uint clusterVersion) =>
         isEtcd && ClusterFeature.LargeEtcdRecords.IsEnabledAt(clusterVersion) ? Highest : HighestOrdinary;
 }

@@ -53,8 +53,8 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
         or CommandStatus.KeyLocked or CommandStatus.Aborted or CommandStatus.EpochNotMatch);
 
     /// <summary>
-    /// Returns the result of a command that is blocked by a key lock. The argument is the number of the prepared
-    /// transaction part that holds the lock.
+    /// Returns the result of a command that is blocked by a key lock. The argument is the sequence number, within this
+    /// group, of the prepared transaction that holds the lock.
     /// </summary>
     internal static CommandResult LockedBy(long part) => new(CommandStatus.KeyLocked, default, Flag: true, part);
 
@@ -119,7 +119,7 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     /// <summary>RevokeLease in an etcd keyspace: how many keys remain to be deleted.</summary>
     internal long KeysLeft { get => Number; init => Number = value; }
 
-    /// <summary>AnnounceLease: the owner has already confirmed the lease.</summary>
+    /// <summary>For an AnnounceLease command, whether the group that owns the lease has already confirmed it.</summary>
     internal bool IsConfirmed { get => Flag; init => Flag = value; }
 
     /// <summary>AnnounceLease: the id of the announcement, which the later confirmation must match.</summary>

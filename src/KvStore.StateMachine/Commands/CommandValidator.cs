@@ -105,8 +105,8 @@ public static class CommandValidator
     }
 
     /// <summary>
-    /// Validates a load. The features of its puts need no tracking, because every cluster version that supports loads
-    /// also supports them.
+    /// Validates a load, which is a bulk write of many puts. The features that those puts use, such as TTLs, need not
+    /// be recorded, because every cluster version that supports loads also supports those features.
     /// </summary>
     private static CommandRefusal? CheckLoad(scoped in CommandView load, int i, CommandLimits limits,
         ref SortedSet<LeaseId>? leases, ref Features features)

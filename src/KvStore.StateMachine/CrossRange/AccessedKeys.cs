@@ -23,7 +23,10 @@ internal readonly record struct AccessedKeys(ByteString Key, ByteString? End, bo
 
     public static AccessedKeys Of(Compare compare) => new(compare.Key, compare.HasEnd ? compare.End : null);
 
-    /// <summary>Returns the interval in which a numbered put may create keys.</summary>
+    /// <summary>
+    /// Returns the interval in which a numbered put may create keys. A numbered put increments a counter, and appends
+    /// the resulting numbers to a prefix to form its keys.
+    /// </summary>
     public static AccessedKeys Of(NumberedPut put)
     {
         var (start, end) = NumberedKeys.IntervalOf(put.Prefix.Span);
@@ -31,7 +34,8 @@ internal readonly record struct AccessedKeys(ByteString Key, ByteString? End, bo
     }
 
     /// <summary>
-    /// Returns null for a nested transaction and for a placeholder, and only the counter for a numbered put.
+    /// Returns the key or interval that an operation accesses. For a numbered put, this is only the key of its counter.
+    /// Returns null for a nested transaction, and for the empty placeholder of an operation in another range.
     /// </summary>
     public static AccessedKeys? Of(TransactionOperation operation) => operation switch
     {

@@ -18,7 +18,10 @@ internal sealed class CommitRecord(CommitState state)
     /// <summary>The timestamp of all writes of the transaction, in Unix seconds.</summary>
     public ulong Second => state.UnixSecond;
 
-    /// <summary>The lowest key of the coordinator's part. Messages use it to identify the transaction.</summary>
+    /// <summary>
+    /// The lowest key that the transaction accesses in the coordinator's group. Messages use this key to identify the
+    /// transaction.
+    /// </summary>
     public ReadOnlyMemory<byte> FirstKey => state.FirstKey.Memory;
 
     /// <summary>The groups other than the coordinator.</summary>

@@ -67,10 +67,12 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
 
     /// <summary>Whether all participants are certain to still hold their key locks for the attempt.</summary>
     /// <remarks>
-    /// A participant releases its locks early only after <see cref="Resolve"/> has reported an abort in the
-    /// coordinator's log. That entry either raised the abort floor to the attempt's id, or has an earlier term than the
-    /// attempt. The floor check detects the first case. The term check covers the second: the attempt's leader was
-    /// elected before that entry was appended, so no entry of the attempt's term can follow it in the log.
+    /// A participant releases its locks early only after a <see cref="Resolve"/> entry in the coordinator's log has
+    /// reported the attempt as aborted. There are two cases. Normally, the Resolve entry raised the abort floor (the
+    /// highest attempt id reported as aborted) to the attempt's id, so the floor check fails. Otherwise the Resolve
+    /// entry has an earlier term than the attempt. It was appended after the attempt's leader was elected, so that
+    /// leader's log does not contain it. No entry of the attempt's term can therefore follow the Resolve entry, and the
+    /// term check fails.
     /// </remarks>
     private bool HoldsAllLocks(AttemptId id) => id.CompareTo(commits.Floor) > 0 && id.Term == entry.Term.Value;
 

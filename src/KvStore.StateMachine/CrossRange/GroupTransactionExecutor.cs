@@ -32,8 +32,9 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
     }
 
     /// <summary>
-    /// Divides the transaction among the group's open ranges. A key outside them can cause EpochNotMatch, because the
-    /// leader's cluster map may not show yet that a range is closed, has left the group or has yet to arrive.
+    /// Divides the transaction among the group's open ranges. If a key lies in none of them and the group has ever
+    /// taken part in a split, move or merge, the error is EpochNotMatch. The leader may have routed the transaction
+    /// with an outdated cluster map, in which case the key's range is closed, has left the group or has yet to arrive.
     /// </summary>
     private TransactionPlan Cut(KeyspaceId keyspace, Transaction transaction)
     {

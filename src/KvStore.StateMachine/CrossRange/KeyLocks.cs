@@ -28,8 +28,8 @@ internal sealed class KeyLocks
     public static KeyLocks Of(PreparePart part, IEnumerable<Transaction> shares)
     {
         var locks = Of(new KeyspaceId(part.KeyspaceId), shares);
-        // A reservation locks all its keys exclusively. If two transactions could reserve the same key in shared mode,
-        // they would deadlock when both tried to write it at commit.
+        // Lock all keys of a reservation exclusively, even those that are only read. If two transactions could reserve
+        // the same key in shared mode, they would deadlock when both tried to write it at commit.
         return part.Kind == PartKind.Reservation ? locks.AsExclusive() : locks;
     }
 

@@ -5,9 +5,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>
-/// Supports numbered puts whose counter and new keys lie in different ranges. The new keys are unknown until the
-/// counter is locked, so the operation is part of the share (the piece of a transaction in one range) of every range
-/// that could receive them. The counter's range reports the counter's value to the other ranges.
+/// Supports numbered puts whose counter and new keys lie in different ranges. A numbered put increments a counter and
+/// creates keys that end in the new numbers. Those keys are unknown until the counter is locked, so the operation is
+/// sent to every range that could receive them. The counter's range reports the counter's value to the other ranges.
 /// </summary>
 internal static class NumberedPuts
 {
@@ -32,8 +32,9 @@ internal static class NumberedPuts
     }
 
     /// <summary>
-    /// Returns the shares of one group with the values of each numbered put only in its first share. Otherwise the
-    /// command that prepares them would grow with the number of ranges.
+    /// Removes duplicate data from the shares (the per-range pieces of a transaction) of one group. A numbered put can
+    /// appear in several shares, and only the first of them keeps the values to write. Otherwise the command that
+    /// prepares the shares would grow with the number of ranges.
     /// </summary>
     public static IReadOnlyList<Transaction> WithoutRepeatedValues(IReadOnlyList<Transaction> shares)
     {
@@ -49,7 +50,10 @@ internal static class NumberedPuts
         foreach (var (first, repeated) in Repetitions(shares)) repeated.NumberedPut = first.NumberedPut;
     }
 
-    /// <summary>Finds the numbered puts that an earlier share has at the same position.</summary>
+    /// <summary>
+    /// Finds the numbered puts that appear in several per-range pieces of the transaction, and pairs each later
+    /// occurrence with the first one.
+    /// </summary>
     private static IEnumerable<(AtomicUpdate First, AtomicUpdate Repeated)> Repetitions(IEnumerable<Transaction> shares)
     {
         Dictionary<int, AtomicUpdate> firsts = [];

@@ -44,8 +44,9 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
         Locate(part.Command) ?? throw new InvariantViolationException("a range stays while it has a prepared part");
 
     /// <summary>
-    /// Evaluates the conditions of the shares and updates their states, and appends the counters of numbered puts.
-    /// Stops when too many keys have been visited.
+    /// Evaluates the transaction's conditions in each of the given ranges, and records the results in the byte array.
+    /// The counter values of numbered puts are appended to that array. Evaluation stops when too many keys have been
+    /// visited.
     /// </summary>
     /// <returns>How many keys were visited.</returns>
     public ulong EvaluateConditions(List<RangeOperations> shares, ref byte[] truths)
@@ -71,13 +72,14 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
     }
 
     /// <summary>
-    /// Executes the group's part of a transaction without writing (a dry run). If the dry run succeeds,
-    /// <see cref="Write"/> cannot fail for the same branches while the part stays prepared, because the part's keys are
-    /// locked, the records of its leases are kept, and its space in the lease table is reserved.
+    /// Executes this group's part of a transaction without writing (a dry run). If the dry run succeeds,
+    /// <see cref="Write"/> cannot fail for the same branches while the transaction stays prepared. Until then, its keys
+    /// stay locked, the leases that it uses stay in the lease table, and its space in that table stays reserved.
     /// </summary>
-    /// <param name="shares">The part's shares.</param>
+    /// <param name="shares">The transaction's operations on each of this group's ranges.</param>
     /// <param name="path">The branches to run.</param>
-    /// <param name="holder">The prepared part, or null if the shares are written by the same command.</param>
+    /// <param name="holder">The prepared transaction that holds the key locks, or null if the same command performs
+    /// both the dry run and the writes.</param>
     public DryRun Try(List<RangeOperations> shares, TransactionPath path, PreparedPart? holder)
     {
         var result = new DryRun { Path = PathEncoding.Encode(path) };
@@ -120,7 +122,7 @@ internal sealed class PartExecutor(RangeTable ranges, PartTable parts, RecordWri
     /// Writes the transaction's changes to each range at one new revision of that range, and makes them visible to
     /// readers.
     /// </summary>
-    /// <param name="shares">The part's shares.</param>
+    /// <param name="shares">The transaction's operations on each of this group's ranges.</param>
     /// <param name="path">The branches to run.</param>
     /// <param name="second">The timestamp of the writes, which may be older than those of other recent writes.</param>
     public void Write(List<RangeOperations> shares, ByteString path, ulong second)

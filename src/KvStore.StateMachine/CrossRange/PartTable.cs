@@ -46,7 +46,9 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
 
     public PreparedPart? Find(AttemptId id) => _byId.GetValueOrDefault(id);
 
-    /// <summary>The oldest part that has a lock of any mode on the key.</summary>
+    /// <summary>
+    /// Returns the oldest prepared transaction that has a shared or exclusive lock on the key, or null.
+    /// </summary>
     public PreparedPart? FindHolder(KeyspaceId keyspace, ReadOnlySpan<byte> key)
     {
         if (IsEmpty) return null;
@@ -72,12 +74,12 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
     }, locks);
 
     /// <summary>
-    /// Whether the part fits within the size limit. An empty table admits any part, so that every valid request can
-    /// succeed.
+    /// Whether the group can prepare this part of a transaction without exceeding its size limit. An empty table
+    /// accepts a part of any size, so that every valid request can succeed.
     /// </summary>
     public bool HasRoomFor(PreparedPart part) => IsEmpty || _bytes + part.Bytes <= BytesMax;
 
-    /// <summary>The size of the open parts. Other threads may read it as an estimate.</summary>
+    /// <summary>The total size of the prepared transactions. Other threads may read it as an estimate.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
     public void Add(PreparedPart part)
@@ -88,9 +90,9 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
     }
 
     /// <summary>
-    /// Reserves what a dry run has found that the prepared transaction part needs: the records of its leases, and space
-    /// in the lease table. Reservations only grow until the part is released, so a delayed duplicate of a command
-    /// cannot free anything that the commit relies on.
+    /// Reserves the resources that a prepared transaction needs to commit, as found by its dry run. Its leases are kept
+    /// in the lease table, and space in that table is set aside. The reserved amounts only grow until the transaction
+    /// is released, so a delayed duplicate of a command cannot free anything that the commit relies on.
     /// </summary>
     public void Reserve(PreparedPart part, IEnumerable<ulong> leaseIds, long leaseBytes)
     {
@@ -137,7 +139,8 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
     }
 
     /// <summary>
-    /// Makes the locks visible to readers. The writes of all released parts must already have been published.
+    /// Makes the current key locks visible to readers. The caller must first publish the writes of every transaction
+    /// whose locks have been released.
     /// </summary>
     public void Publish()
     {
@@ -146,7 +149,7 @@ internal sealed class PartTable(LeaseTable leases, StateHasher hash, EntryContex
         Volatile.Write(ref _open, IsEmpty ? null : new PreparedPartSet([.. _parts], _nextDeadline));
     }
 
-    /// <summary>Wakes the waiters of the parts that the last entry released.</summary>
+    /// <summary>Wakes the callers that are waiting for key locks which the last log entry released.</summary>
     public void NotifyWaiters()
     {
         if (_released.Count == 0) return;

@@ -31,7 +31,10 @@ internal sealed class PlannedPart
     /// <summary>The piece of the transaction for each range, in the same order as <see cref="Ranges"/>.</summary>
     public IReadOnlyList<Transaction> Shares { get; }
 
-    /// <summary>The leases that the part's puts use. The group must know them before the part is prepared.</summary>
+    /// <summary>
+    /// The leases that the transaction's puts use in this group. The group must own or have confirmed each of them
+    /// before it prepares the transaction.
+    /// </summary>
     public IReadOnlyList<LeaseId> Leases { get; }
 
     /// <summary>Whether the part accesses a key interval, in which case running it may take seconds.</summary>

@@ -42,7 +42,8 @@ internal sealed class PreparedPart(PartState state, KeyLocks locks)
     public ulong PreparedAt { get; } = state.PreparedAtUs;
 
     /// <summary>
-    /// The group time at which a snapshot part or a reservation expires. A transaction's part never expires.
+    /// The group time at which the key locks expire, if they were taken for a snapshot or a key reservation. The locks
+    /// of a prepared transaction never expire.
     /// </summary>
     public ulong Deadline => Kind == PartKind.Transaction
         ? ulong.MaxValue : PreparedAt + Math.Min(Command.LifetimeUs, ulong.MaxValue - PreparedAt);
@@ -56,7 +57,10 @@ internal sealed class PreparedPart(PartState state, KeyLocks locks)
     /// </summary>
     public long Bytes { get; } = FixedBytes + state.Command.CalculateSize() + BytesPerLock * locks.All.Count;
 
-    /// <summary>The leases whose records are kept for the part's puts. Only the apply thread uses it.</summary>
+    /// <summary>
+    /// The ids of the leases that the transaction's puts use. They stay in the lease table, even if they expire, while
+    /// the transaction is prepared. Only the apply thread uses this set.
+    /// </summary>
     public SortedSet<ulong>? PinnedLeases { get; set; }
 
     /// <summary>The bytes reserved for the part in the lease table. Only the apply thread uses it.</summary>
@@ -88,7 +92,8 @@ internal sealed class PreparedPart(PartState state, KeyLocks locks)
         Locks.ConflictsWith(wanted) && !IsReservation(takesOver);
 
     /// <summary>
-    /// Whether this part blocks a transaction that runs in a single entry. Such a transaction may read reserved keys.
+    /// Whether these key locks block a transaction that runs in a single log entry. If the locks belong to a key
+    /// reservation, such a transaction may still read the reserved keys, but may not write them.
     /// </summary>
     public bool BlocksTransaction(KeyLocks wanted, ByteString takesOver) => BlocksPrepare(wanted, takesOver)
         && (Kind != PartKind.Reservation || wanted.Exclusive.Overlaps(Locks.All));

@@ -39,7 +39,8 @@ internal sealed class PreparedPartSet(PreparedPart[] parts, ulong nextDeadline)
     }
 
     /// <summary>
-    /// Returns the parts that block a Prepare. A reservation that the Prepare takes over does not block it.
+    /// Returns the prepared transactions whose key locks conflict with the wanted locks. A key reservation is ignored
+    /// if the caller presents its token to take it over.
     /// </summary>
     public IEnumerable<PreparedPart> Conflicts(KeyLocks wanted, ByteString takesOver) =>
         parts.Where(part => part.BlocksPrepare(wanted, takesOver));

@@ -18,9 +18,11 @@ internal static class ResultMerger
 
     /// <param name="plan">The transaction.</param>
     /// <param name="path">The branches that run.</param>
-    /// <param name="runs">The dry run of each part on that path, or null if the part has no operation on it.</param>
+    /// <param name="runs">The dry-run result of each group, or null for a group that has no operation in the branches
+    /// that run.</param>
     /// <param name="keysVisited">How many keys the conditions of all parts have visited.</param>
-    /// <exception cref="TransactionRefusedException">A part was refused, or their sum exceeds a limit.</exception>
+    /// <exception cref="TransactionRefusedException">A group refused the transaction, or the results of all groups
+    /// together exceed a limit.</exception>
     public static TransactionResponse Merge(TransactionPlan plan, TransactionPath path, IReadOnlyList<DryRun?> runs,
         ulong keysVisited)
     {

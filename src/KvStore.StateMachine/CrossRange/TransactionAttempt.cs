@@ -25,7 +25,9 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
 
     public AttemptId Id => id;
 
-    /// <summary>The branches that will run. The path is final once all parts are prepared.</summary>
+    /// <summary>
+    /// The branches that will run. They can still change until all groups have prepared the transaction.
+    /// </summary>
     private TransactionPath Path => ConditionResults.PathOf(plan.Transaction, _truths.Span);
 
     /// <summary>
@@ -87,8 +89,8 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
         plan.Parts[part].Ranges.Zip(ResultOf(part).Revisions, (range, revision) => (range, new Revision(revision)));
 
     /// <summary>
-    /// Returns the parts whose dry run must be repeated, because a later part has changed which branches run, or has
-    /// reported the counter of a numbered put.
+    /// Returns the parts (one per group) whose dry run is outdated and must be repeated. This happens if a group that
+    /// was prepared later has changed which branches run, or has reported the counter value that a numbered put needs.
     /// </summary>
     public IReadOnlyList<int> PartsToRerun()
     {

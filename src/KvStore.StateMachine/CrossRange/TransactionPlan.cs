@@ -49,7 +49,8 @@ internal sealed class TransactionPlan
     }
 
     /// <summary>
-    /// Plans the locks of a snapshot or a reservation. Only the key and the end of each get are used.
+    /// Divides the key intervals that a snapshot or a reservation must lock among the groups. Each interval is passed
+    /// as a get, of which only the key and the end are used.
     /// </summary>
     /// <exception cref="TransactionRefusedException">There is no interval, or one is invalid.</exception>
     public static TransactionPlan ForIntervals(IEnumerable<TransactionGet> intervals, KeyspaceId keyspace,

@@ -37,8 +37,9 @@ internal sealed class EntryContext
     public Keyspaces.KeyspaceTable Keyspaces { get; } = new();
 
     /// <summary>
-    /// Whether the transaction has atomic updates, and the entry's earlier updates have done as much work as one
-    /// transaction may. A small batch of patches could otherwise occupy the apply thread for minutes.
+    /// Whether the transaction must be refused now and retried in a later log entry. This is the case if it has atomic
+    /// updates, and earlier updates in this entry have already processed as many bytes as one transaction may. Without
+    /// this limit, a small batch of patches could occupy the apply thread for minutes.
     /// </summary>
     public bool MustPostpone(Transaction transaction) => UpdateBytes >= UpdateLimits.ProcessedBytesMax
         && transaction.Success.Concat(transaction.Failure).Any(operation =>

@@ -14,7 +14,10 @@ namespace KvStore.StateMachine.Entries;
 public sealed class EntryPayloadWriter
 {
     private const int VarintBytesMax = 10;
-    /// <summary>A buffer that a rare large entry has grown beyond the kept size is released afterwards.</summary>
+    /// <summary>
+    /// The initial size of the buffer, and the largest size at which it is reused. If a rare large entry has grown the
+    /// buffer beyond that size, the next entry starts with a new buffer.
+    /// </summary>
     private const int FirstBytes = 4096, KeptBytesMax = 8 << 20;
     private ArrayBufferWriter<byte> _buffer = new(FirstBytes);
 

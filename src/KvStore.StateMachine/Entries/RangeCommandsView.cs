@@ -60,7 +60,10 @@ internal ref struct RangeCommandsView
         return view;
     }
 
-    /// <summary>Reads only the first route, so the result is merely a hint if the batch has several.</summary>
+    /// <summary>
+    /// Returns the range to which a serialized batch is addressed, without parsing the whole batch. Only the first
+    /// occurrence of the route field is read, so the result may be wrong if the field is repeated.
+    /// </summary>
     public static RangeId RangeOf(ReadOnlySpan<byte> bytes)
     {
         var view = new RangeCommandsView();

@@ -25,9 +25,9 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
     /// <summary>An upper bound on the indexes of the client sessions that have left this group with a range.</summary>
     private ulong _lastDeparture;
     /// <summary>
-    /// The id of the incoming range transfer whose completion, and the writes after it, may have been lost in a
-    /// recovery from quorum loss. Zero if there is none. When that range opens again, it must not reuse the revisions
-    /// of the lost writes.
+    /// The id of the range transfer that this group was receiving when it was recovered from quorum loss, or zero. The
+    /// lost log entries may have completed that transfer and then written to the range. When the range opens again, it
+    /// must not reuse the revisions of those writes.
     /// </summary>
     private ulong _recoveredArrival;
 
@@ -52,7 +52,8 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
     }
 
     /// <summary>
-    /// Called after a recovery or a restore has raised the revisions of all ranges and compacted their history.
+    /// Marks any running split, move or merge as affected by a recovery or a restore. Called after that operation has
+    /// raised the revisions of all ranges and compacted their history.
     /// </summary>
     public void Interrupt()
     {

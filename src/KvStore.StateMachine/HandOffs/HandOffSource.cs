@@ -27,8 +27,8 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         if (Refusal(handOff, leaving) is { } reason) return entry.Refuse(reason);
         if (Current is not null)
         {
-            // Record that the hand-off is already committed. This happens when the range is copied again after a
-            // recovery, and the final Seal command must then pass that fact to the target.
+            // If the meta group has already committed the split or move, remember that, because the final Seal command
+            // must report it to the target group. This case arises when the range is copied again after a recovery.
             if (handOff.Phase == HandOffPhase.Committed) Current = Current with { HandOff = handOff };
             return StepResults.Unchanged;
         }
@@ -149,8 +149,8 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
     {
         if (handOff.Phase == HandOffPhase.Committed) return null;
         if (Current is { IsInterrupted: true }) return new(RefusalCode.CopyInterrupted);
-        // The hand-off is not refused after Close, because the range can no longer change and the hand-off may already
-        // have been committed.
+        // Once the source range is closed to writes, do not refuse the split, move or merge. The range can no longer
+        // change, and the meta group may already have committed the operation.
         if (Current is { Phase: SourcePhase.Closed }) return null;
         if (leaving.SelectMany(range => range.Held.Holds).FirstOrDefault(hold => !hold.IsLost && !hold.FollowsMoves)
             is { } old)

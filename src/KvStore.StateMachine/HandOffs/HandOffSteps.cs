@@ -25,8 +25,9 @@ internal static class HandOffSteps
         Step(handOff, new() { Stage = chunk ?? new StageRecords() });
 
     /// <summary>
-    /// Builds the command that makes the target group accept the leases of the copied keys. The first command of a
-    /// round carries no answers from the groups that own the leases.
+    /// Builds the command that makes the target group accept the leases of the copied keys. It is first sent with empty
+    /// lists, which announces the leases in the target group. It is then sent again with the answers from the groups
+    /// that own the leases.
     /// </summary>
     /// <param name="handOff">The hand-off.</param>
     /// <param name="asked">The announced leases whose owners have answered <see cref="RegisterLeases"/>.</param>
@@ -90,8 +91,9 @@ internal static class HandOffSteps
     }
 
     /// <summary>
-    /// Builds the Commit command for the meta group. It is proposed once the target is sealed or the ranges of a merge
-    /// are closed.
+    /// Builds the Commit command for the meta group. For a split or move, it is proposed once the target group has
+    /// received all records and the range's final state. For a merge, it is proposed once both ranges are closed to
+    /// writes.
     /// </summary>
     public static GroupCommand Commit(HandOff handOff) =>
         new() { ChangeClusterMap = new() { CommitHandOff = handOff.Id } };

@@ -105,8 +105,8 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
     {
         if (_staging is not { IsSealed: true, Closed: { } closed } staging)
         {
-            // Discard the partial copy. The source may have been recovered too, so its records may not continue the
-            // staged ones.
+            // Discard the incomplete copy of the range instead of resuming it. The source group may also have lost
+            // entries in a recovery, so its records may no longer match those that were already copied.
             Discard();
             return entry.Refuse(new(RefusalCode.StagedRecordsLost, group, handOff.Id));
         }
@@ -170,7 +170,10 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         foreach (var (lease, key) in state.HasLeases ? range.Attached() : []) _staging.Leases.Set(key, lease);
     }
 
-    /// <summary>Creates the staged range at the first step. Returns why that is not possible, or null.</summary>
+    /// <summary>
+    /// Creates the empty range that receives the copied records, unless it already exists. Returns null on success, and
+    /// otherwise the error result.
+    /// </summary>
     private CommandResult? Begin(HandOff handOff)
     {
         if (_staging is not null) return null;

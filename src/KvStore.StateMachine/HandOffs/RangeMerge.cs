@@ -30,9 +30,9 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
     private RangeIncarnation NewIncarnation => new(entry.Index.Value);
 
     /// <summary>
-    /// Begins a merge. Without <see cref="SkippedRevisions"/>, watchers can miss events unless both ranges reach the
-    /// same revision well before the merge. Cluster versions without that feature therefore raise the lower revision at
-    /// every attempt.
+    /// Begins a merge. At cluster versions without <see cref="SkippedRevisions"/>, each attempt first raises the lower
+    /// of the two ranges' revisions to the higher one. At those versions, watchers can miss events unless both ranges
+    /// reach the same revision well before the merge.
     /// </summary>
     public void Start(HostedRange[] pair)
     {
@@ -44,7 +44,10 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
             : new(RefusalCode.MergeTooLarge, pair[0].Descriptor.Id, pair[1].Descriptor.Id, bytes,
                 HandOffRules.MergeBytesMax);
 
-    /// <summary>Returns null if the ranges may be closed, and otherwise the result of Close.</summary>
+    /// <summary>
+    /// Checks whether the two ranges may be closed for a merge. Returns null if they may. Otherwise returns the result
+    /// for the Close command, which is a refusal or a request to retry.
+    /// </summary>
     public CommandResult? Prepare(HandOff handOff, HostedRange[] pair)
     {
         if (Refusal(handOff, pair) is { } reason) return entry.Refuse(reason);

@@ -15,8 +15,9 @@ namespace KvStore.StateMachine.HandOffs;
 internal sealed class StagedRecords(HostedRange range, StagedLeases leases, StateHasher hash)
 {
     /// <summary>
-    /// The maximum size of the buffered records of one revision, from cluster version 5 on and before it. The sizes
-    /// must never change, because all replicas must agree. More might not fit into a checkpoint with the other state.
+    /// The maximum size of the buffered records of one revision. The first limit applies from cluster version 5 on, and
+    /// the legacy limit before that. A larger buffer might not fit into a checkpoint together with the group's other
+    /// state. The limits must never change, because all replicas must agree.
     /// </summary>
     private const long PendingBytesMax = 512L << 20, LegacyPendingBytesMax = 64L << 20;
 

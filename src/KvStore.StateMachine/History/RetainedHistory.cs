@@ -45,9 +45,10 @@ internal sealed record RetainedHistory
     public ulong TransactionSecond { get; private init; }
 
     /// <summary>
-    /// The timestamp marks in order of revision. The first mark is at or before <see cref="Floor"/>. Only the last mark
-    /// may lack a timestamp. Its writes get the timestamp of the next entry that has one, so that no write appears
-    /// older than it is. The timestamps are ascending, except for those of transactions across groups.
+    /// The timestamp marks in order of revision. Each mark gives the time of a consecutive series of writes, and the
+    /// first is at or before <see cref="Floor"/>. The timestamps ascend, except for those of transactions across
+    /// groups. Only the last mark may lack a timestamp. It then receives the timestamp of the next log entry that has
+    /// one, so that no write appears older than it is.
     /// </summary>
     private ImmutableList<TimestampMark> Marks { get; init; } = [];
 
@@ -93,7 +94,8 @@ internal sealed record RetainedHistory
     }
 
     /// <summary>
-    /// Returns the state with the timestamp of a new entry. An entry without a timestamp passes <see cref="Undated"/>.
+    /// Returns a copy that assigns a new log entry's timestamp to subsequent writes. For an entry without a timestamp,
+    /// pass <see cref="Undated"/>.
     /// </summary>
     public RetainedHistory Dated(ulong named, Revision newest)
     {

@@ -4,7 +4,10 @@ using KvStore.StateMachine.Ranges;
 
 namespace KvStore.StateMachine.History;
 
-/// <summary>Places, renews or releases a snapshot hold. A repeated or late command only delays the expiry.</summary>
+/// <summary>
+/// Creates, renews or releases a snapshot hold, which protects a range's history from compaction while an export or a
+/// full backup reads it. A duplicated or delayed command is harmless, because it only makes the hold expire later.
+/// </summary>
 internal static class SnapshotHoldCommand
 {
     public static CommandResult Apply(RangeTable ranges, HoldSnapshot command, ulong now, StateHasher hash)

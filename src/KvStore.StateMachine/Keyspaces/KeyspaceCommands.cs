@@ -75,8 +75,8 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
     }
 
     /// <summary>
-    /// Removes the keyspace's ranges. A transaction stays within one keyspace, so releasing the keyspace's prepared
-    /// parts cannot break atomicity for any remaining data.
+    /// Removes the keyspace's ranges, and discards the transactions that are prepared on them. This cannot break
+    /// atomicity for any remaining data, because a transaction never spans keyspaces.
     /// </summary>
     private void Remove(KeyspaceId id, HostedRange[] owned)
     {

@@ -77,8 +77,9 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
     }
 
     /// <summary>
-    /// Frees a lease id by removing an expired lease with that id, or an announcement that was caused by a put with an
-    /// unknown lease. Returns false if an ended lease with the id still has keys.
+    /// Frees a lease id so that it can be granted again. The id may still be occupied by an expired lease, or by the
+    /// unconfirmed record that a put with an unknown lease id leaves behind. Returns false if the old lease still has
+    /// keys to delete.
     /// </summary>
     private bool TryFreeLeaseId(LeaseId id)
     {
@@ -106,8 +107,8 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         var lease = FindIn(command.KeyspaceId, command.Lease);
         if (command.Continues)
         {
-            // Do not revoke a live lease here, because the id may have been granted again since the revoked lease's
-            // last key was deleted.
+            // This command only continues deleting the keys of a lease that was already revoked. If the lease is live,
+            // its id has been granted again in the meantime, so leave the new lease alone.
             if (lease is not { Phase: LeasePhase.Ending }) return Done;
         }
         else if (lease is not { IsOwn: true, Phase: LeasePhase.Live })

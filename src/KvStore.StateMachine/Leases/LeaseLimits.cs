@@ -24,7 +24,8 @@ public static class LeaseLimits
     /// <summary>The maximum number of leases in one command.</summary>
     public const int LeasesPerCommandMax = 1000;
     /// <summary>
-    /// How long, in group time, another group's lease may stay announced here without a confirmation.
+    /// How long a group keeps its record of another group's lease while it waits for that group to confirm the lease.
+    /// Measured in group time.
     /// </summary>
     internal const ulong PendingMicroseconds = 60_000_000;
     /// <summary>

@@ -45,8 +45,8 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     /// <summary>The number of this group's newest lease. It never decreases, so no id is reused.</summary>
     private ulong _lastNumber;
     /// <summary>
-    /// The ticket of the newest announcement. It never decreases, so a delayed confirmation cannot match a different
-    /// announcement.
+    /// The last ticket issued. Each announcement of another group's lease gets a new ticket, which the confirmation
+    /// must repeat. Tickets never decrease, so a delayed confirmation cannot match a different announcement.
     /// </summary>
     private ulong _lastTicket;
     /// <summary>
@@ -58,7 +58,10 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
     public int Count => _leases.Count;
     internal int QueuedDeadlines => _deadlines.Count;
     public long Bytes { get; private set; }
-    /// <summary>The bytes that prepared parts have reserved for the keys that they may attach.</summary>
+    /// <summary>
+    /// The space in this table, in bytes, that prepared transactions have reserved for the keys that they may attach to
+    /// leases.
+    /// </summary>
     public long ReservedBytes { get; set; }
     /// <summary>The size limit of the table. It is replicated state, set by the most recent grant.</summary>
     public ulong BytesMax { get; private set; } = LeaseLimits.TableBytesMaxDefault;
@@ -216,7 +219,10 @@ internal sealed class LeaseTable(GroupId group, StateHasher hash, Func<LeaseId, 
 
     // ---- leases of other groups ----
 
-    /// <summary>Skips the announcement tickets that may have been issued by entries lost in a recovery.</summary>
+    /// <summary>
+    /// Advances the counter that numbers the announcements of other groups' leases. After a recovery, this avoids
+    /// reusing numbers that the lost log entries may have issued.
+    /// </summary>
     public void SkipTickets(ulong count) => _lastTicket += count;
 
     /// <summary>

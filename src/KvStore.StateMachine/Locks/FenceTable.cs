@@ -27,7 +27,8 @@ internal sealed class FenceTable(StateHasher hash)
     public const int RemovalsMax = 4096;
 
     /// <summary>
-    /// The admitted token of each lock. It is greater than the lock's removed token, if a removal is remembered.
+    /// The fencing token that this group accepts for each lock. If the table also remembers a removed token for the
+    /// lock, the accepted token is the greater one.
     /// </summary>
     private readonly Dictionary<string, ulong> _admitted = new(StringComparer.Ordinal);
     private readonly Dictionary<string, LinkedListNode<Removal>> _removed = new(StringComparer.Ordinal);

@@ -87,8 +87,8 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
     }
 
     /// <summary>
-    /// Returns the result for a retry. This is the original result, unless the claim was queued, in which case it is
-    /// the claim's current status.
+    /// Returns the result for a retried acquire. This is normally the stored result of the first attempt. If that
+    /// attempt was queued behind another holder, the current status is returned instead.
     /// </summary>
     private CommandResult Repeat(AcquireLock command, in CommandResult first) =>
         first is { Status: CommandStatus.Ok, QueuePosition: > 0 }

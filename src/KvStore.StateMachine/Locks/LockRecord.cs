@@ -62,7 +62,8 @@ internal sealed class LockRecord(string name)
     public int PlaceOf(ulong lease)
     {
         if (!_waitingByLease.TryGetValue(lease, out var node)) return 0;
-        // Every new claim asks for its position, so filling a queue would otherwise take quadratic time.
+        // Answer immediately for the last waiter. Every new waiter asks for its position, so walking the list each time
+        // would make filling a queue take quadratic time.
         if (node == _waiting.Last) return _waiting.Count;
         var place = 1;
         for (; node.Previous is { } before; node = before) place++;

@@ -5,10 +5,11 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Derives the placement policies of groups from the policies of keyspaces. If all ranges of a group have the same
-/// policy, the group adopts it and its replicas move accordingly. Otherwise the misplaced ranges move to a group with
-/// their policy. They also move if their policy would endanger the group's leases (<see cref="LeaseSurvival"/>). A
-/// range that can never move determines the policy of its group. Immutable.
+/// Derives the placement policy of each group from the policies of the keyspaces whose ranges it stores. If all those
+/// ranges have the same policy, the group adopts it and its replicas move accordingly. Otherwise, each range whose
+/// policy differs from the group's is misplaced, and moves to a group with its policy. The ranges also move if adopting
+/// their policy would make the group's leases less durable (<see cref="LeaseSurvival"/>). If a group has a range that
+/// can never move, that range determines the group's policy. Immutable.
 /// </summary>
 internal sealed class GroupPolicies
 {
@@ -73,8 +74,9 @@ internal sealed class GroupPolicies
     /// <param name="ownsLeases">Whether a group may own leases for the keys of other groups.</param>
     public ChangeClusterMap? Next(Func<NodeId, bool> isLive, Func<GroupId, bool> ownsLeases)
     {
-        // Misplaced ranges must leave first, because the group's new policy may give them fewer replicas than their own
-        // policy does. A range that is still arriving may also turn out to be misplaced.
+        // Change a group's policy only after the ranges that need another policy have left, because the new policy may
+        // give them too few replicas. Also wait for any running split, move or merge, because an arriving range may
+        // need another policy too.
         if (_map.Groups.FirstOrDefault(group => group.Placement != IntendedFor(group) && !HasMisplaced(group)
             && _map.HandOffOf(group.Id) is null && MayAdopt(group, IntendedFor(group), ownsLeases)) is { } outdated)
             return Place(outdated, IntendedFor(outdated));

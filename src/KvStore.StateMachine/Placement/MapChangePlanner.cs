@@ -40,9 +40,9 @@ internal static class MapChangePlanner
     }
 
     /// <summary>
-    /// Returns the cancellation of a pending move, or null. A move is cancelled if a target replica has not joined and
-    /// its node is unresponsive or has lost its disk. It is also cancelled if its next step would remove a replica, and
-    /// a replica that should stay has failed in that way.
+    /// Returns the command that cancels a stuck replica move, or null. A replica counts as failed here if its node is
+    /// unresponsive or has lost its disk. A move is cancelled if a new replica fails before it has joined the group. A
+    /// move is also cancelled if its next step would remove a replica while a replica that should stay has failed.
     /// </summary>
     private static TakeMoveBack? TakeBack(ClusterMap map, NodeLiveness silence)
     {

@@ -40,8 +40,9 @@ internal static class NewGroupPlanner
         && ExcessOf(map, isLive, group.Placement) > 0 && map.Policies.MayAdopt(group, policy, ownsLeases));
 
     /// <summary>
-    /// Chooses the id and the nodes of one more group: first by layout, then by the number of replicas on each node.
-    /// The result is refused by <see cref="GroupChanges.Add"/> if the cluster cannot have another group.
+    /// Chooses the id and the nodes of a new group. The nodes are chosen to spread its voters over regions and zones as
+    /// the policy requires, and ties go to the nodes with the fewest replicas. <see cref="GroupChanges.Add"/> refuses
+    /// the result if the cluster cannot have another group.
     /// </summary>
     /// <param name="map">The newest cluster map.</param>
     /// <param name="isLive">Whether a node responds. Code that runs during apply must count every node as live.</param>
@@ -101,8 +102,9 @@ internal static class NewGroupPlanner
     }
 
     /// <summary>
-    /// Returns the number of voters for the policy. The map stores the default only after the first leader at cluster
-    /// version 2 has proposed it, so until then the largest data group determines the number.
+    /// Returns the number of voters that a group with this policy should have. The cluster map contains the default
+    /// number only after a leader at cluster version 2 has proposed it. Until then, the size of the largest data group
+    /// is used.
     /// </summary>
     private static int VotersOf(ClusterMap map, PlacementPolicy policy) =>
         map.VotersOf(policy) is > 0 and var voters ? voters : DataGroups(map).Max(group => group.Replicas.Count);

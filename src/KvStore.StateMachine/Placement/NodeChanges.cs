@@ -15,8 +15,8 @@ internal static class NodeChanges
     public const ulong LostChangesMax = 1_000_000;
 
     /// <summary>
-    /// Adds a node with the next unused id. The incarnation distinguishes a retry by the same process from a different
-    /// process at the same address.
+    /// Adds a node with the next unused id. The id of the node's data directory (its incarnation) distinguishes a retry
+    /// by the same process from a different process at the same address.
     /// </summary>
     public static MapChange Add(ClusterMap map, NodeRecord record)
     {
@@ -93,7 +93,8 @@ internal static class NodeChanges
                 return MapChange.Refused(problem);
             node = node with { ClientAddress = command.ClientAddress, PeerAddress = command.PeerAddress };
         }
-        // LostReplica increases with each replacement, so it shows which of two data directories is newer.
+        // Raise LostReplica by at least one at each replacement, so that its value shows which of a node's data
+        // directories is newer.
         var lost = new ReplicaId(Math.Max(map.LastReplica.Value, node.LostReplica.Value + 1));
         node = node with
         {

@@ -9,8 +9,9 @@ namespace KvStore.StateMachine.Placement;
 public sealed record QuorumRecovery(IReadOnlyList<NodeId> LostNodes, long UnixTimeMilliseconds)
 {
     /// <summary>
-    /// If the recovery restarted a group whose nodes had already been replaced, the greatest replica id among that
-    /// group's voters. Otherwise none. Such a recovery may declare no node lost, so this id is what identifies it.
+    /// Identifies a recovery that restarted a group whose lost nodes had already been replaced. Such a recovery may
+    /// list no lost nodes, so it is identified by the greatest replica id among that group's voters instead. None for
+    /// any other recovery.
     /// </summary>
     public ReplicaId LostVoter { get; init; }
 }

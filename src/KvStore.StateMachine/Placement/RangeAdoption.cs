@@ -36,8 +36,8 @@ internal static class RangeAdoption
         var newer = FindNewer(map, [.. owned.Ranges.Select(RangeDescriptorCodec.FromRecord)]);
         if (newer.Count == 0) return MapChange.None(0);
         List<RangeDescriptor> ranges = [.. map.Ranges.Where(range => !IsReplaced(range)), .. newer];
-        // The new map can be invalid if the source of a split has not applied the outcome yet. The leader then proposes
-        // the change again.
+        // Refuse the change if the resulting map is invalid. This can happen if the group that gave up half of a split
+        // range has not applied the split yet. The leader then proposes the change again.
         if (ClusterMapRules.FirstProblem(map.ClusterId.Span, map.Nodes, map.Groups, ranges, map.Keyspaces) is { } gap)
             return MapChange.Refused(new(RefusalCode.AdoptionBreaksMap, gap));
         var handOffs = map.HandOffs.Select(handOff => handOff.Phase == HandOffPhase.Copying && IsReplaced(handOff.Moved)

@@ -17,8 +17,8 @@ internal static class ReadReplicas
     /// <summary>Returns the next read replica to remove or to add, or null.</summary>
     public static MoveReplica? Next(ClusterMap map, GroupDescriptor group, ReplicaTargets targets, NodeLiveness silence)
     {
-        // No removal is planned while a voter is unresponsive, because the group's leader would postpone it and it
-        // would then be cancelled in the map.
+        // Remove a read replica only while all voters respond. Otherwise the group's leader would postpone the removal,
+        // and the planner would then cancel it.
         if (group.Voters.All(voter => silence.IsLive(voter, map))
             && group.Replicas.FirstOrDefault(replica => replica.IsReadReplica && MustGo(replica)) is { } surplus)
             return ReplicaTargets.Move(group, surplus, NodeId.None);

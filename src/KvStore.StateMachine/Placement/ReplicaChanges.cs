@@ -13,11 +13,14 @@ namespace KvStore.StateMachine.Placement;
 internal static class ReplicaChanges
 {
     /// <summary>
-    /// Requests that a replica is added, removed or replaced. A new replica gets an id that was never used, but an
-    /// existing read replica on the target node is promoted to a voter instead. A second move is accepted once all
-    /// target replicas of the first have joined. The first move may then still be unable to remove its old replica
-    /// because another replica is unresponsive, and the second move can replace the unresponsive replica.
+    /// Requests that a replica is added, removed or replaced. A new replica gets an id that was never used. If the
+    /// target node already has a read replica, that replica is promoted to a voter instead.
     /// </summary>
+    /// <remarks>
+    /// A second move is accepted as soon as all new replicas of the first move have joined, even if the first has not
+    /// finished. An unresponsive replica may be preventing the first move from removing its old replica, and the second
+    /// move can then replace the unresponsive one.
+    /// </remarks>
     public static MapChange Move(ClusterMap map, MoveReplica command)
     {
         var (id, from, to) =
@@ -84,8 +87,8 @@ internal static class ReplicaChanges
     }
 
     /// <summary>
-    /// Cancels a pending move. The group's leader removes any learner that is left over, even if a leader with an older
-    /// map adds that replica again.
+    /// Cancels a pending replica move. The group's leader then removes any learner that the move left behind. This also
+    /// covers a learner that a leader with an outdated cluster map adds after the cancellation.
     /// </summary>
     public static MapChange TakeBack(ClusterMap map, TakeMoveBack command)
     {
@@ -144,9 +147,10 @@ internal static class ReplicaChanges
     }
 
     /// <summary>
-    /// Whether these members result from a recovery that the map does not show yet: the map's voters have no quorum
-    /// without the lost replicas, and the members are all among the survivors. The survivors' log can end before the
-    /// entry that the map's copy came from, so the indexes of the two configurations cannot be compared.
+    /// Whether the given members are the result of a recovery from quorum loss that the cluster map does not show yet.
+    /// This is the case if the voters in the map have lost their quorum, and every given member is a surviving replica.
+    /// The log indexes of the two configurations cannot show which is newer, because the survivors may have lost the
+    /// entry from which the map's configuration was copied.
     /// </summary>
     public static bool IsRecovered(ClusterMap map, GroupDescriptor group, IEnumerable<ReplicaId> members)
     {
@@ -157,8 +161,9 @@ internal static class ReplicaChanges
     }
 
     /// <summary>
-    /// Returns the descriptors of the given members. A member is missing from the map if its move was cancelled after a
-    /// leader had carried it out. The node that the leader reports is then used.
+    /// Returns the descriptors of the given Raft members. A member can be missing from the cluster map if its move was
+    /// cancelled after the group's leader had already added it. Its descriptor is then built from the node id that the
+    /// leader reported.
     /// </summary>
     private static IEnumerable<ReplicaDescriptor> Members(
         GroupDescriptor group, IReadOnlyList<ulong> members, IReadOnlyList<ulong> nodes, ReplicaKind kind) =>
@@ -171,8 +176,8 @@ internal static class ReplicaChanges
             .Select(member => kind == ReplicaKind.Voter ? member with { IsReadReplica = false } : member);
 
     /// <summary>
-    /// The members that a change starts from: the wanted ones, or else the current ones. The learners of a cancelled
-    /// move and lost read replicas are left out.
+    /// Returns the replicas on which the next membership change is based: the target replicas of a pending move, or
+    /// else the current replicas. Lost read replicas, and learners left over from a cancelled move, are excluded.
     /// </summary>
     private static List<ReplicaDescriptor> Target(ClusterMap map, GroupDescriptor group) =>
     [

@@ -35,8 +35,8 @@ internal sealed class ReplicaTargets
             .OrderBy(node => _load[node]).Select(node => (NodeId?)node).FirstOrDefault();
 
     /// <summary>
-    /// Chooses the voter to remove. It prefers a voter on a draining or unresponsive node, then decides by layout, then
-    /// by load.
+    /// Chooses the voter to remove. A voter on a draining or unresponsive node is chosen first. Ties are decided by how
+    /// well the remaining voters are spread over regions and zones, and then by the load of the nodes.
     /// </summary>
     public ReplicaDescriptor Surplus(GroupDescriptor group) =>
         group.Voters.OrderBy(voter => _free.Contains(voter.Node))

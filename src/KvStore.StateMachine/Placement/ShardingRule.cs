@@ -38,14 +38,15 @@ public readonly struct ShardingRule(Colocation colocation, IReadOnlyList<ReadOnl
     public byte[]? CutBetween(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
     {
         if (lower.SequenceCompareTo(upper) >= 0) return null;
-        // If this split key lies inside a colocation unit, then both keys start with that unit's prefix.
+        // Try the shortest prefix of `upper` that is greater than `lower`. If a split is not allowed there, both keys
+        // are in the same colocation unit, so no split key between them is allowed.
         var cut = upper[..(lower.CommonPrefixLength(upper) + 1)];
         return AllowsCutAt(cut) ? cut.ToArray() : null;
     }
 
     /// <summary>
-    /// Whether declaring this key prefix (a result of <see cref="UnitOf"/>) a spread prefix would allow splits among
-    /// the keys under it, which must currently stay in one range.
+    /// Whether the keys under this prefix (a result of <see cref="UnitOf"/>) must currently stay in one range, but
+    /// could be split among ranges if the prefix were declared a spread prefix.
     /// </summary>
     public bool CanSpread(ReadOnlySpan<byte> unit) =>
         colocation == Colocation.ByPrefix && unit.EndsWith(Separator) && !IsSpread(unit) && AllowsCutAt(unit);

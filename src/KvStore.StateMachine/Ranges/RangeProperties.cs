@@ -19,8 +19,9 @@ namespace KvStore.StateMachine.Ranges;
 /// <param name="SnapshotHolds">The holds of exports and full backups.</param>
 /// <param name="RequestedCompaction">The revision of a caller's last Compact, or zero.</param>
 /// <param name="Skipped">The revisions that merges have skipped.</param>
-/// <param name="SessionFloor">This group's client sessions up to this index may have written to the range's keys in
-/// another group. For such a session, the range uses only the copy of the session that arrived with the range.</param>
+/// <param name="SessionFloor">A client session of this group with an index up to this value may have written to the
+/// range while another group owned it. Retries of such a session are therefore checked only against the copy of the
+/// session that arrived with the range.</param>
 /// <param name="Migration">
 /// The migration from etcd that fills or has filled the range, which records its own progress. Only the range of an
 /// etcd keyspace has one, and such a range is never split, moved or merged.
@@ -47,7 +48,8 @@ internal sealed record RangeProperties(RetainedHistory Held, SnapshotHolds Snaps
     public static RangeProperties Merge(RangeProperties lower, RangeProperties upper, Revision revision,
         uint clusterVersion) => new(
         RetainedHistory.Merge(lower.Held, upper.Held, revision),
-        // No snapshot hold remains, because a merge is refused until all of them have expired.
+        // The merged range has no snapshot holds (history retained for an export or a full backup), because a merge is
+        // refused until all of them have expired.
         SnapshotHolds.None,
         RequestedCompaction: !ClusterFeature.CompleteHandOffs.IsEnabledAt(clusterVersion) ? Revision.Zero
             : Greater(lower.RequestedCompaction, upper.RequestedCompaction),

@@ -25,8 +25,8 @@ internal sealed class RangeTable
     /// <summary>The ranges, in order of keyspace and start key.</summary>
     private HostedRange[] _byKey = [];
     /// <summary>
-    /// The newest range incarnation. Its id is the index of the entry that created it, so an entry can create only one
-    /// range.
+    /// The id of the newest range store that this group has created (its incarnation). The id is the index of the log
+    /// entry that created the store, so an entry can create only one range.
     /// </summary>
     private RangeIncarnation _lastIncarnation;
     private OwnedRanges _owned = new(new Dictionary<RangeId, OwnedRange>());

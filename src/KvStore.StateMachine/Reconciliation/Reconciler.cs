@@ -16,8 +16,8 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
     RangeCommandsApplier writes, StateHasher hash)
 {
     /// <summary>
-    /// The number of lease tickets that a recovery skips, which is more than the lost entries can have issued. It must
-    /// never change, because all replicas must agree.
+    /// How far a recovery advances the counter that numbers the announcements of other groups' leases. The gap exceeds
+    /// what the lost entries can have issued. It must never change, because all replicas must agree.
     /// </summary>
     private const ulong TicketGap = 1UL << 32;
 
@@ -142,7 +142,8 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
 
     private void Settle(SettleLeases command)
     {
-        // Ignore an answer from an earlier round, because the owner may have lost the registration since then.
+        // Ignore an answer that was requested before the current verification began, because the lease's owner may
+        // since have lost its record that this group uses the lease.
         if (command.Round != _round) return;
         leaseCommands.Apply(new GroupCommand { EndLeases = new() { Leases = { command.Ended } } });
         foreach (var lease in command.Leases)

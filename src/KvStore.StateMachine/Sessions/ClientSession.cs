@@ -148,8 +148,8 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     /// <summary>Returns the stored results in order of sequence number.</summary>
     public IEnumerable<StoredCommandResult> Answers()
     {
-        // Iterate over offsets to avoid an overflow, because an earlier release may have logged the maximum sequence
-        // number.
+        // Iterate over offsets instead of sequence numbers. An earlier release may have logged the maximum sequence
+        // number, and a loop over sequence numbers would then overflow.
         for (var offset = 0UL; offset < Span; offset++)
         {
             var sequence = LowestAwaited + offset;

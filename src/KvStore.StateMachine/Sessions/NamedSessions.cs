@@ -8,9 +8,10 @@ namespace KvStore.StateMachine.Sessions;
 /// same id. The first write to a range opens the session for that range. None of these constants may change.
 /// </summary>
 /// <remarks>
-/// A sequence number consists of three bit fields: the request's number under its key, a fingerprint of the request,
-/// and the position of the write within the request. The session's lowest awaited sequence number is that of position
-/// 0, so a higher request number acknowledges the results of the previous request.
+/// A sequence number consists of three bit fields, from high to low: the number of the request among those with the
+/// same idempotency key, a hash of the request, and the position of the write within the request. Each request reports
+/// its own position 0 as the lowest sequence number that it still awaits. A request with a higher number therefore
+/// acknowledges the results of the previous request.
 /// </remarks>
 internal static class NamedSessions
 {

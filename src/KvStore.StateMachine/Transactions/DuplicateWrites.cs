@@ -10,14 +10,16 @@ namespace KvStore.StateMachine.Transactions;
 /// data, so a given transaction either always or never fails it.
 /// </summary>
 /// <remarks>
-/// etcd accepts a put inside a delete that has no end, and a put in one nested transaction that another one deletes.
-/// Its dialect therefore allows both, and the operations then take effect in order.
+/// The etcd dialect allows two overlaps, because etcd accepts them. A put may lie inside a delete that extends to the
+/// end of the keyspace. One nested transaction may also put a key that another nested transaction deletes. In both
+/// cases the operations take effect in order.
 /// </remarks>
 internal sealed class DuplicateWrites(TransactionDialect dialect)
 {
     /// <summary>
-    /// The owner value that etcd's dialect gives to all nested transactions of a branch. Puts and deletes with the same
-    /// owner are allowed to overlap.
+    /// Each write has an owner, which is normally the index of its operation, and a put may overlap a delete only if
+    /// both have the same owner. The etcd dialect uses this value as the owner of all writes in nested transactions, so
+    /// that they may overlap.
     /// </summary>
     private const int AnyNested = -1;
 
@@ -93,8 +95,8 @@ internal sealed class DuplicateWrites(TransactionDialect dialect)
     }
 
     /// <summary>
-    /// Returns, for each put, the index of the next put with a different owner. Each delete can then be checked in
-    /// logarithmic time.
+    /// Returns, for each put in key order, the index of the next put with a different owner (normally, of a different
+    /// operation). A delete can then skip the puts that it may overlap, and is checked in logarithmic time.
     /// </summary>
     private int[] NextOfOtherOwner()
     {

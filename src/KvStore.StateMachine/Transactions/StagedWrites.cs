@@ -54,7 +54,8 @@ internal sealed class StagedWrites
     public bool IsEmpty => _inOrder.Count == 0 && _intervals.Length == 0;
 
     /// <summary>
-    /// Whether another interval can be staged, which requires a free slot and no staged write within these keys.
+    /// Whether the deletion of this interval can be buffered as a whole instead of key by key. This requires that the
+    /// limit on buffered intervals is not reached, and that the transaction has not written any of these keys.
     /// </summary>
     public bool CanAddInterval(KeyBounds keys) =>
         _intervals.Length < IntervalsMax && !Array.Exists(_intervals, interval => interval.Keys.Overlaps(keys))

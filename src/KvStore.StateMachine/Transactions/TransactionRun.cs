@@ -118,8 +118,9 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     }
 
     /// <summary>
-    /// Stages a value that an update has computed. A prepared transaction must not fail, so it is finished even if the
-    /// limit has been lowered since its dry run.
+    /// Buffers a value that an atomic update has computed, after checking its size. The check is skipped when a
+    /// prepared transaction commits, because the commit must not fail even if the size limit has been lowered since the
+    /// transaction was prepared.
     /// </summary>
     private void StageUpdated(TransactionPut put)
     {

@@ -84,13 +84,15 @@ internal sealed class UpdateRun(HostedRange range, TransactionReads reads, Entry
     {
         if (!range.Descriptor.Contains(put.Key.Span))
         {
-            // The counter is absent if its group has not been prepared yet, in which case this run is repeated, or if
-            // it holds no integer, in which case its own range refuses the transaction.
+            // The counter lies in another range, so use the value that its range reported. The value is missing in two
+            // cases, and nothing is written then. If the counter's group has not been prepared yet, this execution is
+            // repeated later. If the counter is not an integer, its range refuses the transaction.
             if (_counters.TryGetValue(put.Key, out var current))
                 StageEntries(put, evaluator.Apply(put.Update, exists: true, DecimalInteger.Format(current)).Number);
             return null;
         }
-        // Ignore the transaction's own writes, because the other ranges use the counter's stored value.
+        // Read the counter's stored value and ignore this transaction's own writes to it, because the other ranges
+        // compute their key numbers from the stored value too.
         var exists = range.Store.TryReadNewest(put.Key.Span, out var stored);
         var counter = evaluator.Apply(put.Update, exists, stored.Value);
         stage(new TransactionPut

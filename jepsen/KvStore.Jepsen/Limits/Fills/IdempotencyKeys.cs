@@ -12,7 +12,9 @@ internal sealed class IdempotencyKeys : ILimit
 {
     private const ulong NamedSession = 1UL << 31, FirstSequence = 1UL << 40;
 
-    /// <summary>A key is certain to be stored for this long. It expires after five minutes.</summary>
+    /// <summary>
+    /// How long the test may assume that an idempotency key is still stored. Keys expire after five minutes.
+    /// </summary>
     private static readonly TimeSpan Retention = TimeSpan.FromMinutes(4);
 
     private readonly Stopwatch _age = new();

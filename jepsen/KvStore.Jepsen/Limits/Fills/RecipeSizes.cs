@@ -16,7 +16,8 @@ internal sealed class RecipeSizes : ILimit
         await ExpectAsync(Invalid, "500", () => ScheduleAsync(501, 0));
         await ExpectAsync(Invalid, "65536", () => ScheduleAsync(500, (64 << 10) + 1));
         var semaphore = new KvSemaphore(clients.Sdk, "permits", 100);
-        // A permit that expired during a restart would free room in the lock table, which a later test has filled.
+        // Use a long TTL, so that no permit expires while the nodes restart. An expired permit would free space in the
+        // lock table, which a later test fills and expects to stay full.
         var options = new KvLockOptions { TimeToLive = TimeSpan.FromDays(1) };
         await LimitClients.RepeatAsync(semaphore.Permits, 8, _ => semaphore.AcquireAsync(options));
         await ExpectAsync(Invalid, "100", () => new KvSemaphore(clients.Sdk, "more", 101).AcquireAsync());

@@ -73,7 +73,9 @@ internal sealed class CrossAppendWorkload : IWorkload
         await RegisterOperations.SwapAsync(actor, key, list, Appended(list, NewElement()), _ => { });
     }
 
-    /// <summary>Appends to all keys but one, whose value the transaction returns.</summary>
+    /// <summary>
+    /// Runs a one-shot transaction that reads the first key and appends an element to each of the other keys.
+    /// </summary>
     private async Task AppendOnceAsync(RecordingClient actor, List<string> keys)
     {
         var written = keys[1..];

@@ -50,8 +50,9 @@ internal sealed class CrossBankWorkload : IWorkload
     });
 
     /// <summary>
-    /// Returns true if the caller should run the next audit. Each audit is larger than the last, so the interval grows
-    /// to keep the size of the history linear in the run's length.
+    /// Returns true if the caller should run the next audit, which reads all accounts and receipts. Each audit records
+    /// more receipts than the last, so the interval between audits grows to keep the history's size linear in the
+    /// length of the run.
     /// </summary>
     private bool TryClaimAudit()
     {
