@@ -113,10 +113,10 @@ internal sealed class Replica
     public void CampaignNotBefore(MonotonicTime time) => ElectionDue = time;
 
     /// <summary>
-    /// Whether this replica may start an election: it must be a voter in the configuration at its commit index or in a
-    /// later one. A voter thus qualifies even if an uncommitted change removes it, because it may be the only replica
-    /// with a complete log (Raft dissertation §4.2.2). All these configurations count because, after a restart, the
-    /// known commit index may lag behind the real one.
+    /// Whether this replica may start an election. It must be a voter in the configuration at its commit index, or in
+    /// any later one. A voter whose removal is not committed yet may still campaign, because it may be the only replica
+    /// with a complete log (Raft dissertation §4.2.2). Every later configuration counts because a restarted replica's
+    /// commit index may lag, so any of them could be the committed one.
     /// </summary>
     public bool MayCampaign => !IsRemoved && Configurations.HasVoter(Self, Log.Commit);
 

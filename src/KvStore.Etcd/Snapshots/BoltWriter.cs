@@ -63,7 +63,8 @@ internal sealed class BoltWriter(Stream output)
     public void Add(BoltEntry entry)
     {
         var bytes = ElementBytes + entry.Key.Length + entry.Value.Length;
-        // A leaf always takes at least two entries, because values of half a page would otherwise double the file size.
+        // Start a new leaf only if the current one has at least two entries. Otherwise each value of just over half a
+        // page would get a page of its own, which would double the file size.
         if (_leaf.Count >= 2 && _leafBytes + bytes > PagesFor(_leafBytes) * PageBytes) WriteLeaf();
         _leaf.Add(entry);
         _leafBytes += bytes;

@@ -15,8 +15,8 @@ internal static class CompareTranslation
             conditions.Add(Constant(On(interval), HoldsForMissingKey(compare)));
             return;
         }
-        // A native condition is always true for an empty interval, whereas etcd evaluates the comparison as for a
-        // missing key. If that result is false, the interval must therefore also be required to contain a key.
+        // If the interval contains no keys, a native condition is true, whereas etcd evaluates the comparison against a
+        // missing key. When etcd's result would be false, add a condition that the interval contains a key.
         if (interval.HasEnd && !HoldsForMissingKey(compare))
         {
             var exists = On(interval);
@@ -48,8 +48,9 @@ internal static class CompareTranslation
             return condition;
         }
         var number = NumberOf(compare);
-        // The result is constant for an unknown target or a negative operand, because stored numbers are unsigned and
-        // so always greater. The exception is a lease id, which can equal a negative operand.
+        // The result is the same for every key if the target is unknown, or if the operand is negative, since stored
+        // numbers are unsigned and therefore always greater. The exception is a test of a lease id for equality,
+        // because etcd's lease ids can be negative.
         if (!Enum.IsDefined(compare.Target) || (number < 0 && !IsLeaseIdentity(compare)))
             return Constant(condition, HoldsForMissingKey(compare));
         condition.Relation = compare.Result switch

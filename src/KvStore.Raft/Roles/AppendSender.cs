@@ -43,13 +43,11 @@ internal sealed class AppendSender(Replica replica)
         return !mustSendCommit;
     }
 
-    /// <summary>
-    /// Whether the replica joined with an empty log and must start from a snapshot, even if the leader's log is
-    /// complete. Such a replica knows no members of the group, and the snapshot contains the configuration. The
-    /// exception is a leader that has applied nothing yet and so has no snapshot. It sends the log instead, because it
-    /// may need the new replica's acknowledgement to commit its first entry, if that replica was added directly as a
-    /// voter.
-    /// </summary>
+    /// <summary>Whether a replica that joined with an empty log must start from a snapshot, even if the leader's log is
+    /// complete. The replica needs the snapshot to learn the members of the group.
+    /// The exception is a leader that has applied nothing yet, and so has no snapshot. That leader sends its log
+    /// instead of waiting. If the new replica was added directly as a voter, the leader may be unable to commit
+    /// anything without that replica's acknowledgement.</summary>
     private bool NeedsInitialSnapshot(Progress progress) =>
         progress.Next == LogIndex.None.Next && Log.Applied > LogIndex.None
             && !replica.Configurations.At(LogIndex.None).Contains(progress.Replica);

@@ -98,9 +98,9 @@ internal sealed class Follower(Replica replica) : Role(replica)
         // has lost entries that it had acknowledged.
         if (message.Commit <= Log.Last) CommitTo(message.Commit);
         if (message.Round == 0) return;
-        // The response need not wait for the term to be synced, because it confirms no vote and no entry. The implied
-        // promise not to vote survives a crash, because a replica grants no vote for an election timeout after it
-        // starts.
+        // Respond without waiting for the term to be synced, because a heartbeat response confirms no vote and no
+        // entry. The response does promise the leader that this replica will not vote for an election timeout. That
+        // promise holds after a crash too, because a restarted replica refuses all votes for an election timeout.
         Replica.Outbox.Send(new RaftMessage
         {
             Kind = MessageKind.HeartbeatResponse,

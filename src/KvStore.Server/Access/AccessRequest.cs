@@ -40,8 +40,9 @@ internal sealed class AccessRequest(string method, Scope scope)
     public uint? LeaseUser { get; init; }
 
     /// <summary>
-    /// For a check of a lease's lock claims, the id of the user who granted the lease. If it is set, <see cref="Keys"/>
-    /// is checked against that user's permissions. The caller's own permissions were checked earlier.
+    /// The id of the user who granted a lease, set when checking whether that lease may hold or wait for locks. If it
+    /// is set, <see cref="Keys"/> is checked against that user's permissions instead of the caller's, which were
+    /// checked earlier.
     /// </summary>
     public uint? ClaimUser { get; init; }
 

@@ -44,8 +44,8 @@ internal static class Authorizer
     }
 
     /// <summary>
-    /// The part of <see cref="Refusal"/> that depends only on the user table. It is sufficient for checking a further
-    /// permission of a caller who has already been admitted.
+    /// Runs only those checks of <see cref="Refusal"/> that depend on the user table alone. Use it to check an
+    /// additional permission of a caller whose call has already passed the full authorization.
     /// </summary>
     public static NodeError? PermissionRefusal(UserTable users, Caller caller, AccessRequest access)
     {
@@ -95,9 +95,9 @@ internal static class Authorizer
 
     private static NodeError? StaleRefusal(in SecurityState state, Caller caller, AccessRequest access)
     {
-        // Despite the stale user table, allow a request that cannot touch an etcd keyspace. Only such a keyspace can
-        // have become protected in the meantime, because cluster users cannot be created while this node accepts plain
-        // text.
+        // This node's user table is stale, but a request that cannot touch an etcd keyspace is still allowed. The only
+        // restriction that the node can have missed is an etcd keyspace enabling authentication, because cluster users
+        // cannot be created while this node accepts plain text.
         if (state.Mode == SecurityMode.EtcdUsers && EtcdAuthorizer.FindKeyspace(caller, access, state.Map,
             static (map, name) => map?.FindKeyspace(name) is not { IsEtcd: false }) is null)
             return null;
@@ -106,8 +106,8 @@ internal static class Authorizer
 
     private static NodeError? CertificateRefusal(in SecurityState state, Caller caller, AccessRequest access)
     {
-        // An etcd user is accepted too, because in this mode a caller is identified as one only if it has presented a
-        // certificate.
+        // A user of an etcd keyspace counts as having a certificate. When certificates are required, the node
+        // recognizes an etcd user only if the caller has also presented a certificate.
         if (caller.Kind is CallerKind.Certificate or CallerKind.Node or CallerKind.EtcdUser
             || access.Scope == Scope.Anybody)
             return null;

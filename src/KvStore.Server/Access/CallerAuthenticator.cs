@@ -19,7 +19,10 @@ internal sealed class CallerAuthenticator(AccessGate gate, Tokens tokens, EtcdTo
     public const string Header = "kvstore-caller";
     private const string Bearer = "Bearer ";
 
-    /// <summary>Caches the caller per connection, since each connection has its own certificate object.</summary>
+    /// <summary>
+    /// Caches the identified caller by client certificate object. Each connection has its own certificate object, so
+    /// there is one entry per connection.
+    /// </summary>
     private readonly ConditionalWeakTable<X509Certificate2, Caller> _ofConnection = [];
 
     /// <summary>Formats a caller as the value of <see cref="Header"/>.</summary>

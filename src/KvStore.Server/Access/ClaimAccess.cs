@@ -10,10 +10,10 @@ using KvStore.StateMachine.Users;
 namespace KvStore.Server.Access;
 
 /// <summary>
-/// Checks the lock claims of a lease against the permissions of the user who granted the lease. A lease cannot claim a
-/// lock that this user may not write. If the user loses the permission later, renewals are refused while the claim
-/// exists. The lock is not released immediately, because its holder may rely on the last confirmed renewal.
-/// Thread-safe.
+/// Checks the lock claims of a lease (the locks that it holds or waits for) against the permissions of the user who
+/// granted the lease. A lease cannot claim a lock that this user may not write. If the user loses the permission later,
+/// the lease cannot be renewed while the claim exists. The lock is not released immediately, because its holder may
+/// assume that it owns the lock until the last confirmed renewal expires. Thread-safe.
 /// </summary>
 internal sealed class ClaimAccess(KvNode node, Router router, AccessGate gate, LeaseAccess leases)
 {

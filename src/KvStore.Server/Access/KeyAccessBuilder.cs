@@ -109,9 +109,9 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
     }
 
     /// <summary>
-    /// Adds access to a lock, which is checked as access to the lock's key. A write that is fenced by the lock also
-    /// counts as a write of that key, because it makes the next grant of the lock wait for the group that was written
-    /// to.
+    /// Adds access to a lock, which is checked as access to the key that stores the lock. A write that carries the
+    /// lock's fencing token also needs write permission on that key. The reason is that such a write can delay other
+    /// users of the lock: the next grant must wait for the Raft group that received the write.
     /// </summary>
     public static void Lock(AccessRequest access, KeyPermissions rights, string name) =>
         access.Keys.Add(new KeyAccess(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));
@@ -119,7 +119,10 @@ internal readonly struct KeyAccessBuilder(AccessRequest access, string keyspace)
     public static void Session(AccessRequest access, SessionId session) =>
         access.SessionUser = session.IsNone ? null : session.User;
 
-    /// <summary>A numbered put needs its whole prefix, because its keys are unknown until it is applied.</summary>
+    /// <summary>
+    /// Adds read and write access to the key of an atomic update. A numbered put, which creates keys from a prefix and
+    /// a counter, also needs access to the whole prefix, because its keys are unknown until it is applied.
+    /// </summary>
     private void Update(TransactionPut put)
     {
         Add("update", KeyPermissions.ReadWrite, put.Key.Memory);

@@ -112,9 +112,10 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         AskGroupAsync(FindUserAsync(context, lease, keyspace));
 
     /// <summary>
-    /// Returns an error unless the caller may write all keys of the lease. Otherwise the caller could attach a key that
-    /// the lease's current users may not write, and they could no longer use the lease. Returns null for a missing
-    /// lease, which the write itself reports.
+    /// Checks whether the caller may attach a key to a lease, and returns an error unless the caller may write all keys
+    /// that the lease already has. An etcd user needs write permission on every key of a lease to use it, so an
+    /// outsider could otherwise lock the lease's users out by attaching a key that they may not write. Returns null for
+    /// a missing lease, because the write itself reports that error.
     /// </summary>
     private async Task<NodeError?> AttachRefusalAsync(ServerCallContext context, ulong lease, LeaseKeyspace keyspace)
     {
@@ -145,8 +146,9 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
                 options).ResponseAsync.ConfigureAwait(false)).KeysWritable));
 
     /// <summary>
-    /// Awaits a call to the lease's group and rethrows its error. NotLeader becomes Unavailable, because the client
-    /// would attribute it to the group of its own request.
+    /// Awaits a call to the Raft group that owns the lease, and rethrows its error. NotLeader is converted to
+    /// Unavailable. The client's request may be for a different group, and the client would wrongly conclude that the
+    /// leader of that group has changed.
     /// </summary>
     internal static async Task<T> AskGroupAsync<T>(Task<T> answer)
     {

@@ -22,7 +22,8 @@ internal readonly record struct MethodAccessRule(Scope Scope,
     public AccessRequest RequestOf(string method, Caller caller) => new(method, Scope)
     {
         OnMetaGroupLoss = OnMetaGroupLoss, AllowsEtcdRoot = AllowsEtcdRoot, IsNeededByBackups = IsNeededByBackups,
-        // A node without a replica relays an etcd call as a whole, without checking the native calls nested in it.
+        // This is true for a native call that an etcd handler makes. If another node has relayed the etcd call, that
+        // node did not run the handler, and so has neither audited nor rate-limited this native call.
         IsRelayedUnchecked = caller.UsesEtcdApi && !IsEtcd,
     };
 }

@@ -24,7 +24,10 @@ internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeRe
     /// <inheritdoc cref="RunningCalls.Register"/>
     public IDisposable Register(Action check) => running.Register(check);
 
-    /// <summary>Returns the reason for cancelling an admitted watch, or null if it may continue.</summary>
+    /// <summary>
+    /// Checks the permissions of a running watch again. Returns the reason for cancelling the watch, or null if it may
+    /// continue.
+    /// </summary>
     public NodeError? Recheck(AccessRequest access) =>
         gate.Check(caller, access) is { } refusal ? gate.Conclude(caller, access, refusal) : null;
 }

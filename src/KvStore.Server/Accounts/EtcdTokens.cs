@@ -15,9 +15,9 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
     public const string Prefix = "etcd.";
 
     /// <summary>
-    /// The header that identifies the etcd user of a forwarded call, as KEYSPACE,TOKEN. A token is needed because,
-    /// without TLS, the forwarding node cannot prove that it is a node. That node creates a new token, because the
-    /// client's own could expire during a stream.
+    /// The header that identifies the etcd user of a forwarded call, as KEYSPACE,TOKEN. It holds a signed token instead
+    /// of a user name because, without TLS, the receiver cannot verify that the sender is a node. The forwarding node
+    /// creates a new token, because the client's own token could expire during a stream.
     /// </summary>
     public const string Header = "kvstore-etcd-user";
 

@@ -9,8 +9,8 @@ namespace KvStore.Server.Accounts;
 
 /// <summary>
 /// Creates and verifies stateless sign-in tokens. A token consists of an HMAC under the cluster's key, the expiry in
-/// Unix seconds, the password's stamp and the user name. It contains no permissions, so it stays valid when permissions
-/// change.
+/// Unix seconds, the password's stamp (a value that changes whenever the password is set) and the user name. It
+/// contains no permissions, so it stays valid when permissions change.
 /// </summary>
 internal sealed class Tokens(TimeProvider time)
 {

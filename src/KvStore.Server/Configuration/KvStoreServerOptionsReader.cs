@@ -59,9 +59,10 @@ public static class KvStoreServerOptionsReader
             == (options.NodeId, options.ClientAddress, options.PeerAddress));
 
     /// <summary>
-    /// Fills in omitted addresses. A node takes its addresses from its entry in <c>Founders</c>, so that all nodes can
-    /// share one file. If its own address setting cannot be dialled, as in the container image, that setting becomes
-    /// the listen address. A node that has no entry and sets only a client listen address advertises that address.
+    /// Fills in omitted addresses. A node takes its advertised addresses from its entry in <c>Founders</c>, so that all
+    /// nodes can share one file. If the node's own address setting is valid only for listening (such as 0.0.0.0 in the
+    /// container image), that setting is used as the listen address instead. A node that is not in <c>Founders</c> and
+    /// sets only a client listen address advertises that address.
     /// </summary>
     private static KvStoreServerOptions WithAddresses(KvStoreServerOptions options, SettingReader reader)
     {

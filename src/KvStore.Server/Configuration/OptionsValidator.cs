@@ -25,7 +25,8 @@ internal static class OptionsValidator
             foreach (var setting in SettingDefinition.OfFounder($"{index}"))
                 Add(setting, setting.Get(founder));
 
-        // The result is discarded: the reader derives omitted addresses, but an object is used exactly as given.
+        // Call the reader only for its validation, and discard the options that it returns. The reader fills in omitted
+        // addresses, whereas options that were built in code must be used exactly as given.
         _ = KvStoreServerOptionsReader.Read(source);
 
         void Add(SettingDefinition setting, object? value) => source.Set(

@@ -46,8 +46,8 @@ internal static class EtcdErrors
             (_, ErrorReason.KeyNotFound) => EtcdError.KeyNotFound,
             // Only a lease grant can fail with AlreadyExists in the etcd API.
             (_, ErrorReason.AlreadyExists) => EtcdError.LeaseExists,
-            // Clients retry this error, so a client that was pointed at this cluster too early recovers once the
-            // migration is complete.
+            // Translate this to an error that etcd clients retry. A client that was pointed at this cluster before the
+            // migration from etcd had finished then recovers by itself.
             (_, ErrorReason.Migrating) => EtcdError.Migrating,
             // etcd has no equivalent error, so the native message with its cause and remedy is kept.
             (_, ErrorReason.MemoryFull) => null,

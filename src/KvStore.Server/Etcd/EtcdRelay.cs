@@ -59,9 +59,9 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
 
     /// <summary>
     /// Before a call is relayed, refuses an anonymous caller or an invalid token if this node requires authentication.
-    /// The serving node cannot make this check. In a cluster without users, it accepts forwarded anonymous calls,
-    /// because the forwarding node may still allow plain text. Without TLS, it also cannot learn that the token was
-    /// invalid.
+    /// The node that receives the relayed call cannot make this check, for two reasons. In a cluster without users,
+    /// that node accepts all forwarded anonymous calls, because their sender may still allow plain text. And without
+    /// TLS, that node cannot learn that the caller's token was invalid.
     /// </summary>
     private ValueTask RefuseAnonymousAsync(ServerCallContext context) =>
         Caller.Of(context) is { Kind: CallerKind.Anonymous or CallerKind.BadToken } caller

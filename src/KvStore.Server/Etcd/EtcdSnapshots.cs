@@ -17,7 +17,10 @@ namespace KvStore.Server.Etcd;
 internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHeaders headers, LocalServices native,
     AccessGate gate, EtcdAccounts accounts)
 {
-    /// <summary>A client that reads nothing for this long loses its snapshot, so that history can be freed.</summary>
+    /// <summary>
+    /// The snapshot stream is aborted if the client reads nothing for this long, so that the history that the snapshot
+    /// pins can be compacted.
+    /// </summary>
     private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>

@@ -37,7 +37,8 @@ internal sealed class ClusterIdCheck(ServerServiceDefinition.Builder builder, st
     {
         var wanted = context.GetHttpContext().Request.Headers[CallHeaders.ClusterId].ToString();
         if (wanted.Length == 0 || wanted.Equals(clusterId, StringComparison.OrdinalIgnoreCase)) return context;
-        // The original client reached the correct cluster, so it is told only that a node is unavailable.
+        // For a forwarded call, report Unavailable instead of a cluster id mismatch. The forwarding node reached the
+        // wrong cluster, but the client itself is connected to the correct one.
         if (Router.IsForwarded(context))
             throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable,
                 "the request was forwarded to an address where another cluster answers; nothing was done"));

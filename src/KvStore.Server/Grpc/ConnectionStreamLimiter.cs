@@ -24,8 +24,9 @@ internal sealed class ConnectionStreamLimiter(int max)
     };
 
     /// <summary>
-    /// Counts a stream until its response is complete. Relayed streams do not count, because they belong to many
-    /// clients, and the relaying node opens another connection at the limit of HTTP/2.
+    /// Counts a stream against its connection's limit until the response is complete. Streams that another node relays
+    /// are not counted. They belong to many different clients, and the relaying node opens a further connection when it
+    /// reaches the HTTP/2 stream limit.
     /// </summary>
     /// <exception cref="global::Grpc.Core.RpcException">The connection has reached the limit.</exception>
     public static void Admit(HttpContext http)

@@ -12,12 +12,12 @@ internal sealed class WarningLoggerFactory(ILoggerFactory loggers) : ILoggerFact
 {
     private static readonly string[] Silent =
     [
-        // If this category is enabled at any level, the host creates an Activity and a scope for every request. gRPC
-        // logs the failures of handlers.
+        // Disable this category, because the host creates an Activity and a logging scope for every request if it is
+        // enabled at any level. Handler failures are still logged, by gRPC.
         "Microsoft.AspNetCore.Hosting.Diagnostics",
         // This category logs once per second while the node is not ready. The node itself logs changes of readiness.
         "Microsoft.Extensions.Diagnostics.HealthChecks",
-        // The code that starts the node reports a failed start.
+        // This category logs a failed start, which the code that starts the node already reports.
         "Microsoft.Extensions.Hosting.Internal.Host",
     ];
 

@@ -35,7 +35,8 @@ internal readonly record struct IdempotencyKey(SessionId Session, ulong FirstSeq
             throw ProblemException.Invalid($"{KeyHeader}: expected one key of 1 to {LengthMax} characters");
         var request = number is null ? 1 : (uint)RequestTarget.ParseNumber(number, SequenceHeader, SequenceMax, 1);
 
-        // The name separates the callers of a cluster that has certificates but no users.
+        // Include the caller's name in the hash. In a cluster with certificates but no users, every caller has user id
+        // 0, so only the name keeps the idempotency keys of different callers apart.
         var caller = http.Features.Get<Caller>();
         var name = caller?.Name ?? "";
         var session = NamedSessions.IdOf(
@@ -47,8 +48,10 @@ internal readonly record struct IdempotencyKey(SessionId Session, ulong FirstSeq
     }
 
     /// <summary>
-    /// Returns the call that records the request in a range chosen by the idempotency key. It detects a different
-    /// request even if that writes to another range. A numbered request omits this second consensus round.
+    /// Returns the call that registers the request before it runs. The idempotency key alone determines the range that
+    /// stores the registration, so reuse of the key for a different request is detected even if that request writes to
+    /// another range. Returns null if the request has an Idempotency-Sequence header, which saves this extra consensus
+    /// round.
     /// </summary>
     public OpenSessionRequest? RegistrationIn(string keyspace) => IsNumbered ? null : new()
     {

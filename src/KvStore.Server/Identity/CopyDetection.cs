@@ -74,9 +74,10 @@ internal sealed class CopyDetection : IDisposable
     }
 
     /// <summary>
-    /// Returns why a connection is refused if each side has seen a state that the other lacks. A rollback does not
-    /// cause that, but a copy of the whole cluster that has run on its own does. Neither side can tell which one is the
-    /// original, so neither stops its replicas.
+    /// Returns the reason for refusing a connection if the data directories of both nodes look outdated to the other
+    /// node, and otherwise null. Restoring one node from an old copy cannot cause this. It happens when a copy of the
+    /// whole cluster has run separately. Neither node can tell which cluster is the original, so neither stops its
+    /// replicas.
     /// </summary>
     public string? FindDivergence(Hello hello) =>
         !hello.IsDuplicate && FindRollback(hello) is not null
@@ -108,9 +109,10 @@ internal sealed class CopyDetection : IDisposable
     }
 
     /// <summary>
-    /// Records the sender's progress from an incoming frame. A sender that runs on an outdated copy of its data
-    /// directory is ignored until it has been rebuilt. Otherwise a refused clone that restarts during a partition would
-    /// make the original node look rolled back.
+    /// Records the sender's progress from an incoming frame. The progress of a sender that runs on an outdated copy of
+    /// its data directory is ignored until that sender has been rebuilt. Otherwise a clone that restarts while the
+    /// original node is unreachable could be recorded as the newest state, and the original would then appear to have
+    /// been rolled back.
     /// </summary>
     /// <param name="hello">The handshake of the connection.</param>
     /// <param name="frame">The frame.</param>

@@ -43,8 +43,9 @@ internal sealed class PeerRuns : IDisposable
     public RunProgress? Find(NodeId node) => _seen.TryGetValue(node, out var seen) ? seen.ToProgress() : null;
 
     /// <summary>
-    /// Replaces the evidence about a node when the first frame of a connection arrives. A node sends frames only after
-    /// it has compared the previous evidence with its directory and has stored the result.
+    /// Replaces the recorded progress of another node when the first frame of its connection arrives. The old record is
+    /// no longer needed then: a node sends frames only after it has compared that record with its data directory, and
+    /// has stored whether it was rolled back.
     /// </summary>
     public PeerRunProgress Begin(Hello hello, PeerFrame first)
     {

@@ -7,9 +7,10 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Identity;
 
 /// <summary>
-/// The runs of a data directory, kept in the file RUNS. A run lasts from one start of the node to the next. An older
-/// copy of the directory lacks a run that another node has seen, or its write-ahead log (WAL) ends before the batch
-/// that the other node has seen. A crash causes neither, because only durable runs and batches are announced.
+/// The runs of a data directory, kept in the file RUNS. A run lasts from one start of the node to the next. This
+/// history reveals a directory that was restored from an older copy: it lacks a run that another node has seen, or its
+/// write-ahead log (WAL) ends before a batch that the other node has seen. A crash cannot look like that, because a
+/// node announces only runs and batches that are durable.
 /// </summary>
 internal sealed class RunHistory
 {
@@ -17,8 +18,8 @@ internal sealed class RunHistory
     private const string FirstLine = "kvstore-runs 1";
     private const int RunsKept = 1000;
     /// <summary>
-    /// The number of recent runs that a handshake lists. It keeps the handshake below 790 bytes, from which its length
-    /// field could look like the start of a TLS connection.
+    /// The number of recent runs that a handshake lists. The limit keeps the handshake below 790 bytes. The length
+    /// field of a handshake of 790 bytes or more could be mistaken for the first bytes of a TLS connection.
     /// </summary>
     private const int RunsAnnounced = 8;
 

@@ -88,10 +88,10 @@ internal static class CommandResponses
     };
 
     /// <summary>
-    /// Reports an expired session as a known outcome, because the attempt that finds its session expired is never
-    /// applied. This is for clients that route their own requests and track their own attempts, as every SDK does.
-    /// Released SDKs open a new session only if the outcome is known. If an earlier attempt may have been applied, they
-    /// report an unknown outcome themselves.
+    /// Clears the "outcome unknown" flag of a SessionExpired error, because an attempt that finds its session expired
+    /// is never applied. Use it only for clients that route and retry their own requests, as every SDK does. Released
+    /// SDKs need the cleared flag to open a new session. They track their earlier attempts, and report an unknown
+    /// outcome themselves if one of those may have been applied.
     /// </summary>
     public static NodeError ForThisAttempt(NodeError error) =>
         error.Code == NodeErrorCode.SessionExpired ? error with { OutcomeUnknown = false } : error;

@@ -9,8 +9,9 @@ using Transaction = KvStore.StateMachine.Protos.Commands.Transaction;
 namespace KvStore.Server.Keys;
 
 /// <summary>
-/// Sets <c>across_ranges</c> on the transactions that may span ranges without requesting it: those under a spread
-/// prefix, and those of a keyspace that can be split at any key. A transaction within one range is left unchanged.
+/// Sets <c>across_ranges</c> on transactions that span ranges although the client did not set that field. This applies
+/// to keys under a prefix that was spread over several ranges (<c>kvctl range spread</c>), and to keyspaces that can be
+/// split at any key. A transaction within one range is left unchanged.
 /// </summary>
 internal static class CrossRangeMarker
 {

@@ -31,9 +31,9 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
     private int _waiting;
 
     /// <summary>
-    /// The number of proposed writes without an outcome, which is never negative. A thread that decrements it then
-    /// reads <see cref="_waiting"/>, and a thread that increments <see cref="_waiting"/> then reads this field, so at
-    /// least one of them sees that writes are due.
+    /// The number of proposed writes without an outcome, which is never negative. Queued writes are proposed once
+    /// <see cref="_waiting"/> reaches this number. Each thread changes one of the two counters before it reads the
+    /// other, so if two threads race, at least one of them sees that the condition has become true.
     /// </summary>
     private int _inFlight;
 
@@ -54,8 +54,9 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
     }
 
     /// <summary>
-    /// The round-trip times to other nodes. On high-latency links many writes are always in flight, so a write waits
-    /// only briefly for others.
+    /// The round-trip times to other nodes. If some links have high latency, a queued write waits a shorter time for
+    /// others to join its batch. Many writes are always in flight on such links, so the queue would rarely grow long
+    /// enough to trigger a proposal.
     /// </summary>
     public RoundTrips RoundTrips { get; init; } = new();
 

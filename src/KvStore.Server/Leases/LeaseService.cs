@@ -204,9 +204,9 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             (channel, options) => there(new Proto.Lease.LeaseClient(channel), options));
 
     /// <summary>
-    /// Proposes a lease command, and repeats it while keys of an ended lease remain to be deleted. One log entry
-    /// deletes only a limited number of keys, which affects revoking a keyspace's lease and granting the id of a lease
-    /// that has just ended.
+    /// Proposes a lease command, and repeats it until all keys of a revoked or expired lease are deleted. One log entry
+    /// deletes only a limited number of keys. Two commands may need repeating: revoking the lease of an etcd keyspace,
+    /// and granting a lease that reuses the id of a lease whose keys are still being deleted.
     /// </summary>
     private async Task<CommandResult> CallAsync(GroupId group, GroupCommand command, ServerCallContext context)
     {

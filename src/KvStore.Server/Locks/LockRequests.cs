@@ -111,7 +111,8 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
     }
 
     /// <summary>
-    /// Returns how long to wait. A claim without a wait time waits only for its log entry to be applied.
+    /// Returns how long the call waits for the result of a lock request. A request with a wait time of 0 does not wait
+    /// for the lock, so it may use the rest of the call's time limit to wait for its log entry to be applied.
     /// </summary>
     private static TimeSpan WaitOf(AcquireLockRequest request, ServerCallContext context)
     {

@@ -164,7 +164,8 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     public override Task<VerifyResponse> Verify(VerifyRequest request, ServerCallContext context)
     {
         var scrubber = node.Scrubber!;
-        // A ticket from before a restart starts the verification again.
+        // A ticket identifies a verification: its upper half names the process and its lower half the request. If this
+        // process did not issue the ticket, for example because the node has restarted, start a new verification.
         var number = request.Ticket >> 32 == _process ? (long)(request.Ticket & uint.MaxValue) : scrubber.Request();
         var answer = new VerifyResponse { Ticket = (_process << 32) | (ulong)number, Done = scrubber.IsServed(number) };
         var status = scrubber.Status;

@@ -73,7 +73,8 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             if (await _replacements.FindAsync(id, lost.Incarnation, context.CancellationToken).ConfigureAwait(false)
                 is not { } newcomer)
             {
-                // No other process is waiting, so this call is a retry of the one that admitted the current node.
+                // No new process is waiting to replace the node. If the node has already been replaced, treat this call
+                // as a retry of that replacement and report success.
                 return wasReplaced ? new ReplaceNodeResponse() : throw new NodeException(
                     new NodeError(NodeErrorCode.FailedPrecondition,
                         $"no replacement for node {id} is waiting to join; start one with an empty data directory, "

@@ -5,9 +5,10 @@ using KvStore.Raft;
 namespace KvStore.Server.Membership;
 
 /// <summary>
-/// The part of the peer handshake that establishes which data directory holds a node identity. Each side sends two ids:
-/// the highest replica id that its own node has lost with an earlier data directory (<c>joined_after</c>), and the same
-/// id for the other node as far as it knows (<c>lost_replica_id</c>).
+/// The part of the peer handshake that decides which data directory is the valid one for a node id, after a node has
+/// been replaced. Each side sends two replica ids. <c>joined_after</c> is the highest replica id that the sender lost
+/// with an earlier data directory. <c>lost_replica_id</c> is the corresponding id of the receiver, as far as the sender
+/// knows.
 /// </summary>
 internal sealed class PeerAdmission(KvNode node)
 {

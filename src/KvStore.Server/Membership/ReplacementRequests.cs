@@ -12,8 +12,9 @@ internal sealed class ReplacementRequests(ITimeSource time)
 {
     private static readonly TimeSpan Kept = TimeSpan.FromSeconds(10);
     /// <summary>
-    /// How long to wait for a request, because a new leader has not received any yet. The SDK abandons an attempt after
-    /// 3 s, so the wait must end before that, or the caller never receives the answer.
+    /// How long ReplaceNode waits for a join request from the replacement process. A newly elected leader has to wait,
+    /// because it has not received such a request yet. The limit must be below the SDK's timeout of 3 s per attempt, or
+    /// the caller would never receive the response.
     /// </summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
@@ -28,7 +29,8 @@ internal sealed class ReplacementRequests(ITimeSource time)
 
     /// <summary>Returns the process that is waiting to replace the node, or null if there is none.</summary>
     /// <param name="node">The lost node.</param>
-    /// <param name="holder">The node's current incarnation, whose earlier requests are ignored.</param>
+    /// <param name="holder">The id of the data directory that is currently registered for the node. Requests from that
+    /// directory are ignored.</param>
     /// <param name="cancellationToken">Cancels the wait for a request.</param>
     public async Task<NodeRecord?> FindAsync(
         NodeId node, ReadOnlyMemory<byte> holder, CancellationToken cancellationToken)

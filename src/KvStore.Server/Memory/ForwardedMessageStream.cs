@@ -16,7 +16,10 @@ internal sealed class ForwardedMessageStream(Stream body, Reservation memory) : 
     /// write has already taken effect.
     /// </summary>
     private const long WriteResultBytesMax = TransactionLimits.EtcdResponseBytesMax + (1 << 20);
-    /// <summary>A message of this size may exceed the memory that a full node keeps free.</summary>
+    /// <summary>
+    /// From this size on, a message is relayed only after a check that the node has memory to copy it. Such a message
+    /// may need more than the memory that a node keeps free when it is at its limit.
+    /// </summary>
     private const long LargeBytes = 8 << 20;
     /// <summary>
     /// A message is received into a pooled buffer of up to twice its size, and is then parsed and serialized again.

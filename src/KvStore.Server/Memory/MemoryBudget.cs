@@ -45,9 +45,10 @@ internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITi
     public bool IsOverdrawn => _large.IsOverdrawn || _small.IsOverdrawn;
 
     /// <summary>
-    /// Whether more than half of the budget for large responses is in use, in which case sessions keep their response
-    /// queues short. A session reserves memory in small pieces, so a few long queues could otherwise exceed the budget,
-    /// and delay all transactions for as long as their clients keep reading.
+    /// Whether more than half of the budget for large responses is in use. Session streams then keep their response
+    /// queues short. A session reserves memory in many small pieces, so a few long queues could otherwise exceed the
+    /// budget. Transactions wait while the budget is exceeded, and would be delayed for as long as those sessions'
+    /// clients keep reading.
     /// </summary>
     public bool IsHalfFull => _large.UsedBytes > _large.BytesMax / 2;
 

@@ -24,7 +24,9 @@ internal sealed class HistogramReplay(Histogram<double> instrument, KeyValuePair
             lowestSum += added[i] * Lowest(i);
             if (i < bounds.Length) room += added[i] * (bounds[i] - Lowest(i));
         }
-        // Every value lies at the same fraction of its bucket. The last bucket is unbounded and takes the remainder.
+        // Choose values that reproduce the original sum. Each value is placed at the same relative position between the
+        // bounds of its bucket. If the sum is still too low with all values at their upper bounds, the rest is added to
+        // the values of the last bucket, which has no upper bound.
         var excess = Math.Max(0, source.Sum.TotalSeconds - _recordedSum - lowestSum);
         var fraction = room > 0 ? Math.Min(1, excess / room) : 0;
         for (var i = 0; i < added.Length; i++)

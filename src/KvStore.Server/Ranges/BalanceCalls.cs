@@ -63,8 +63,8 @@ internal sealed class BalanceCalls(KvNode node, RangeResolver ranges, Router rou
     {
         if (action is not (V1.BalancingAction.Enable or V1.BalancingAction.Pause or V1.BalancingAction.Resume))
             throw Error(NodeErrorCode.InvalidArgument, "action: expected ENABLE, PAUSE or RESUME");
-        // This check is safe even with an outdated map. Balancing never returns to Off, so any other mode proves that
-        // it has been enabled.
+        // Refuse to resume balancing that is off. If this node's map shows any other mode, balancing has been enabled
+        // even if the map is outdated, because the mode never returns to Off.
         if (action == V1.BalancingAction.Resume && map.Balancing == BalancingMode.Off)
             throw Error(NodeErrorCode.FailedPrecondition,
                 "balancing cannot be resumed, because it has never been enabled; run kvctl cluster balance --enable");

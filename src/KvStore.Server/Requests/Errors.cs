@@ -25,9 +25,9 @@ internal static class Errors
         Message = MessageOf(error),
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfterMs = (uint)Math.Clamp(error.RetryAfter.TotalMilliseconds, 0, uint.MaxValue),
-        // Omit the keyspace name from a range that may result from a split. With the name, SDK 0.2.0 would replace the
-        // old range with just this half, and its descending scans would skip the other half. Without the name, it
-        // fetches the whole map.
+        // Work around SDK 0.2.0 by omitting the keyspace name from a range that may be one half of a split. If that SDK
+        // receives the name, it replaces its cached range with just this half, and its descending scans then skip the
+        // other half. If the name is missing, it fetches the whole cluster map instead.
         Range = error.Range is { } range ? ToProto(range, range.Epoch > 1 ? null : error.Keyspace) : null,
         RangeKeyspace = error.Keyspace ?? "",
         LeaderNode = error.LeaderNode.Value,

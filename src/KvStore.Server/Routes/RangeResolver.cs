@@ -57,8 +57,9 @@ internal sealed class RangeResolver(KvNode node)
     {
         var found = map.Find(new RangeId(range));
         if (found is not null && found.Epoch == epoch) return found;
-        // The caller may have learned of a split, move or merge before this node. If the map announces the new range,
-        // accept the route, and the request waits for the map to catch up.
+        // The caller may have learned of a completed split, move or merge before this node did. If this node's map
+        // lists the requested range as the result of a pending one, accept the route. The request then waits until the
+        // map has caught up.
         return HandOffRouting.FindPromised(map, new RangeRoute(new RangeId(range), epoch))
             ?? throw new NodeException(Stale(map, found, range, epoch, key));
     }

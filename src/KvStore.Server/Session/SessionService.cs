@@ -146,9 +146,10 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     }
 
     /// <summary>
-    /// Marks the batch's transactions that may span ranges. If the batch's range is newer than this node's map, it
-    /// refuses the batch and returns false. Otherwise the map could catch up before the proposal, and an unmarked
-    /// transaction would then fail when it is applied.
+    /// Sets <c>across_ranges</c> on the batch's transactions that may span ranges. If this node's cluster map does not
+    /// contain the batch's range yet, the method cannot decide that, so it refuses the batch and returns false. If the
+    /// batch were passed on unmarked, the map could catch up before the proposal, and the transaction would then fail
+    /// when it is applied.
     /// </summary>
     private bool TryMarkCrossings(ref ReadOnlyMemory<byte> batch, in BatchHeader header, SessionTraces? traces,
         SessionOutput output)

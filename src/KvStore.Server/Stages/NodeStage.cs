@@ -95,7 +95,8 @@ internal sealed class NodeStage : IDisposable
             ? Math.Min((long)_options.MemoryMebibytesMax << 20, processBytes) : processBytes;
         var plan = MemoryPlan.For(limit, (long)_options.RecordMemoryMebibytes << 20);
         ServerLogMessages.MemoryLimit(_environment.Logger, limit >> 20, plan.RecordBytes >> 20);
-        // An etcd key can be as long as a value, and a transfer has up to six copies of their record at once.
+        // A record can be twice ValueBytesMax, because an etcd key can be as long as a value. While a record is being
+        // transferred, up to six copies of it are in memory at once.
         return plan with { IsPartOfProcess = limit < processBytes, RecordCopyBytes = 6L * 2 * _options.ValueBytesMax };
     }
 
@@ -106,7 +107,8 @@ internal sealed class NodeStage : IDisposable
             ? (long)_options.IndexMemoryMebibytes << 20 : memory.IndexBytes;
         return defaults with
         {
-            // Checkpoints and reclaim passes free disk space, so they must continue while writes are refused.
+            // Give the storage engine a smaller disk reserve than client writes have. Checkpoints and log compaction
+            // free disk space, so they must continue when the disk is already too full for client writes.
             ReserveBytes = Math.Min(defaults.ReserveBytes, ((long)_options.DiskReserveMebibytes << 20) / 4),
             Index = new IndexBudget(indexBytes)
             {

@@ -150,7 +150,8 @@ internal sealed class PeerLink
         }
         catch (Exception e) when (e is IOException or InvalidOperationException or OutOfMemoryException)
         {
-            // TLS cannot continue after a missing record. The exception may also come from a socket that Stop closed.
+            // Give up the connection, because a TLS stream cannot continue after a record was lost. Log nothing during
+            // shutdown, when the exception may only mean that Stop has closed the socket.
             _socket = null;
             if (!_stopping) PeerLogMessages.LinkBroken(_logger, _node.Value, e.Message);
             return false;
@@ -192,7 +193,9 @@ internal sealed class PeerLink
             ulong? announced = null;
             while (!_stopping && !_transport.Processes.HasOther(_node, _process))
             {
-                // Followers have nothing else to send to each other, but each needs evidence of the other's progress.
+                // Send an empty frame whenever this node's write-ahead log has advanced. Every frame reports the log
+                // position, which the other node records to detect a rolled-back data directory. Two followers would
+                // otherwise send each other nothing.
                 if (_transport.Copies?.WalBatch is { } batch && batch != announced)
                 {
                     announced = batch;
@@ -321,7 +324,8 @@ internal sealed class PeerLink
         _otherTls = answer.Tls;
         if (tls is null && answer.Tls == TlsSupport.Needed)
         {
-            // The peer sends no other fields without TLS. The caller only needs to know that TLS is required.
+            // The peer requires TLS, so its plain-text reply contains nothing else to check. Return, so that the caller
+            // can reconnect with TLS.
             if (_transport.Tls is not null) return;
             throw new IOException("the peer requires TLS, but this node has Tls = off");
         }

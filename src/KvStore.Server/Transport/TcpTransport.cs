@@ -346,7 +346,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             var hello = Hello.Parser.ParseFrom(body);
             var refusal = tls?.Refusal(Tls!, new NodeId(hello.NodeId)) ?? Refusal(hello, NodeId.None);
             refusal ??= Copies?.FindDivergence(hello);
-            // After this node has restarted, a clone must not displace the original merely by connecting first.
+            // If the connecting process runs on an outdated copy of a data directory, give the original node time to
+            // connect. After this node has restarted, a clone could otherwise displace the original by connecting
+            // first.
             if (refusal is null && Copies?.IsFromCopy(hello) == true)
                 Processes.AwaitAny(new NodeId(hello.NodeId), OriginalConnectTimeout);
             var duplicate = refusal is null ? Processes.Admit(hello, socket, SilenceMax, Send) : null;
@@ -357,16 +359,16 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                     ?? "?", refusal);
                 var other = HelloTo(new NodeId(hello.NodeId));
                 (other.Refusal, other.IsDuplicate) = (refusal, duplicate is not null);
-                // Earlier releases ignore the refusal text and only check whether the reply is compatible. Reporting
-                // the cluster version as the format version puts the reason into their log too.
+                // A node of an earlier release ignores the refusal text, and only checks the reply's format version.
+                // Send the cluster version in that field, so that the old node logs a version mismatch.
                 if (IsTooOld(hello)) other.FormatVersion = ClusterVersion();
                 if (IsTooOld(hello) || other.LostReplicaId > 0 || other.IsDuplicate) SendHello(socket, tls, other);
                 return;
             }
 
             from = new NodeId(hello.NodeId);
-            // The evidence is examined only after admission. A refused duplicate may have seen a copy of this node, so
-            // its evidence must not stop this node.
+            // Check the peer's report about this node's past progress only now that the peer has been accepted. A
+            // refused duplicate process may have talked to a copy of this node, so its report must not stop this node.
             Copies?.Examine(hello);
             lock (_lock)
             {

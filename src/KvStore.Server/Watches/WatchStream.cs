@@ -22,7 +22,8 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     public const int WatchesMax = 10_000;
     private const int UpdatesPerMessageMax = 1024;
     /// <summary>
-    /// The maximum number of queued answers. Only a client that keeps sending requests without reading reaches it.
+    /// The maximum number of queued replies to the client's requests, such as confirmations of new watches. Only a
+    /// client that keeps sending requests without reading the replies reaches it.
     /// </summary>
     private const int AnswersMax = 4 * WatchesMax;
     private readonly Lock _lock = new();

@@ -24,7 +24,8 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
     public static CallOptions Options => new(deadline: DateTime.UtcNow + Timeout);
 
     /// <summary>
-    /// The timeout for each node's report. It is longer than a node waits for its estimate of prefix sizes.
+    /// The timeout for fetching a report from one node. It must exceed the time for which that node waits for its
+    /// estimate of prefix sizes, which is part of the top report.
     /// </summary>
     public static TimeSpan SurveyTimeout { get; } = TimeSpan.FromSeconds(4);
 

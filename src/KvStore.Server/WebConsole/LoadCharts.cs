@@ -26,7 +26,8 @@ internal static class LoadCharts
             Samples: (await ConsoleCalls.AskNodeAsync(node.NodeId,
                 options => calls.Monitoring.MetricsAsync(new() { History = true }, options)).ConfigureAwait(false))
                 .Response?.Samples.ToArray() ?? []))).ConfigureAwait(false);
-        // A young cluster gets a shorter axis, so that its lines are not squeezed against the right edge.
+        // If there are less than 15 minutes of samples, shorten the time axis, so that the lines are not squeezed
+        // against the right edge.
         var oldest = nodes.SelectMany(node => node.Samples).Select(sample => sample.AgeMs).DefaultIfEmpty().Max();
         var minutes = Math.Clamp(Math.Ceiling(oldest / 180_000.0) * 3, 3, LoadHistory.Length.TotalMinutes);
         return

@@ -59,8 +59,8 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature MovingLargeRevisions = new(5, "moving a revision of more than 64 MiB");
     public static readonly ClusterFeature LockSurvival = new(5, "giving locks the strongest survival goal");
     /// <summary>
-    /// Only the node that restarts the group must support this version, because the restart uses commands that earlier
-    /// versions already have.
+    /// Abandoning a keyspace when its Raft group is restarted. Only the node that restarts the group must support this
+    /// version, because the restart uses commands that nodes of earlier versions can already apply.
     /// </summary>
     public static readonly ClusterFeature AbandoningKeyspaces = new(5, "abandoning a keyspace");
     public static readonly ClusterFeature AtomicUpdates = new(5, "an atomic update or an integer condition");

@@ -54,8 +54,8 @@ internal sealed class SlowCallHistory
         public Queue<SlowCallEntry> Calls { get; } = new();
 
         /// <summary>
-        /// Admits the first few calls of each second, and any later call that took twice as long as the slowest of
-        /// them.
+        /// Decides whether to keep a slow call. The first few calls of each second are kept. A later call in that
+        /// second is kept only if it took twice as long as the slowest of those.
         /// </summary>
         public bool Admits(TimeSpan duration, MonotonicTime now)
         {

@@ -3,9 +3,10 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Diagnostics.Top;
 
-/// <summary>Adds up the rates of samples by one of their properties.</summary>
-/// <param name="samplesMin">Rows with fewer samples are omitted, unless one of their samples had a probability of 1.
-/// Under an even load, such rows would show arbitrary keys with rates that are much too high.</param>
+/// <summary>Groups samples into report rows by one of their properties, and adds up each row's rates.</summary>
+/// <param name="samplesMin">The minimum number of samples that a row needs to be reported. Under an even load, a row
+/// with fewer samples would show an arbitrary key with a rate that is much too high. A row is exempt if it has a sample
+/// that was certain to be selected (probability 1).</param>
 internal sealed class RateAggregator<T>(int samplesMin)
     where T : notnull
 {

@@ -7,10 +7,10 @@ namespace KvStore.Server.Diagnostics.Top;
 
 /// <summary>Keeps a weighted random sample of the events of the last 30 seconds, in 2 MiB. Thread-safe.</summary>
 /// <remarks>
-/// Each two-second period has a fixed number of slots, and initially samples every event. Whenever the slots are full,
-/// the sampler doubles its threshold and discards samples at random, as if that threshold had applied from the start.
-/// The work per period therefore grows with the logarithm of the number of events, and large or rare events are not
-/// missed.
+/// An event is sampled with the probability weight / threshold. Each two-second period has a fixed number of slots, and
+/// starts with a threshold so low that every event is sampled. Whenever the slots are full, the sampler doubles the
+/// threshold and discards samples at random, as if the new threshold had applied from the start. The work per period
+/// therefore grows only with the logarithm of the number of events, and large or rare events are not missed.
 /// </remarks>
 internal sealed class Sampler(MonotonicTime started)
 {

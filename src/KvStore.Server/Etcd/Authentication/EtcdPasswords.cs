@@ -27,13 +27,14 @@ internal sealed class EtcdPasswords(AccessGate gate, Passwords passwords, EtcdTo
     }
 
     /// <summary>
-    /// Signs in a user of the keyspace, or else a user of the cluster. A keyspace's root therefore cannot lock out a
-    /// user of the cluster by creating one of the same name.
+    /// Tries the name and password as a user of the etcd keyspace first, and then as a user of the cluster. Because
+    /// both are tried, a keyspace's root cannot lock out a cluster user by creating a keyspace user with the same name.
     /// </summary>
     public async Task<(string Token, Caller Caller)> SignInAsync(EtcdKeyspace keyspace, string name, string password,
         ServerCallContext context)
     {
-        // The cluster's users can sign in without waiting for the meta group.
+        // Refresh the user table from the meta group, unless the name belongs to a known cluster user and the keyspace
+        // has authentication disabled. Such a user can then sign in without waiting for the meta group.
         if (gate.IsGuarding && (gate.LastUsers.FindUser(name) is null || gate.LastUsers.Protects(keyspace.Name)))
             await gate.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
         var users = gate.LastUsers;

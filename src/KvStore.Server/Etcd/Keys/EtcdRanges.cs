@@ -11,8 +11,8 @@ namespace KvStore.Server.Etcd.Keys;
 internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
 {
     /// <summary>
-    /// The memory overhead that is counted for each entry of a response. It is half of the real size of the entry's
-    /// objects, because the memory budget doubles the size of each response.
+    /// The memory overhead that is counted for each key-value entry of a response. The entry's .NET objects really take
+    /// twice as much, but the memory budget multiplies the size of every response by two.
     /// </summary>
     private const int EntryOverheadBytes = 128;
     /// <summary>

@@ -12,7 +12,9 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
     EtcdHeaders headers) : Lease.LeaseBase
 {
     private const string Service = "kvstore.v1.Lease";
-    /// <summary>etcd's minimum with its default election timeout.</summary>
+    /// <summary>
+    /// The shortest lease TTL. It equals etcd's minimum TTL when etcd uses its default election timeout.
+    /// </summary>
     private const long TtlSecondsMin = 2;
     private const long TtlSecondsMax = 9_000_000_000;
 

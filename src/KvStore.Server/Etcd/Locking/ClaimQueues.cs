@@ -43,9 +43,9 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
             },
         }, context).ConfigureAwait(false);
         var claim = joined.Responses[1].ResponseRange.Kvs[0];
-        // Return if the claim is first in the queue. If the call was cancelled, a newly created claim is withdrawn
-        // below instead. A claim from an earlier call (version above 1) is kept, because the lease already held the
-        // lock.
+        // Return if the caller's key is first in the queue, which means that it holds the lock. The exception is a
+        // cancelled call that has just created the key: that key is deleted below. A key that an earlier call created
+        // (version above 1) is kept even then, because the lease already held the lock.
         if (joined.Responses[2].ResponseRange.Kvs[0].Key == claim.Key
             && (claim.Version > 1 || !context.CancellationToken.IsCancellationRequested))
             return (joined.Header, claim);
@@ -72,7 +72,8 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
         Compare =
         {
             new Compare { Key = key, Target = CompareTarget.Create, CreateRevision = createRevision },
-            // A missing key compares as revision 0.
+            // Also require that the key exists. A missing key compares as create revision 0, so it would otherwise
+            // match a request with revision 0.
             new Compare { Key = key, Target = CompareTarget.Version, Result = CompareResult.Greater, Version = 0 },
         },
         Success = { operation },
@@ -112,7 +113,10 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
         }
     }
 
-    /// <summary>Deletes the claim, unless a repeated call has rewritten it and so taken it over.</summary>
+    /// <summary>
+    /// Deletes the caller's key from the lock queue. If a retried call has rewritten the key in the meantime, the key
+    /// now belongs to that call and is kept.
+    /// </summary>
     private async Task WithdrawAsync(KeyValue claim, ServerCallContext context)
     {
         var unchanged = new Compare { Key = claim.Key, Target = CompareTarget.Mod, ModRevision = claim.ModRevision };

@@ -70,7 +70,8 @@ internal sealed class EtcdMetrics(KvNode node, EtcdKeyspaces keyspaces, EtcdRevi
                 MetricFamily.Gauge("etcd_server_proposals_applied_total", "Raft applied index.", replica.Applied.Value),
                 MetricFamily.Gauge("etcd_server_quota_backend_bytes",
                     "The size at which the keyspace's quota or the disk refuses writes.",
-                    // The quota limits only the live keys, so the size of the history is added to it.
+                    // etcd's alerts compare this gauge with the total size, which includes history. A keyspace's quota
+                    // limits only live keys, so report the quota plus the current size of the history.
                     alarms.QuotaOf(keyspace) is > 0 and var quota
                         ? Math.Min(bytesMax, (double)store.RecordBytes + quota - store.Bytes) : bytesMax),
                 MetricFamily.Gauge("etcd_mvcc_db_total_size_in_bytes", "Size of the keys with their history.",

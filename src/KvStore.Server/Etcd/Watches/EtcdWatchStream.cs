@@ -19,7 +19,7 @@ namespace KvStore.Server.Etcd.Watches;
 internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests requests, EtcdHeaders headers,
     WatchAccess? access, IServerStreamWriter<WatchResponse> responses, int watchesMax)
 {
-    /// <summary>The id in a refusal, and in the answer to a progress request.</summary>
+    /// <summary>The watch id that is sent when a watch is refused, and in the response to a progress request.</summary>
     public const long NoWatch = -1;
     private const int StepsMax = 64;
 
@@ -160,7 +160,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
 
     private async ValueTask DeliverAsync(EtcdWatch watch)
     {
-        // The watch has not been confirmed yet, or it has been cancelled.
+        // Send nothing if the watch has not been confirmed yet, has been cancelled, or has no batch ready.
         if (_watches.GetValueOrDefault(watch.Id) != watch || _sequencer.Take(watch.Sequenced!) is not { } batch) return;
         if (batch.Error is { } error)
         {

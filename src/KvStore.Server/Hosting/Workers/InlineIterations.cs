@@ -3,9 +3,9 @@ namespace KvStore.Server.Hosting.Workers;
 /// <summary>
 /// Lets a thread that wakes a worker run the worker's next iteration itself. This saves waking the worker's own thread,
 /// which costs 32 µs at each step of the write path (docs/internals/decisions/threads.md). It happens only within
-/// <see cref="Collect"/>, and only for brief workers, whose next iteration is short and does not block. At most two
-/// iterations run inline: that of the first brief worker that is woken, and that of the first brief worker that it
-/// wakes in turn. A longer chain would delay the calling thread's own work.
+/// <see cref="Collect"/>, and only if the worker's next iteration is short and does not block. A thread runs at most
+/// two iterations inline: one of the first such worker that it wakes, and one of the first such worker that this
+/// iteration wakes. A longer chain would delay the thread's own work.
 /// </summary>
 internal static class InlineIterations
 {

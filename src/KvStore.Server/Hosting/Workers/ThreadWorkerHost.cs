@@ -17,7 +17,10 @@ internal sealed class ThreadWorkerHost(ITimeSource time) : IWorkerHost
     /// </summary>
     public Action<IWorker, Exception>? Crashed { get; set; }
 
-    /// <summary>Receives the long iterations and late timers of the workers that calls wait for.</summary>
+    /// <summary>
+    /// The monitor to which long iterations and late timers are reported. Only workers that can delay client calls
+    /// report to it.
+    /// </summary>
     public StallMonitor? Stalls { get; init; }
 
     public bool IsStopping => _stopping;
