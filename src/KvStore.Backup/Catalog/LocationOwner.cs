@@ -62,9 +62,10 @@ internal sealed record LocationOwner(string Path, string ClusterId, DateTimeOffs
         $"{Path} belongs to another cluster ({ClusterId}); this cluster is {cluster.ClusterId}";
 
     /// <summary>
-    /// Fails if the cluster's revisions are lower than the stored revisions. A cluster that is bootstrapped again with
-    /// the same settings has the same id, but its revisions start over. A keyspace's revisions also start over when a
-    /// migration discards its history, but the range then reports the discarded revision.
+    /// Fails if the cluster's revisions are lower than those in the backup. This detects a cluster that was
+    /// bootstrapped again with the same settings: it has the same id, but its revisions start over. A keyspace's
+    /// revisions also start over when a migration discards its history. That case is accepted, because the range
+    /// reports the revision that it had reached, which is compared instead.
     /// </summary>
     private void RequireNotBehind(ClusterSurvey cluster)
     {

@@ -75,9 +75,9 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
             || !older.Keyspaces.Except(newer.Keyspaces).Any());
 
     /// <summary>
-    /// Finds interrupted backups that can no longer be resumed, and the remains of interrupted deletions. A running
-    /// backup looks the same before it first saves its progress, or if it cannot save it, so a folder with recent
-    /// activity is left alone.
+    /// Finds the folders of interrupted backups that can no longer be resumed, and the remains of interrupted
+    /// deletions. A folder with recent activity is left alone, because it may belong to a running backup that has not
+    /// saved its progress file yet or cannot save it.
     /// </summary>
     private async Task<List<BackupFolder>> FindAbandonedAsync(BackupCatalog catalog, DateTimeOffset horizon,
         CancellationToken cancellationToken)

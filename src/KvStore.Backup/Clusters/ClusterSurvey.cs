@@ -14,7 +14,10 @@ internal sealed record ClusterSurvey(string ClusterId, IReadOnlyDictionary<ulong
 
     public bool IsEmpty => Ranges.Values.All(part => part.RangeKeys == 0);
 
-    /// <summary>Surveys the ranges, except those whose groups <paramref name="outages"/> skips.</summary>
+    /// <summary>
+    /// Reads the current revision and size of each range, except for the ranges whose groups <paramref name="outages"/>
+    /// skips as unavailable.
+    /// </summary>
     public static async Task<ClusterSurvey> TakeAsync(IBackupCluster cluster, string clusterId,
         IEnumerable<KvRangePlace> ranges, GroupOutages outages, CancellationToken cancellationToken)
     {
@@ -24,8 +27,8 @@ internal sealed record ClusterSurvey(string ClusterId, IReadOnlyDictionary<ulong
                 async () => parts[range.Id] = await ReadAsync(range).ConfigureAwait(false)))).ConfigureAwait(false);
         return new ClusterSurvey(clusterId, parts);
 
-        // The read starts at the end of the range, because the node would otherwise send keys that the survey does not
-        // need.
+        // Start the read at the end of the range, so that the node returns no keys. Only the range's revision and size
+        // are needed.
         Task<KvRangePart> ReadAsync(KvRangePlace range) => cluster
             .ReadRangeAsync(range, 0, range.Keys.End.Length > 0 ? range.Keys.End : HighKey, cancellationToken)
             .FirstAsync(cancellationToken).AsTask();

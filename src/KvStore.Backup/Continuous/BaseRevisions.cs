@@ -6,8 +6,8 @@ namespace KvStore.Backup.Continuous;
 /// <summary>The revisions at which a full backup has read the keys of one range of a log segment.</summary>
 /// <param name="keyspace">The keyspace of the segment's range.</param>
 /// <param name="overlapping">The ranges of the full backup that contain those keys, in key order. The list is empty if
-/// the backup has format 1 and the segment's range was created after the backup. A recovery window contains such a
-/// range only after the log has caught up with the backup.</param>
+/// the backup has format 1 and the segment's range was created after the backup. That happens only in segments written
+/// after the log has caught up with the full backup.</param>
 internal sealed class BaseRevisions(string keyspace, IEnumerable<BackupRange> overlapping)
 {
     private readonly (byte[] Start, ulong Revision)[] _parts =

@@ -66,8 +66,8 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
     }
 
     /// <summary>
-    /// Returns the initial position of a new keyspace. The keyspace did not exist when the other ranges were saved, so
-    /// the log lacks none of its writes before that time.
+    /// Returns the initial log position of a new keyspace. The keyspace counts as saved up to the same time as the
+    /// least advanced other range, because it did not exist then and so had no earlier writes.
     /// </summary>
     private LogRange Unsaved(StoredKeyspace keyspace) =>
         new(0, keyspace.Name, keyspace.FirstRevision, keyspace.FirstRevision, Ranges.Min(range => range.Second))

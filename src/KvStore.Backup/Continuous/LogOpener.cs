@@ -73,8 +73,8 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
     }
 
     /// <summary>
-    /// Returns a tracker that skips the groups that the map reports as unavailable. The log resumes without their
-    /// ranges, and saves them later.
+    /// Returns an outage tracker that skips the groups that the cluster map reports as unavailable. The log can then
+    /// resume without waiting for those groups, and saves the writes to their ranges later.
     /// </summary>
     private static GroupOutages SkipReported(KvClusterMap map) =>
         new(map, isRequired: group => !GroupOutages.IsReported(map, group));

@@ -102,14 +102,15 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
             Format = BackupFormat.Current, HasUsers = users is not null, AllKeyspaces = log.Keyspaces is null,
             Definitions = _saved.Keyspaces,
         };
-        // A split or a merge can advance a revision without a write. That counts as a change, because the retention
-        // hold must not advance beyond the stored segments.
+        // Compare revisions instead of counting writes, because a range split or merge can advance a revision without a
+        // write. The new revision must be stored in a segment before the retention hold may advance to it.
         var isUnchanged = ranges.Select(Position).SequenceEqual(Last.Ranges.Select(Position))
             && KeyspaceSet.AreEqual(_saved.Keyspaces, LogLayout.After(Last).Keyspaces);
         if (isUnchanged && recorded.Count == 0 && users is null && !schedule.IsDue(Last, segment))
         {
-            // The stored segments already contain every write before the ranges' new timestamps, so the nodes may
-            // report these timestamps as saved.
+            // Nothing was written, so store no segment and advance only the ranges' timestamps. The existing segments
+            // already contain every write before the new timestamps, so the nodes may report the backup as complete up
+            // to them.
             _saved = _saved with { Ranges = ranges };
             return;
         }

@@ -23,7 +23,8 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file,
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// Adds the next write from the range's history, which was requested up to the revision of the given mark.
+    /// Adds the next write from the range's history. The mark is the revision and time up to which that history was
+    /// requested.
     /// </summary>
     /// <exception cref="KvBackupException">A revision is missing.</exception>
     public void Add(KvChange change, KvHistoryMark mark)
@@ -33,7 +34,7 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file,
         _open.Add(change);
     }
 
-    /// <summary>Declares that all writes up to the mark have been added.</summary>
+    /// <summary>Declares that all writes up to the end of the requested history (the mark) have been added.</summary>
     /// <exception cref="KvBackupException">A revision is missing.</exception>
     public void End(KvHistoryMark mark)
     {
@@ -57,10 +58,10 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file,
         }
         Writes += _open.Count;
         var closed = _open[0];
-        // Compute the second before which all writes to the range are stored, as the lower of two bounds. The
-        // revision's earliest timestamp is needed because a transaction's writes may follow writes with later
-        // timestamps. The mark's timestamp is needed because an open transaction is not among the requested writes at
-        // all.
+        // Compute the Unix second before which all writes to the range are stored. Two bounds apply. The first is the
+        // earliest timestamp reported with this revision, because a transaction's writes can be applied after writes
+        // with later timestamps. The second is the timestamp of the mark (the end of the requested history), because
+        // the writes of a transaction that is still open are not in that history at all.
         var complete = Math.Min(closed.EarliestSecond > 0 ? closed.EarliestSecond : closed.Second, mark.Second);
         Range = Range with
         {

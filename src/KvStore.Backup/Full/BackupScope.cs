@@ -25,7 +25,8 @@ internal sealed record BackupScope(KvClusterMap Map, ClusterSurvey Survey, Group
         var wanted = RangeSelection.Of(map, options.Keyspaces);
         var outages = new GroupOutages(map, group => !options.AllowPartial
             && (options.Keyspaces is null || wanted.Exists(range => range.Group == group)));
-        // The other ranges are surveyed too, because their revisions show whether the cluster was rebuilt.
+        // Read the revisions of all ranges, including those that the backup does not save, because any of them can show
+        // that the cluster was rebuilt.
         var survey = await ClusterSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, outages, cancellationToken)
             .ConfigureAwait(false);
         var missing = wanted.Where(range => !survey.Ranges.ContainsKey(range.Id)).Select(range => range.Keyspace)

@@ -77,8 +77,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             throw BackupLocation.IsSingleBackup(root);
         var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
         var logs = await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false);
-        // The cluster is surveyed after the catalog is read, so that no backup in the catalog has newer revisions than
-        // the survey.
+        // Read the cluster's revisions only after listing the existing backups. Otherwise a backup that finished in
+        // between could have newer revisions, and the cluster would look as if it had been rebuilt.
         var scope = await SurveyAsync(cancellationToken).ConfigureAwait(false);
         catalog.WarnOfUnreadable(notices);
         LocationOwner.CheckForFullBackup(catalog, logs, scope.Survey, notices);
@@ -96,8 +96,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     private Task<BackupScope> SurveyAsync(CancellationToken cancellationToken) =>
         ClusterMapRetry.UseAsync(cluster, time, async current =>
         {
-            // Other nodes are asked too, because a partitioned node returns an outdated map, and the backup would then
-            // silently lack the newer keyspaces.
+            // Ask the other nodes for a newer cluster map, because a partitioned node returns an outdated one, and the
+            // backup would then silently lack the newer keyspaces.
             var nodes = await cluster.SurveyVersionAsync(current, cancellationToken).ConfigureAwait(false);
             var map = RangeSelection.WithoutDropping(nodes.NewerMap ?? current);
             return await BackupScope.FindAsync(cluster, map, options, cancellationToken).ConfigureAwait(false);
@@ -319,8 +319,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             }
             catch (KvResourceExhaustedException)
             {
-                // The group's lease table is full. The id of its newest live lease is close enough, because a restored
-                // cluster skips billions of ids.
+                // The group cannot grant another lease, so use the id of its newest live lease instead. That id may be
+                // lower than the newest one issued, which is harmless because a restored cluster skips billions of ids.
                 var live = await cluster.ListLeasesAsync(place.Group, cancellationToken).ToListAsync(cancellationToken)
                     .ConfigureAwait(false);
                 if (live.Count == 0) throw;

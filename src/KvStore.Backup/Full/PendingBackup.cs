@@ -141,7 +141,8 @@ internal sealed class PendingBackup : IAsyncDisposable
             throw new KvBackupException(KvBackupError.Failed,
                 "the cluster's snapshot does not cover all keys: refusing to write an incomplete backup");
         _manifest = manifest;
-        // This write must succeed, because an earlier progress file may list a lease file that is about to be replaced.
+        // Write the progress file now, and fail if that is not possible. An earlier progress file may list a lease file
+        // that is about to be replaced, and a resumed backup must not rely on that list.
         await Folder.WriteProgressAsync(_manifest, Key, cancellationToken).ConfigureAwait(false);
         foreach (var file in discarded)
             await Folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);

@@ -4,11 +4,11 @@ namespace KvStore.Backup.Restores;
 
 /// <summary>Selects the logged writes that a restore applies to its full backup.</summary>
 /// <remarks>
-/// All writes of a transaction have the same timestamp, which is not earlier than the timestamp of any write that the
-/// transaction read or overwrote. The writes before a given second therefore consist of whole transactions and
-/// everything that they depend on, regardless of clock skew, provided that every range has stored all its writes before
-/// that second. The snapshot of a full backup has the same property, and so does the union of the snapshot and those
-/// writes.
+/// Selecting writes by timestamp gives a consistent result regardless of clock skew. All writes of a transaction have
+/// the same timestamp, so a transaction is either included or left out as a whole. That timestamp is not earlier than
+/// that of any write that the transaction read or overwrote, so everything that it depends on is included too. This
+/// requires that every range has stored all its writes before the chosen second. The snapshot of a full backup is
+/// consistent in the same way, and so is the snapshot combined with the selected writes.
 /// </remarks>
 /// <param name="Before">Writes with this Unix second or a later one are left out.</param>
 internal readonly record struct RecoveryPointFilter(long Before)

@@ -21,8 +21,8 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
         target.IsWholeCluster ? Prefix : $"{Prefix}/{target.Into}/{Convert.ToHexStringLower(target.As.Span)}";
 
     /// <summary>
-    /// Whether the target gets the definitions of the backup's keyspaces. The restore of a prefix applies them only to
-    /// a keyspace that was missing when the restore was first started.
+    /// Whether the restore applies the saved keyspace definitions, such as quotas, to the target. A restore of one
+    /// prefix does so only if the keyspace did not exist when the restore was first started.
     /// </summary>
     public bool RestoresDefinitions { get; private set; } = target.IsWholeCluster;
 

@@ -117,8 +117,9 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
     }
 
     /// <summary>
-    /// Tests whether the store enforces both conditions, by rewriting an existing object under conditions that do not
-    /// hold. Some stores ignore them and report success. <see cref="PutIfAsync"/> then reads before it writes.
+    /// Tests whether the store enforces conditional writes (If-None-Match and If-Match), by rewriting an existing
+    /// object under conditions that do not hold. Some stores ignore the conditions and report success. For such a
+    /// store, <see cref="PutIfAsync"/> checks the condition itself by reading the object before it writes.
     /// </summary>
     public async Task<bool> EnforcesConditionsAsync(string name, ReadOnlyMemory<byte> content,
         CancellationToken cancellationToken)

@@ -89,7 +89,8 @@ internal static class BenchCommand
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // Print the partial results. No call has failed, because its exception would have been thrown instead.
+            // The benchmark was interrupted, so print the results of the calls that have finished. All of them
+            // succeeded, because a failed call would have thrown its own exception instead of this cancellation.
             var elapsed = Stopwatch.GetElapsedTime(started);
             if (latencies.Take(next + 1).Where(ticks => ticks > 0).ToArray() is { Length: > 0 } done)
                 context.Print(Describe(options, done, elapsed));

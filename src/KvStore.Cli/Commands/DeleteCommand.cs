@@ -113,8 +113,8 @@ internal static class DeleteCommand
             return (await client.Transaction().Then(KvOperation.Delete(range)).CommitAsync(write, cancellationToken))
                 .Delete(0).Deleted;
         }
-        // Return null if one transaction cannot delete the interval. An invalid-argument error counts as such only if
-        // the interval itself is valid, because the error can then mean that it has too many keys.
+        // Return null if one transaction cannot delete the interval. The server reports an interval with too many keys
+        // as an invalid argument, so that error is caught too, unless the interval's bounds are themselves invalid.
         catch (KvException e) when (e is KvNotColocatedException
             or { Reason: KvErrorReason.MemoryFull, OutcomeUnknown: false } || (e is KvInvalidArgumentException
             && (range.End.Length == 0 || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)))

@@ -62,7 +62,8 @@ internal sealed class NodeRemovalWait(KvClient client, ulong node, TextWriter pr
         while (await MapAsync(cancellationToken) is var map
             && map.Nodes.FirstOrDefault(each => each.Id == node) is { } known)
         {
-            // Allow some time, because the node that returned the map may not have applied the removal yet.
+            // If the node is not marked as leaving, its removal was cancelled. Conclude this only after a delay,
+            // because the map may come from a node that has not applied the removal yet.
             if (known.State != KvNodeState.Leaving && TimeProvider.System.GetElapsedTime(begin) >= TellInterval)
                 throw new CommandException(ExitCode.Error,
                     $"node {node} stays in the cluster: its removal was cancelled");

@@ -55,7 +55,8 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
             return new Obstacle($"group {group.Id} keeps its replica on node {node} while node {absent.Node} does not "
                 + $"respond. Start node {absent.Node}, or replace it with `kvctl node replace {absent.Node}`",
                 RestartTimeout);
-        // A read replica needs no replacement, and can itself replace a voter.
+        // Consider only voters. A read replica on the drained node needs no replacement, and a node that has only a
+        // read replica can still receive the drained voter.
         var voters = group.Replicas.Where(replica => !replica.IsReadReplica).Select(replica => replica.Node).ToList();
         var hasTarget = group.Wanted.Count > 0 || !voters.Contains(node)
             || voters.Count > (group.DesiredVoters ?? map.ReplicasPerGroup)

@@ -73,7 +73,8 @@ internal static class RecoverCommand
         var (map, survivors, held) =
             await Survivors.AskAsync(client, options.Lost, cancellationToken);
         var plan = RecoveryPlan.Of(map, options.Lost, survivors, options.Abandoned);
-        // No group can be taken over until the meta group has recorded the recovery.
+        // Fail before changing anything if the plan can recover no group, or cannot recover the meta group. The meta
+        // group must record the recovery before a survivor can take over any other group.
         if (plan.Obstacle is not null
             && (!plan.TakeOvers.Any() || plan.Steps.Any(step => step is { Group: MetaGroup, IsStuck: true })))
             throw new CommandException(ExitCode.Error, $"{plan.Obstacle}. Nothing has changed");

@@ -50,8 +50,8 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     /// Formats the plan with the expected data loss. The number of lost writes has no upper bound, because a survivor
     /// cannot know which writes the lost nodes acknowledged without replicating them to it. <c>whole_until</c> is the
     /// time up to which the survivor certainly has all writes: the start of its last read that a quorum confirmed. The
-    /// two estimates are based on the last heartbeat that the survivor processed and the highest write rate that it
-    /// observed.
+    /// output also has two estimates of the loss, which are based on the last heartbeat that the survivor processed and
+    /// the highest write rate that it observed.
     /// </summary>
     /// <param name="askedAt">A time before the survivors were asked for their status.</param>
     public CommandOutput Describe(DateTimeOffset askedAt) => CommandOutput.List(

@@ -27,7 +27,8 @@ internal static class ShellCommand
     {
         console.ReportsProgress = true;
         var isInteractive = console.IsTerminal();
-        // Never disposed, because a handler may still be running when its registration is removed.
+        // This token source is never disposed, because a signal handler that cancels it may still be running after the
+        // handler is unregistered.
         var ending = CancellationTokenSource.CreateLinkedTokenSource(hungUp);
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
@@ -36,7 +37,8 @@ internal static class ShellCommand
             && console.Environment("TERM") is not (null or "" or "dumb") && Console.WindowWidth > 0;
         var lines = (canEdit ? new LineEditor(session).ReadAsync(console) : ReadPlainAsync(console, isInteractive))
             .GetAsyncEnumerator(CancellationToken.None);
-        // A read from a terminal or a pipe cannot be cancelled, so a signal abandons it, along with the enumerator.
+        // A read from a terminal or a pipe cannot be cancelled. After a signal, WaitAsync stops waiting and leaves the
+        // read pending, so the enumerator is not disposed in that case.
         while (await lines.MoveNextAsync().AsTask().WaitAsync(ending.Token))
         {
             var code = await session.RunAsync(lines.Current, ending.Token);

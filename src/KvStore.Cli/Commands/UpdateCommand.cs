@@ -123,7 +123,8 @@ internal static class UpdateCommand
         var result = await client.UpdateAsync(key, update, write, cancellationToken);
         var fields = CommandOutput.One(("key", context.Keys.Write(result.Key)), ("value", result.Value.Memory),
             ("changed", result.Changed), ("revision", result.Revision));
-        // Only a numbered put returns another key than the one it was given.
+        // Print the new value. For a numbered put, print the generated key instead. It is the only update whose result
+        // has a different key from the request.
         KvBytes shown = result.Key == key ? result.Value : Printers.Show(context.Keys.Write(result.Key));
         context.Print(new CommandOutput
         {

@@ -24,7 +24,8 @@ internal sealed class CutOver(EtcdSource source, KvMigrations migrations, Replic
         Dictionary<long, long>? leases = null;
         while (true)
         {
-            // The final check for writes must begin after the quiet period has ended.
+            // Once the quiet period (the required time without client writes) has passed, fetch the leases. That also
+            // makes this iteration the last one, so its check for writes covers the whole period.
             if (Stopwatch.GetElapsedTime(quietSince) >= quietPeriod)
                 leases ??= await source.LeasesAsync(cancellationToken);
             var (head, write) = await FindWriteAsync(examined, cancellationToken);

@@ -48,8 +48,8 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
             throw new CommandException(ExitCode.Error, $"keyspace '{keyspace}' is being migrated from the etcd cluster "
                 + $"{status.Source}, but --from names the cluster {name}. Correct --from, or discard that migration "
                 + "with --abandon.");
-        // The status was read before etcd's revision, so concurrent progress by another process cannot trigger this
-        // error.
+        // Fail if the keyspace is ahead of etcd. Another process that runs the same migration cannot cause a false
+        // alarm, because the keyspace's status was read before etcd's revision.
         if (status.Revision > (ulong)head.Revision)
             throw new CommandException(ExitCode.Error, $"etcd is at revision {head.Revision}, but the keyspace already "
                 + $"has revision {status.Revision}, so etcd was probably restored from a snapshot. Discard the "

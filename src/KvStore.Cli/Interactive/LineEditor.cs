@@ -15,7 +15,8 @@ internal sealed class LineEditor(ShellSession session) : PromptCallbacks
     {
         await using var prompt = new Prompt(OpenHistory(console), this,
             configuration: new PromptConfiguration(prompt: "kvctl> "));
-        // The prompt blocks its thread while it waits for a key. Ctrl-C discards the line, which is not a success.
+        // Read on another thread, because the prompt blocks while it waits for a key. After Ctrl-C the result is not a
+        // success, so the line is discarded and the prompt is shown again.
         while (true)
             if (await Task.Run(prompt.ReadLineAsync) is { IsSuccess: true } result)
                 foreach (var line in result.Text.Split('\n')) yield return line;
@@ -36,7 +37,8 @@ internal sealed class LineEditor(ShellSession session) : PromptCallbacks
         var typed = Completer.Split(text[..caret]).Last;
         var shared = found is [] ? typed : found is [var only] ? only + (only.EndsWith('/') ? "" : " ")
             : found.Aggregate((left, right) => left[..left.AsSpan().CommonPrefixLength(right)]);
-        // The prompt inserts text for Shift-Insert, and opens its menu for Ctrl-Space.
+        // Translate Tab into a key that the prompt library handles: Shift-Insert inserts the given text, and Ctrl-Space
+        // opens the completion menu.
         return shared.Length > typed.Length || found is []
             ? new KeyPress(new('\0', ConsoleKey.Insert, shift: true, alt: false, control: false),
                 shared[typed.Length..])

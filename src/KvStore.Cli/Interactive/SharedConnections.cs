@@ -36,7 +36,10 @@ internal sealed class SharedConnections : IDisposable
 
     public void Dispose() => Close();
 
-    /// <summary>The password is left out, so that it is asked for only once.</summary>
+    /// <summary>
+    /// Returns the settings by which a shared client is looked up. They omit the password, so that the user is prompted
+    /// for it only once.
+    /// </summary>
     private static Settings SettingsOf(CommandContext context, KvTransport transport) => new(context.Endpoints,
         context.Credentials with { User = null }, context.Credentials.User?.Name, context.Timeout, transport);
 

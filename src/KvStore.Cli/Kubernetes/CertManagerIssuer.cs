@@ -27,9 +27,9 @@ internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
                 ?? release.NewObject("cert-manager.io/v1", "Certificate", certificate.Secret);
             var (previous, spec) = (stored["spec"], SpecOf(certificate));
             if (JsonNode.DeepEquals(previous, spec)) continue;
-            // Read the secret before changing the Certificate. With the permissions of the 0.4.0 chart, this read
-            // fails, so the Certificate stays unchanged and cert-manager keeps renewing the secrets that the pods of
-            // that chart mount.
+            // Read the secret before changing the Certificate. The order matters if this job runs with the permissions
+            // of the 0.4.0 chart: the read then fails before the Certificate is changed, so cert-manager keeps renewing
+            // the secrets that the pods of that chart mount.
             var isOutdated = previous is not null
                 && (await Secret.ReadAsync(api, release, SecretOf(certificate), cancellationToken)).Exists;
             stored["spec"] = spec;

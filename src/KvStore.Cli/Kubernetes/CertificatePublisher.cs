@@ -18,7 +18,8 @@ internal sealed record CertificatePublisher(KubernetesApi Api, HelmRelease Relea
 
     public async Task PublishAsync(IReadOnlyList<PodCertificate> certificates, CancellationToken cancellationToken)
     {
-        // The secrets are read only once, so a step fails if another job has changed its secrets during a pause.
+        // Read the secrets only once, at the start. If another job changes a secret during a pause in the CA rotation,
+        // saving this outdated copy then fails instead of overwriting the change.
         List<(PodCertificate Certificate, Secret Published)> secrets = [];
         foreach (var certificate in certificates)
             secrets.Add((certificate, await Secret.ReadAsync(Api, Release, certificate.Secret, cancellationToken)));

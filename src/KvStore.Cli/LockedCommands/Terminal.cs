@@ -68,7 +68,8 @@ internal sealed class Terminal : IDisposable
     /// long.</param>
     public void Stopped(int group, int signal, Func<bool> mayGoOn)
     {
-        // The command may have accessed the terminal just before it was handed over.
+        // Detect whether the command was stopped only because it accessed the terminal just before receiving it. In
+        // that case kvctl resumes the command without suspending itself.
         var foreground = LibcProcess.ForegroundGroup(_handle);
         var hadNoneYet = signal is BackgroundRead or BackgroundWrite
             && (foreground == group || foreground == LibcProcess.OwnGroup());

@@ -18,7 +18,8 @@ internal sealed class TerminationSignals : IDisposable
 
     public TerminationSignals(CancellationToken interrupted)
     {
-        // Never disposed, because a handler may still be running when its registration is removed.
+        // This token source is never disposed, because a signal handler that cancels it may still be running after the
+        // handler is unregistered.
         _interrupted = CancellationTokenSource.CreateLinkedTokenSource(interrupted);
         if (OperatingSystem.IsWindows()) return;
         // Remove the runtime's handlers for SIGTRAP and SIGABRT, which would run first and terminate the process.

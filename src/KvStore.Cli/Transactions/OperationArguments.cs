@@ -55,7 +55,9 @@ internal sealed class OperationArguments
         ? (_keys.Read(_words[1].Text), value.Bytes)
         : throw TransactionScript.Bad(Line, "expected a counter, a prefix and a value");
 
-    /// <summary>Returns the last argument, which must not be beyond this index, or null if there are fewer.</summary>
+    /// <summary>
+    /// Returns the argument at this index, or null if it is absent. Fails if further arguments follow it.
+    /// </summary>
     public Token? TakeLast(int index)
     {
         End(index + 1);

@@ -2,7 +2,7 @@ using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Engine;
 
-/// <summary>Verifies the small files of a store in one step.</summary>
+/// <summary>Verifies a store's small files, such as those of its checkpoint, in a single scrub call.</summary>
 /// <param name="verify">Returns the number of bytes that it read.</param>
 /// <param name="version">Changes whenever the files are replaced, and is null while that is in progress.</param>
 /// <param name="isClosed">Whether the store was closed, after which its files may be deleted.</param>

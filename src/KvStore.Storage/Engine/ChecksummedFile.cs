@@ -13,7 +13,10 @@ internal static class ChecksummedFile
 {
     private const ulong Magic = 0x31304C41_4553564BUL; // "KVSEAL01" read as little-endian
     private const int HeaderBytes = 16, TrailerBytes = 4;
-    /// <summary>Larger content is not copied merely to save two writes, and it is verified in pieces.</summary>
+    /// <summary>
+    /// The largest content that is copied into one buffer with its header and checksum, which saves two writes. Larger
+    /// content is written without that copy, and is verified in pieces.
+    /// </summary>
     private const int JoinedBytesMax = 1 << 20;
 
     public static void Write(IFileSystem fileSystem, string directory, string name, ReadOnlySpan<byte> content)

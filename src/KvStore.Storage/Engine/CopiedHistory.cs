@@ -1,15 +1,16 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Tracks which old versions the steps of a <see cref="LogSweep"/> may have copied to the end of the record log. Until
-/// a deletion is compacted, the deleted value is still readable, so a step can copy it to a position after its
-/// tombstone. That tombstone must then be kept as long as the copy, or the key would reappear at the next startup.
+/// Tracks which old versions log compaction (<see cref="LogSweep"/>) may have copied to the end of the record log. A
+/// deleted value stays readable at older revisions until that history is dropped, so log compaction can copy the value
+/// to a position after its tombstone. The tombstone must then stay in the log for as long as the copy does, or the key
+/// would reappear at the next startup.
 /// </summary>
 internal sealed class CopiedHistory
 {
     /// <summary>
-    /// The steps that have copied records, oldest first. A step's copies lie before <c>End</c>, and include no value
-    /// that was deleted at or before <c>Dropped</c>.
+    /// The log compaction steps that have copied records, oldest first. All copies that a step made lie before the log
+    /// address <c>End</c>. None of them is a value that was deleted at or before the revision <c>Dropped</c>.
     /// </summary>
     private readonly Queue<(long End, RangeIncarnation Incarnation, Revision Dropped)> _steps = new();
 

@@ -41,7 +41,9 @@ public sealed class GroupStore : IDisposable
     /// <summary>The tombstones that the apply thread still has to write.</summary>
     public TombstoneBacklog TombstoneBacklog { get; }
 
-    /// <summary>Reclaims the space of garbage, on the background worker.</summary>
+    /// <summary>
+    /// Compacts the record log to free the disk space of dead records. The background worker runs it.
+    /// </summary>
     public LogSweep LogSweep { get; }
 
     /// <summary>Verifies the file CURRENT, which selects this store at startup.</summary>

@@ -13,7 +13,10 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
 
     public byte[] Encode() => Encode(NodeState.Length, to => NodeState.Span.CopyTo(to));
 
-    /// <summary>Lets the node write its state in place, because that can have hundreds of mebibytes.</summary>
+    /// <summary>
+    /// Serializes the checkpoint's state. The callback writes the node's state directly into the result, which avoids
+    /// copying what can be hundreds of mebibytes.
+    /// </summary>
     public byte[] Encode(int stateBytes, Action<Span<byte>> writeState)
     {
         var stream = new MemoryStream();

@@ -153,7 +153,10 @@ public delegate bool IsLive(in RecordId id, ReadOnlySpan<byte> record);
 
 public delegate void RecordScan(in RecordId id, in RecordHead record);
 
-/// <summary>Whether a scan can omit the records of a range incarnation up to this revision and key length.</summary>
+/// <summary>
+/// Whether a recovery scan may skip a set of records that belong to one range incarnation, given the newest revision
+/// and the greatest key length among them.
+/// </summary>
 public delegate bool CanSkip(RangeIncarnation incarnation, Revision newest, int keyBytesMax);
 
 /// <summary>Opens a group's record store. The simulator substitutes an in-memory implementation.</summary>

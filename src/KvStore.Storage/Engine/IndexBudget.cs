@@ -58,7 +58,9 @@ public sealed class IndexBudget(long limitBytes)
     /// <summary>The size at which a partition is split.</summary>
     internal int PartitionPages { get; init; } = 128;
 
-    /// <summary>The number of keys that one step of a sweep moves. A step takes about a millisecond.</summary>
+    /// <summary>
+    /// The number of keys that are moved from memory to index pages in one batch, which takes about a millisecond.
+    /// </summary>
     internal int StepKeys { get; init; } = 2048;
 
     /// <summary>Each range may retain this much history, however small the budget is.</summary>
@@ -83,9 +85,9 @@ public sealed class IndexBudget(long limitBytes)
     }
 
     /// <summary>
-    /// The memory that a new operation that copies a range may use to sort its record ids. All such operations together
-    /// may use a quarter of the budget. Each new one gets half of what is still free in that quarter, subject to a
-    /// minimum.
+    /// The memory that a new copy of a range, such as a Raft snapshot, may use to sort its record ids. All concurrent
+    /// copies together may use a quarter of the budget. Each new copy gets half of what is still free in that quarter,
+    /// but at least a fixed minimum.
     /// </summary>
     internal long SortBytesMax => Math.Max(limitBytes / SortShareMin, (limitBytes / SortShare - ReservedBytes) / 2);
 

@@ -12,8 +12,9 @@ public static class KeyHistogram
     private const int Samples = 256;
 
     /// <summary>
-    /// If some index pages are not cached, pages are sampled only for a range with at most this many partitions. With
-    /// more partitions, their known sizes are accurate enough, which avoids waiting for the disk.
+    /// If some index pages are not cached, a histogram samples pages only for a range whose paged index has at most
+    /// this many partitions. For a larger range it uses the partitions' known sizes instead, which are then accurate
+    /// enough and need no disk read.
     /// </summary>
     private const int SampledPartitionsMax = 16;
 

@@ -22,9 +22,9 @@ public sealed class LogSweep
     private long _checkpointedEnd;
 
     /// <summary>
-    /// The part of <see cref="SlackBytes"/> that the latest sweep has not yet found to be garbage. Any amount that
-    /// remains when the sweep finishes is padding in log pages, which cannot be freed. It is not counted as garbage,
-    /// because it would otherwise trigger new sweeps forever.
+    /// The value of <see cref="SlackBytes"/> when the latest compaction pass began, minus the garbage that the pass has
+    /// found since. Whatever remains at the end of the pass is padding in log pages, which cannot be freed. That
+    /// remainder is not counted as garbage, because it would otherwise trigger new passes forever.
     /// </summary>
     private long _slackLeft;
 
@@ -34,17 +34,17 @@ public sealed class LogSweep
     {
         (_records, _ranges, _logger, _checkpointedEnd) = (records, ranges, logger, records.LogEnd);
         // Assume that the existing log contains copies of any old version, because an earlier process may have
-        // compacted it.
+        // compacted the log. The tombstones are then kept for as long as such copies can exist.
         _copies.Add(records.LogEnd, ranges().Values.Select(range => (range, Revision.Zero)));
     }
 
-    /// <summary>Whether a sweep has begun and is not complete.</summary>
+    /// <summary>Whether a compaction pass over the log has begun and is not complete.</summary>
     public bool IsActive => _records.LogStart < _end;
 
     /// <summary>Whether garbage has made the log at least twice as large as its live records.</summary>
     public bool IsDue => 2 * SlackBytes >= _records.LogBytes && WouldFree(_records.LogBytes / 4);
 
-    /// <summary>Whether a sweep would free enough space to justify its I/O on a nearly full disk.</summary>
+    /// <summary>Whether compacting the log would free enough space to justify the I/O on a nearly full disk.</summary>
     public bool IsWorthwhile => WouldFree(_records.LogBytes / 16);
 
     /// <summary>Whether the log extends beyond its oldest file, so that compaction can empty that file.</summary>
@@ -70,17 +70,20 @@ public sealed class LogSweep
 
     private static long RoundDown(long address, long unitBytes) => address - address % unitBytes;
 
-    /// <param name="unitBytes">The sweep ends or waits for a checkpoint only at a multiple of this size.</param>
+    /// <param name="unitBytes">The compaction pass may finish, or pause for a checkpoint, only at a log address that is
+    /// a multiple of this size.</param>
     private SweepOutcome Step(long unitBytes)
     {
         if (!IsActive) (_end, _slackLeft) = (_records.LogEnd, Math.Max(0, SlackBytes));
-        // The end is rounded up, because any garbage that a finished sweep has not seen would be taken for padding.
+        // Round the end of the pass up to a multiple of unitBytes. Rounding down would leave garbage unvisited, which
+        // would then be mistaken for page padding that cannot be freed.
         var until = RoundDown(Math.Min(_end + unitBytes - 1, Volatile.Read(ref _checkpointedEnd)), unitBytes);
         var before = _records.LogBytes;
         if (until <= _records.LogStart || Reclaim(until) is not { } step) return SweepOutcome.Blocked;
         StoreLogMessages.Reclaimed(_logger, before, _records.LogBytes);
         _slackLeft = Math.Max(0, _slackLeft - step.DroppedBytes);
-        // Once all garbage has been found, the rest of the log is live, and copying it would free nothing.
+        // Finish the pass early once all garbage has been found, because the rest of the log is live and copying it
+        // would free nothing.
         if (_slackLeft == 0 && _records.LogStart % unitBytes == 0) _end = 0;
         return !IsActive ? SweepOutcome.Completed
             : step.HasEmptiedFile || _records.LogStart == until ? SweepOutcome.NeedsCheckpoint : SweepOutcome.Advanced;
@@ -90,16 +93,17 @@ public sealed class LogSweep
 
     private ReclaimStep? Reclaim(long until)
     {
-        // Read each range's dropped revision once, and use that value for the whole step. Records that a concurrent
-        // compaction drops then still count as live, so the revisions that this step stores in _copies match what it
-        // copied.
+        // For each range, read the revision up to which it has dropped its history only once, and use that value for
+        // the whole step. History that the range drops meanwhile is then still copied. This keeps the revisions
+        // recorded in _copies consistent with what was actually copied.
         var ranges = _ranges();
         var owners = ranges.Values.Select(range => (Range: range, Dropped: range.DroppedThrough)).ToArray();
         var droppable = _copies.DroppableTombstones(_records.LogStart);
         var (hasCopied, keptBytes, kept) = (false, 0L, new HashSet<RecordId>());
         try
         {
-            // Count the tombstones that had to be kept as garbage too, because the next sweep will drop them.
+            // Report the tombstones that had to be kept as dropped garbage too, because the next compaction pass will
+            // drop them.
             return _records.Reclaim(until, IsLive) is { } step
                 ? step with { DroppedBytes = step.DroppedBytes + keptBytes } : null;
         }

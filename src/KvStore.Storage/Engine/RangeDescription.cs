@@ -11,8 +11,8 @@ namespace KvStore.Storage.Engine;
 /// <param name="CompactRevision">The oldest readable revision.</param>
 /// <param name="Start">The inclusive start key, or empty for no bound.</param>
 /// <param name="End">The exclusive end key, or empty for no bound.</param>
-/// <param name="Lineage">The range incarnations that this range was split from, nearest first. Records up to an
-/// ancestor's revision have that ancestor in their ids.</param>
+/// <param name="Lineage">The range incarnations that this range was split from, nearest first. A record that was
+/// inherited in a split keeps the id that it had, which names the ancestor that wrote it.</param>
 public sealed record RangeDescription(RangeIncarnation Incarnation, Revision Revision, Revision CompactRevision,
     ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, IReadOnlyList<RangeAncestor> Lineage)
 {

@@ -37,7 +37,7 @@ public abstract class RangeReader
     /// hidden key for a missing key.
     /// </summary>
     private protected volatile bool _wasSplit;
-    /// <summary>Set from the end of a compaction's first step until its last step is done.</summary>
+    /// <summary>Set while a compaction that could not free all history at once is waiting to free the rest.</summary>
     private protected volatile bool _isInBacklog;
 
     private protected RangeReader(IRecordStore records, RangeDescription description, RangeIndex index)

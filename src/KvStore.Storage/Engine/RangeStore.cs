@@ -24,8 +24,8 @@ public sealed class RangeStore : RangeReader
     private readonly CompactionBacklog _backlog;
     private readonly TombstoneBacklog _tombstones;
     /// <summary>
-    /// The writes since the last step of an unfinished compaction. The next step frees that many more, so that the
-    /// backlog shrinks under any load.
+    /// The number of writes since an unfinished compaction last freed a batch of history. The next batch is larger by
+    /// this number, so that history is freed faster than it is written under any load.
     /// </summary>
     private long _writesSinceStep;
     private bool _isSweepQueued;
@@ -235,8 +235,8 @@ public sealed class RangeStore : RangeReader
         _written = id.Revision;
         if (++_writesSinceStep < _index.Budget.StepKeys || id.Revision > DroppedThrough || id.Revision.Value == 0)
             return;
-        // A received snapshot is already compacted, and no thread processes its backlog yet, so its keys are moved to
-        // the index pages here.
+        // Move the restored keys to index pages here. The history of a received snapshot is already compacted, so its
+        // keys can be moved, and no thread does this work in the background for a store that is still being filled.
         _writesSinceStep = 0;
         _index.Drop(new Revision(id.Revision.Value - 1));
         if (_index.IsSweepDue) _index.Sweep();
@@ -248,8 +248,9 @@ public sealed class RangeStore : RangeReader
         Invariant.That(revision >= Revision && revision >= _written);
         _written = revision;
         Volatile.Write(ref _published, revision.Value);
-        // Drop the history that released snapshots no longer pin, unless the range is in the compaction backlog, which
-        // will do that itself. One log entry can publish many revisions, and must not run a compaction step for each.
+        // If a snapshot was released, drop the compacted history that it pinned. Skip this if the range is in the
+        // compaction backlog, which drops that history itself. Otherwise one log entry that publishes many revisions
+        // would do a batch of compaction work for each of them.
         if (_dropped < _compacted && !_isInBacklog && _endedPinsSeen != _pins.Ended) DropStep(CompactRevision);
     }
 

@@ -41,9 +41,9 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
             if (loaded is null || !records.HasRebuiltIndex) return loaded;
             space.Clear(saved);
         }
-        // If a log page had to be indexed again, rebuild all index pages, because only that proves that the log page
-        // has lost no record. The cause may also have been a full disk, in which case the rebuild fails. The saved
-        // pages are then used after all, so that the keys need not all be kept in memory.
+        // A log page had to be indexed again, so rebuild all index pages from the records. Only a full rebuild proves
+        // that the log page has lost no record. If the new pages cannot be written, for example because the disk is
+        // full, load the saved pages after all, so that the keys need not all be kept in memory.
         StoreLogMessages.RebuildingPages(logger, directory, "a part of the stored index had to be rebuilt");
         if (TryBuildPaged([], kept: saved) is not { } rebuilt) return TryLoad(saved);
         space.Delete(saved);
@@ -120,8 +120,9 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
     private void Verify(StoredRange expected, RangeIndex index)
     {
         var (range, keys, bytes) = expected;
-        // Check that no needed record was skipped by the scan. A skipped record that is newer than its key's newest
-        // indexed version has no copy elsewhere in the log, so its data is lost.
+        // The scan left out the records that the log marks as replaced or abandoned. Check that none of them is needed.
+        // If such a record is newer than its key's newest indexed version, the log has no other copy of it, so its data
+        // is lost.
         foreach (var (id, key) in records.SkippedRecords)
             if (range.LineageOf(id) >= 0 && id.Revision <= range.Revision
                 && index.TryGetNewest(index.Find(key), out var newest) && !newest.IsTombstone

@@ -12,6 +12,6 @@ public enum SweepOutcome
     /// <summary>A checkpoint should precede the next step, usually to delete the file that is now empty.</summary>
     NeedsCheckpoint,
 
-    /// <summary>The sweep has ended. The next checkpoint makes its result durable.</summary>
+    /// <summary>The compaction pass over the log has finished. The next checkpoint makes its result durable.</summary>
     Completed,
 }

@@ -11,9 +11,9 @@ namespace KvStore.Storage.Wal;
 internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : IDisposable
 {
     /// <summary>
-    /// The divisor for the margin below the target size. The groups are asked to truncate their logs when the WAL is
-    /// within a quarter of that size, or within two segments if that is more. The margin absorbs the writes that arrive
-    /// until the log has shrunk.
+    /// The Raft groups are asked to truncate their logs when the WAL comes within a margin of its target size. The
+    /// margin is the target size divided by this number, or two segments if that is more. It leaves room for the writes
+    /// that arrive until the WAL has shrunk.
     /// </summary>
     private const int MarginPart = 4;
 

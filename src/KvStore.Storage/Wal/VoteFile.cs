@@ -37,8 +37,9 @@ internal sealed class VoteFile : IDisposable
     }
 
     /// <summary>
-    /// The highest generation of any slot. It is incremented for every slot that is written. A Removed record stores
-    /// it, so that recovery knows which slots the removal invalidates.
+    /// A counter that is incremented for each vote slot written, and is stored in that slot. The WAL record that
+    /// removes a group also stores the current value, so recovery can tell whether the group's slot was written before
+    /// the removal and is therefore invalid.
     /// </summary>
     public ulong Generation { get; private set; }
 

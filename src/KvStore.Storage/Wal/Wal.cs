@@ -168,7 +168,8 @@ public sealed class Wal : IDisposable
     public TimeSpan? Idle(MonotonicTime now)
     {
         ThrowIfFailed();
-        // If the current segment must be left, request a seal record, because writing it starts the next segment.
+        // If the current segment must not be written any more, request a seal record even if none is due, because
+        // writing any record then starts the next segment.
         if (MustLeaveSegment) _isSealed = false;
         if (!_isSealed)
         {

@@ -3,9 +3,10 @@ using System.Globalization;
 namespace KvStore.Storage.Wal;
 
 /// <summary>
-/// The live segments of the WAL, determined from the scans of all files. It distinguishes a torn tail from corruption.
-/// A batch is written only after the previous batch was synced. If batch n is the last intact batch, a valid header
-/// with a number above n + 1 therefore proves that a durable batch was lost.
+/// Determines the live segments of the WAL from the scans of all files, and distinguishes a torn tail from corruption.
+/// If batch n is the last intact batch, then batch n + 1 may simply be torn. A valid header with a higher number,
+/// however, proves that batch n + 1 was durable and has been lost, because a batch is written only after the previous
+/// batch was synced.
 /// </summary>
 internal sealed class WalChain
 {

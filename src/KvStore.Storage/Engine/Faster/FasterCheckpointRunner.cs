@@ -37,7 +37,8 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
         var isStarted =
             SpinWait.SpinUntil(() => store.TryInitiateHybridLogCheckpoint(out _, CheckpointType.FoldOver), timeout);
         Invariant.That(isStarted, "one checkpoint at a time");
-        // This fixes the checkpoint's position: the writer's session enters the checkpoint before it appends again.
+        // Refresh the writer's session until it has entered the checkpoint. This happens before the writer appends
+        // again, so the checkpoint's position in the log is the current end of the log.
         while (store.SystemState.Phase is not (Phase.WAIT_FLUSH or Phase.PERSISTENCE_CALLBACK or Phase.REST))
             refreshWriter();
         _committing = Task.Factory.StartNew(Commit, CancellationToken.None, TaskCreationOptions.LongRunning,

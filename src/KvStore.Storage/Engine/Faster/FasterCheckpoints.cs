@@ -6,8 +6,9 @@ using KvStore.Storage.Scrubbing;
 namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
-/// The files of a store's checkpoints. FASTER reports a checkpoint on any thread that reads or appends, so that call
-/// only records it, and <see cref="Commit"/> makes it durable (docs/internals/decisions/record-store.md).
+/// Manages the files of a store's checkpoints. FASTER reports a finished checkpoint through a callback on any thread
+/// that happens to read or append. That callback therefore only notes the checkpoint in memory, and
+/// <see cref="Commit"/> later makes it durable (docs/internals/decisions/record-store.md).
 /// </summary>
 internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory, FasterManifest? current,
     FasterStoredIndex index)

@@ -18,7 +18,8 @@ internal sealed class FasterFunctions : FunctionsBase<RecordId, SpanByte, int, b
     public override bool ConcurrentWriter(ref RecordId key, ref int input, ref SpanByte src, ref SpanByte dst,
         ref byte[]? output, ref UpsertInfo upsertInfo)
     {
-        // A replay after a restart may find the record still in memory. The bytes are identical, so nothing is written.
+        // Replaying the Raft log after a restart can append a record that is still in memory. The stored bytes are
+        // identical to the new ones, so nothing needs to be written.
         Invariant.That(src.AsReadOnlySpan().SequenceEqual(dst.AsReadOnlySpan()), "a record is written once");
         return true;
     }

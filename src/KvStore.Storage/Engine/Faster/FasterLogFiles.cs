@@ -7,8 +7,9 @@ using KvStore.Storage.Wal;
 namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
-/// Reads the files of a FASTER log directly, because FASTER serves pages from memory and skips data that it cannot
-/// parse. The layout is documented in docs/internals/formats/engine.md.
+/// Reads the files of a FASTER log directly, to detect corruption. Reading through FASTER would miss it, because FASTER
+/// serves pages from memory and skips data that it cannot parse. The layout is documented in
+/// docs/internals/formats/engine.md.
 /// </summary>
 internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, FasterOptions options)
 {
@@ -120,7 +121,8 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
         var previous = (long)(header & PreviousAddressMask);
         if (!isSkipped && ((header & TombstoneBit) != 0 || previous >= address))
             throw Corrupt(address, $"the header of a record is invalid ({header:x16})");
-        // A write that FASTER abandoned may be incomplete.
+        // Verify the checksum even in memory if the header marks the record as skipped, because a write that FASTER
+        // abandoned may be incomplete.
         if (StoredRecord.TryView(value, out var record)
             && ((source == Source.Memory && !isSkipped) || IsIntact(value, id)))
             visit(address, id, record, mark);

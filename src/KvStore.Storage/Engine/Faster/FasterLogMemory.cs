@@ -16,8 +16,8 @@ internal sealed class FasterLogMemory
 {
     public const int PagesMin = 2;
     /// <summary>
-    /// The size of a huge page. If the kernel grants huge pages, touching this much memory takes 0.2 ms instead of 4.6
-    /// ms.
+    /// The most memory that is pre-faulted (touched) at a time, which is the size of a huge page. If the kernel grants
+    /// huge pages, touching this much memory takes 0.2 ms instead of 4.6 ms.
     /// </summary>
     private const int StepBytesMax = 2 << 20;
     /// <summary>
@@ -69,8 +69,8 @@ internal sealed class FasterLogMemory
         pages == bufferPages ? bufferPages - 1 : Math.Max(pages - 3, 1);
 
     /// <summary>
-    /// Returns the number of whole pages that fit into the memory budget. Three pages are reduced to two, because
-    /// FASTER would evict the second-newest page immediately in either case.
+    /// Returns the number of whole log pages that fit into the memory budget. If three pages fit, it returns two. A
+    /// third page would be wasted, because FASTER evicts the second-newest page immediately with either number.
     /// </summary>
     public static int PagesOf(FasterOptions options) =>
         options.MemoryBytes / options.PageBytes is > PagesMin + 1 and var pages ? (int)pages : PagesMin;

@@ -43,8 +43,8 @@ internal sealed class FasterLogScrub(FasterRecordStore store, LogAccessor<Record
 
     private void VerifyPage(long from, long to)
     {
-        // A record's checksum covers neither its flags nor its range incarnation, so these are compared with the open
-        // store.
+        // A record's checksum covers neither its header flags nor the range incarnation in its id. To detect corruption
+        // in these fields, collect them and compare them with what the open store has.
         Dictionary<RangeIncarnation, (long Address, RecordId Id)> incarnations = [];
         List<(long Address, RecordId Id, byte[] Record)> skipped = [];
         using var block = new IndexBlockWriter();

@@ -17,9 +17,9 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
     internal const int StepRecords = 64 << 10;
 
     /// <summary>
-    /// A step pauses after this many records, which take about 0.1 ms, so threads that serve writes wait no longer than
-    /// that for a CPU. Without pauses, the steps of three nodes on two CPUs delay every thread switch, and write
-    /// throughput falls to an eighth.
+    /// Log compaction pauses after this many records, which take about 0.1 ms, so threads that serve writes wait no
+    /// longer than that for a CPU. Without the pauses, write throughput fell to an eighth when three nodes shared two
+    /// CPUs, because their compactions delayed every thread switch.
     /// </summary>
     internal const int RecordsPerPause = 512;
 
@@ -57,7 +57,8 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
         {
             requireUsable();
             if (count == recordsMax) return records.CurrentAddress;
-            // Each live record counts twice, because large records can leave up to half of a page empty.
+            // Subtract twice the size of each live record from the free space, because copying large records can leave
+            // up to half of each log page empty.
             if (mayNotFit && isLive(in records.GetKey(), FasterFunctions.Bytes(ref records.GetValue())))
                 room -= 2 * (records.NextAddress - records.CurrentAddress);
         }
@@ -78,8 +79,9 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
 
         bool Keeps(in RecordId id, ReadOnlySpan<byte> record)
         {
-            // Pause only while this step visits records more than twice as fast as the writer appends them. Half of the
-            // log is live and must be copied, so a slower compaction could not keep up with the writer.
+            // Pause only while the compaction visits records more than twice as fast as the writer appends them. About
+            // half of the visited records are live and are only copied, so a slower compaction would free less space
+            // than the writer fills.
             if (++visited % RecordsPerPause == 0 && visited > 2 * (appendedRecords() - appendedBefore)) options.Rest();
             requireUsable();
             if (!isLive(id, record))

@@ -12,7 +12,8 @@ using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTE
 namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
-/// Records in FASTER's hybrid log, each written once, under the rules of docs/internals/decisions/record-store.md.
+/// Stores records in FASTER's hybrid log, and writes each record only once. The rules for using FASTER safely are in
+/// docs/internals/decisions/record-store.md.
 /// </summary>
 internal sealed class FasterRecordStore : IRecordStore
 {
@@ -68,9 +69,10 @@ internal sealed class FasterRecordStore : IRecordStore
                     BitOperations.Log2((ulong)FasterLogMemory.BufferPagesOf(options) * (ulong)options.PageBytes),
                 PageSizeBits = BitOperations.Log2((uint)options.PageBytes),
                 SegmentSizeBits = BitOperations.Log2((uint)options.SegmentBytes),
-                // No record is updated in place, so each page is written as soon as it is full, and little is left for
-                // a checkpoint. If three nodes write half of their memory at once to one disk, the 99th percentile
-                // latency of puts is 2.0 to 2.8 ms instead of 1.2 to 2.0 ms.
+                // Keep the log's mutable region small, because no record is updated in place. Each page is then written
+                // as soon as it is full, and a checkpoint has little left to write. With a large region, three nodes on
+                // one disk can write half of their memory at once, which raises the 99th percentile latency of puts
+                // from 1.2-2.0 ms to 2.0-2.8 ms.
                 MutableFraction = 1.0 / 16,
             },
             new CheckpointSettings { CheckpointManager = _checkpoints, RemoveOutdated = false },
@@ -245,7 +247,7 @@ internal sealed class FasterRecordStore : IRecordStore
         {
             using var outputs = await session.CompletePendingWithOutputsAsync().ConfigureAwait(false);
             if (outputs.Next() && outputs.Current.Status.Found) return outputs.Current.Output;
-            // A reclaim step may have moved the record during the read, so the lookup is repeated.
+            // Repeat the lookup, because log compaction may have moved the record during the disk read.
             return TryRead(session, id, out var record) ? record : null;
         }
         finally
@@ -413,7 +415,8 @@ internal sealed class FasterRecordStore : IRecordStore
             var found = FasterLookups.Read(session, id, out address);
             record = found ?? [];
             if (found is not null) return true;
-            // If the begin address has changed, a reclaim step may have moved the record during the read.
+            // Repeat the lookup if the log's begin address has changed, because log compaction may then have moved the
+            // record during the read.
             if (begin != _store.Log.BeginAddress) continue;
             RequireRead();
             return false;

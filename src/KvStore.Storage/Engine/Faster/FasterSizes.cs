@@ -14,9 +14,10 @@ internal static class FasterSizes
     /// </summary>
     private const int RecordsPerBucket = 4;
     /// <summary>
-    /// A table of up to 16 MiB (SparseBucketsMax buckets) is sized for one bucket per chain. A larger table is sized
-    /// for RecordsPerChain records per chain of up to four buckets, which takes about 11 bytes per record instead of 16
-    /// to 32.
+    /// The parameters for sizing a hash table. Up to SparseBucketsMax buckets (16 MiB), a table is sized so that its
+    /// buckets need no overflow buckets. A larger table saves memory: it is sized for RecordsPerChain records in each
+    /// chain, which is a bucket and up to three overflow buckets. That takes about 11 bytes per record instead of 16 to
+    /// 32.
     /// </summary>
     private const int RecordsPerChain = 28, SparseBucketsMax = 256 << 10;
     /// <summary>The number of pages reserved for appends while the deferred pages are being written.</summary>

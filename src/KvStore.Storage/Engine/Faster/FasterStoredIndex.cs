@@ -10,15 +10,16 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     FasterLogFiles files, ILogger logger)
 {
     /// <summary>
-    /// The factor that converts the space that checkpoints must leave free into the node's whole disk reserve.
-    /// Checkpoints may use three quarters of the reserve, whereas the stored index must leave all of it free.
+    /// The node's whole disk reserve is this multiple of the reserve in the store's options. The options give only the
+    /// quarter that checkpoints must leave free, whereas the stored index must leave the whole reserve free.
     /// </summary>
     private const int ReserveFactor = 4;
 
     private readonly StoredIndex _index = new(fileSystem, directory, options.SegmentBytes / options.PageBytes,
         ReserveFactor * options.ReserveBytes, logger);
     /// <summary>
-    /// The checkpoint that the store was opened from. The log before its begin address may contain garbage.
+    /// The log addresses of the checkpoint that the store was opened from. Records before its begin address may be
+    /// garbage, and are ignored.
     /// </summary>
     private FasterCheckpointExtent _recovered;
     private Guid _recoveredToken;

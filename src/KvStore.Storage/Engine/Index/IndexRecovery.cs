@@ -145,7 +145,8 @@ internal sealed class IndexRecovery(IndexResources space, RangeDescription range
         {
             if (kept == 0 || !_tables.Versions[kept].IsTombstone) return kept;
         }
-        // A newer version is kept even if it is a tombstone, because it hides the version in the index pages.
+        // If the recovered version is newer than the one in the index pages, keep it in memory even if it is a
+        // tombstone, because it must hide that older version.
         else if (kept != 0 && _tables.Versions[kept].IsAfter(stored)) return kept;
         else if (hasHistory)
         {

@@ -147,7 +147,8 @@ internal sealed class IndexResources(IFileSystem fileSystem, string directory, I
         (_checkpoints.Durable, HasRebuiltPages) = (checkpoint, false);
         lock (_abandoned)
         {
-            // The list is empty if the store has been closed meanwhile.
+            // Delete only the files that are still in _abandoned. That list is empty if the store has been closed
+            // meanwhile.
             foreach (var file in unlisted.Where(_abandoned.Remove))
             {
                 file.Dispose();

@@ -93,8 +93,8 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         int entry = Entries.Allocate();
         ref var slot = ref Entries[entry];
         (slot.Newest, slot.Oldest) = (0, 0);
-        // The write is volatile, so that a reader that still holds this reused entry's number cannot see the key's
-        // reference before the key's chunk.
+        // Use a volatile write. The entry may be a reused one whose number a reader still has, and that reader must not
+        // see the new key reference before the memory chunk that it points into.
         Volatile.Write(ref slot.Key, Keys.Add(key));
         return entry;
     }
@@ -163,11 +163,11 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     }
 
     /// <summary>
-    /// Returns the target of a new version's skip link (jump) to an older version. Every sixteenth version is a
-    /// milestone, and the other versions link to the previous milestone. Milestones form a skew-binary list (Myers), in
-    /// which two consecutive jumps of equal length are combined into one. A jump's length depends only on the version's
-    /// position in the key's history, so most versions are linked without reading older versions, which would cause
-    /// cache misses.
+    /// Returns the older version that a new version's skip link (jump) points to. Every sixteenth version of a key is a
+    /// milestone, and each other version links to the previous milestone. The milestones form a skew-binary skip list
+    /// (Myers): if the two preceding jumps have equal lengths, the new jump spans both. The length of a jump depends
+    /// only on the version's position in the key's history. Most versions can therefore be linked without reading older
+    /// versions, which would cause cache misses.
     /// </summary>
     private int JumpPast(int older, in VersionSlot previous)
     {

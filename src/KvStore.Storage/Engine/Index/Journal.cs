@@ -74,9 +74,10 @@ internal sealed class Journal
         public int Popped { get => Volatile.Read(ref _popped); set => Volatile.Write(ref _popped, value); }
         public Chunk? Next { get => Volatile.Read(ref _next); set => Volatile.Write(ref _next, value); }
         /// <summary>
-        /// A skip link, set in some chunks, to a much later chunk that is not empty. It lets a reader reach a recent
-        /// revision in a few steps. If the target's first version slot was reused, all earlier writes were dropped too,
-        /// so following the link is safe whichever revision that slot now holds.
+        /// A skip link to a much later chunk that is not empty, which lets a reader reach a recent revision quickly.
+        /// Only some chunks have one. A reader decides whether to follow the link from the revision of the target's
+        /// first write. That write's version slot may have been reused, but then all earlier writes were dropped too,
+        /// so the reader cannot skip a write that still exists.
         /// </summary>
         public Chunk? Far { get => Volatile.Read(ref _far); set => Volatile.Write(ref _far, value); }
     }

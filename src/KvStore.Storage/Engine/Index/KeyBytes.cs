@@ -24,8 +24,8 @@ internal sealed class KeyBytes
     private int _filling, _used = ChunkBytes;
     private readonly List<ulong>?[] _free = new List<ulong>?[SharingKeyBytesMax / CellBytes + 1];
     /// <summary>
-    /// The chunk numbers of freed long keys. Only long keys reuse them, so a reader's outdated reference is never out
-    /// of bounds.
+    /// The chunk numbers of freed long keys. They are reused only for other long keys, which always occupy a whole
+    /// chunk. A reader that still has a reference to the freed key therefore never reads out of bounds.
     /// </summary>
     private readonly Stack<int> _freeChunks = [];
 

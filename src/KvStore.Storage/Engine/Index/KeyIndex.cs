@@ -49,7 +49,9 @@ internal sealed class KeyIndex
     /// </summary>
     public bool KeepsTombstones { get; set; }
 
-    /// <summary>Whether keys that <see cref="Clip"/> has hidden still take memory.</summary>
+    /// <summary>
+    /// Whether keys that a range split has put outside the bounds (see <see cref="Clip"/>) still take memory.
+    /// </summary>
     public bool HasHiddenKeys => _hasHiddenKeys;
 
     // ---- Writer thread only ----
@@ -294,7 +296,8 @@ internal sealed class KeyIndex
             RemoveEntry(entry);
             return;
         }
-        // A later write of the same revision is still in the journal, and will drop the tombstone.
+        // Keep the tombstone if the key was written again in the same revision. That later write is still in the
+        // journal, and the tombstone is freed when compaction reaches it.
         if (_tables.FindVersion(entry, _tables.Versions[tombstone].Modified, out int newer) != tombstone) return;
         FreeVersion(tombstone);
         Volatile.Write(ref _tables.Versions[newer].Older, 0);

@@ -20,13 +20,15 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
     public static readonly Revision Newest = new(EmptySubtrees.Never - 1);
 
     /// <summary>
-    /// Moving keys to index pages (a sweep) starts when one in this many in-memory keys can be moved. The sweep then
-    /// visits twenty keys per write, so it finishes before the next sweep is due.
+    /// Keys start to move from memory to index pages when those that can be moved take a tenth (1 / this value) of the
+    /// memory of all keys. The pass that moves them examines twenty keys per write to the range, so it finishes before
+    /// the next pass is due.
     /// </summary>
     private const int SettledShare = 10;
     private const int WritesPerRebalance = 4096;
     /// <summary>
-    /// Tables below this size are never replaced, however small the budget is. It exceeds the size of empty tables.
+    /// In-memory index tables below this size are never replaced by empty ones to free memory, however small the budget
+    /// is. The value exceeds the size of empty tables, so that those never count as oversized.
     /// </summary>
     private const long OversizedBytesMin = 4 << 10;
 
@@ -63,8 +65,9 @@ internal sealed class RangeIndex(IndexResources space, KeyBounds bounds, KeyInde
                 || IsIdleAndOversized) && _resident.DroppedThrough > (_paged?.Settled ?? Revision.Zero));
 
     /// <summary>
-    /// Whether the tables are oversized and all of their keys can move to the pages. Tables never shrink, so they are
-    /// then emptied and replaced.
+    /// Whether the in-memory index takes far more memory than its budget, and all of its keys can move to index pages.
+    /// Its tables never shrink, so the memory is then freed by moving all keys out and replacing the tables with new
+    /// ones.
     /// </summary>
     private bool IsIdleAndOversized => Tables.Journal.Count == 0 && Tables.SettledBytes == Tables.EntryBytes
         && Tables.ResidentBytes > Math.Max(2 * Budget.SettledBytesMax, OversizedBytesMin);

@@ -16,7 +16,8 @@ internal struct VersionSlot
     /// <summary>The length of the value and its trailer in the lower 31 bits, and the tombstone flag.</summary>
     public uint LengthAndFlag;
     /// <summary>
-    /// The position, in the range's lineage, of the range incarnation that wrote the record. 0 is the range itself.
+    /// Identifies the range that wrote the record: 0 for this range, 1 for the range that it was split from, 2 for the
+    /// range that that one was split from, and so on.
     /// </summary>
     public int Lineage;
     /// <summary>The entry of the key that this version belongs to.</summary>
@@ -62,8 +63,9 @@ internal struct EntrySlot
     /// <summary>The slot of the key's newest version, or 0 if it has none.</summary>
     public int Newest;
     /// <summary>
-    /// The slot of the key's oldest version, which is the only version that may be at or before the dropped revision.
-    /// During recovery, it holds the newest version at or before the compaction revision until that version is linked.
+    /// The slot of the key's oldest version. Only this version can be at or before the revision up to which history has
+    /// been dropped. During recovery, the field temporarily holds the newest version found at or before the compaction
+    /// revision, until that version is linked into the key's history.
     /// </summary>
     public int Oldest;
 }

@@ -89,9 +89,9 @@ internal sealed class PageWriteScheduler
         {
             _underWay++;
             _held.Enqueue(() => Run(write, refuse));
-            // Do not defer a write that arrives out of order, as the remainder of a page that a checkpoint has partly
-            // written can. Deferring it would keep all later pages in memory too, and the log's memory could fill up
-            // before further pages force the write.
+            // Start a write at once if its address is below that of an earlier write. This can happen for the rest of a
+            // page that a checkpoint has partly written. Deferring such a write would keep all later pages in memory
+            // too, and the log's memory could fill up before the limit on deferred pages forces the write.
             _highestAddress = Math.Max(_highestAddress, address);
             Release(mayWait && !_isHurrying && address == _highestAddress ? _heldMax : 0);
         }

@@ -33,9 +33,9 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     public void ScanRecovered(RecordScan onRecord) => ScanRecovered(onRecord, static (_, _, _) => false);
 
     /// <summary>
-    /// Scans the recovered records, and reports each split record as one record. The caller's skip check never causes a
-    /// piece to be skipped, because the id of a piece contains a modified range incarnation that the caller does not
-    /// know.
+    /// Scans the recovered records, and reports each record that is stored in pieces as one record. Pieces are never
+    /// skipped. The caller's skip check cannot judge them, because it decides by the range incarnation in a record's
+    /// id, and a piece stores its number in that field.
     /// </summary>
     public void ScanRecovered(RecordScan onRecord, CanSkip canSkip)
     {

@@ -88,8 +88,8 @@ internal sealed class IndexSweep(KeyIndex resident, PagedKeys paged)
                 keyBytes += tables.KeyLengthOf(entry);
             }
             (visited, _visited, _work) = (visited + count + 1, _visited + count, _work + count + 1);
-            // A step may examine eight times as many keys as it moves, because removing a key from memory costs several
-            // times as much as examining it.
+            // Stop when enough keys have been collected or examined. The limit on examined keys is eight times as high,
+            // because examining a key costs several times less than removing it from memory.
             if (next is null || _settled.Count >= budget.StepKeys || visited >= 8L * budget.StepKeys
                 || keyBytes >= budget.PartitionPages / 2 * budget.PageBytes)
                 return next;

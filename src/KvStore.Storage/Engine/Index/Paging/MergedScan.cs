@@ -61,8 +61,9 @@ internal sealed class MergedScan
         while (true)
         {
             var view = paged.ViewBelow(before);
-            // A page can be read only forwards. So take each run's last page in the interval, and start at the highest
-            // lower bound among those pages. The read then covers at most one page of each run.
+            // An index page can be read only forwards, so a descending scan must choose a start key. Take the last page
+            // that each run (sorted sequence of pages) has in the interval, and start at the highest lower bound of
+            // those pages. At most one page of each run is then read.
             var from = Later(view.Partition.Low, start);
             bool hasKeys = view.Partition.Keys > 0;
             if (hasKeys) foreach (var run in view.Runs) from = Later(from, run.LowOf(run.PageBelow(before)));

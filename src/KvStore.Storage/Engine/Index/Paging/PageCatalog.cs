@@ -8,7 +8,10 @@ internal static class PageCatalog
 {
     private const byte Format = 1;
 
-    /// <summary>Lists the current runs, and marks them as saved. The result is empty if no range has pages.</summary>
+    /// <summary>
+    /// Encodes the list of the current runs (immutable sequences of sorted index pages), and marks them as saved. The
+    /// result is empty if no range has pages.
+    /// </summary>
     public static byte[] Capture(int pageBytes, IReadOnlyList<(RangeIncarnation Incarnation, PagedKeys Paged)> ranges)
     {
         if (ranges.Count == 0) return [];

@@ -16,8 +16,8 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
 
     private readonly FreeExtents _extents = new();
     /// <summary>
-    /// The released runs whose space is kept because a checkpoint lists them, each with the number of the last
-    /// checkpoint that can list it.
+    /// Runs (sequences of index pages) that are no longer in use, but whose file space cannot be reused yet because a
+    /// checkpoint lists them. Each has the number of the last checkpoint that can list it.
     /// </summary>
     private readonly Queue<(RunLocation Run, long Checkpoint)> _released = [];
     /// <summary>Null until the first run is written or loaded.</summary>
@@ -84,7 +84,7 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
         return run;
     }
 
-    /// <summary>Frees a run that no partition refers to any more.</summary>
+    /// <summary>Frees a run (a sequence of index pages) that the index no longer refers to.</summary>
     public void Release(Run run)
     {
         Cache.Release(run);
@@ -151,7 +151,9 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
         return null;
     }
 
-    /// <summary>Makes the runs durable that have been written so far. One checkpoint at a time calls it.</summary>
+    /// <summary>
+    /// Makes all index pages that have been written so far durable. Only one checkpoint at a time calls it.
+    /// </summary>
     public void Sync()
     {
         long writes = Volatile.Read(ref _writes);
@@ -163,8 +165,8 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
         }
         catch (IOException)
         {
-            // The kernel may have dropped the data that it could not write, so a later successful sync would not prove
-            // that the file is durable.
+            // Mark the file as unreliable, so that no checkpoint lists it again. The kernel may have dropped the data
+            // that it could not write, so a later successful sync would not prove that the file is durable.
             Volatile.Write(ref _isDiscarded, 1);
             throw;
         }

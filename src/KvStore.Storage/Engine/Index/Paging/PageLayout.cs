@@ -71,7 +71,8 @@ internal static class PageLayout
 
     public static bool TryFind(ReadOnlySpan<byte> page, ReadOnlySpan<byte> key, out VersionSlot version)
     {
-        // All entries so far are below the key, and the last of them shares `matched` bytes with it.
+        // Loop invariant: all entries read so far sort before the searched key, and the last of them shares its first
+        // `matched` bytes with that key.
         for (int at = RestartAt(page, key), end = EndOf(page), matched = 0; at < end;)
         {
             var suffix = Read(page, ref at, out int shared, out int stateBytes);

@@ -40,8 +40,9 @@ internal sealed class PageRebuild(IndexResources space, RangeDescription range)
         Write(tables);
         var merge = ThreadLocalCache<PartitionMerge>.Take();
         merge.Batch.Clear(space.Budget.PageBytes);
-        // Merge each partition into one run. A lookup takes the version from the first run that has the key, which
-        // could be an outdated version, because the versions arrived in arbitrary order.
+        // Merge each partition into one run (a sorted sequence of index pages). A lookup stops at the first run that
+        // has the key. Without this merge it could find an outdated version, because the runs were written from
+        // versions that arrived in arbitrary order.
         foreach (var partition in paged.Partitions) Merge(merge, paged.ViewAt(partition.Low), MergeKind.Whole);
         foreach (var partition in paged.Partitions) merge.Recount(partition, paged.Bounds, tables);
         ThreadLocalCache<PartitionMerge>.Return(merge);

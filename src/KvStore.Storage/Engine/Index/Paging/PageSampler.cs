@@ -1,9 +1,9 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// Samples the keys that are stored only in index pages. The key space is divided at the page boundaries of each
-/// partition's oldest run, and evenly spaced intervals are read as representatives of the others. Some keys may be
-/// missed during concurrent writes.
+/// Samples the keys that are stored only in index pages. It divides the keys into intervals, one per page of each
+/// partition's oldest run (sorted sequence of pages). It reads only some evenly spaced intervals, which represent the
+/// others. Some keys may be missed during concurrent writes.
 /// </summary>
 internal static class PageSampler
 {

@@ -19,8 +19,8 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
     public IndexBudget Budget => budget;
 
     /// <summary>
-    /// The key interval of the range. After a split, runs can still contain keys outside this interval until the runs
-    /// are rewritten.
+    /// The key interval of the range. After a range split, the index pages can still contain keys outside this interval
+    /// until they are rewritten.
     /// </summary>
     public KeyBounds Bounds => _bounds.Value;
 
@@ -59,7 +59,8 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
     }
 
     /// <summary>
-    /// Replaces a partition with the result of its merge. If there are several pieces, the caller recounts them.
+    /// Replaces a partition with the partitions that a merge has produced from it. If there are several, the caller
+    /// must recompute their key counts and sizes.
     /// </summary>
     /// <param name="keys">The number of keys that are about to leave memory.</param>
     /// <param name="bytes">The size of those keys and their values.</param>
@@ -137,8 +138,9 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
     }
 
     /// <summary>
-    /// Returns the last partition for which comparing its lower bound with the key yields at most
-    /// <paramref name="orderMax"/>.
+    /// Finds a partition by binary search. <paramref name="orderMax"/> selects which one: 0 for the last partition that
+    /// starts at or before the key, -1 for the last one that starts before the key, and int.MaxValue for the last one
+    /// of all.
     /// </summary>
     private PartitionView View(ReadOnlySpan<byte> key, int orderMax)
     {

@@ -1,9 +1,11 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// Adds a sorted batch to one partition. The batch is merged with the newest runs, as long as the next run is at most
-/// three times as large as the data merged so far. A partition therefore has about four runs, and under random writes a
-/// key is rewritten about ten times. A merge that reaches the oldest run splits a partition that has grown too large.
+/// Adds a sorted batch of keys to one partition of the paged index, as in a size-tiered LSM tree. The partition
+/// consists of runs (immutable sequences of sorted pages). The batch is merged with them from newest to oldest, until
+/// the next run is more than three times as large as the data merged so far. A partition therefore has about four runs,
+/// and under random writes a key is rewritten about ten times. A merge that includes the oldest run also splits the
+/// partition if it has grown too large.
 /// </summary>
 internal sealed class PartitionMerge
 {

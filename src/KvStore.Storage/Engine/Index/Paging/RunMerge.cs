@@ -1,7 +1,8 @@
 namespace KvStore.Storage.Engine.Index.Paging;
 
 /// <summary>
-/// Merges several runs in key order. If several runs contain a key, it returns only the newest entry.
+/// Merges several runs (sorted sequences of index pages) in key order. If several runs contain a key, it returns only
+/// the newest entry.
 /// </summary>
 internal sealed class RunMerge
 {

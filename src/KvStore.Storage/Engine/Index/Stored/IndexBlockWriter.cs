@@ -4,8 +4,9 @@ using System.Runtime.CompilerServices;
 namespace KvStore.Storage.Engine.Index.Stored;
 
 /// <summary>
-/// Encodes the records of one log page without their values, each relative to the one before it
-/// (docs/internals/formats/engine.md). Equal pages give equal blocks, which the scrubber relies on.
+/// Builds the index block of one log page, which lists the page's records without their values. Each record is
+/// delta-encoded against the previous one (docs/internals/formats/engine.md). The encoding is deterministic, so the
+/// scrubber can verify a page by encoding it again and comparing the blocks.
 /// </summary>
 internal sealed class IndexBlockWriter : IDisposable
 {
