@@ -49,7 +49,7 @@ internal static class Kvctl
                 return (int)ExitCode.Usage;
             }
         }
-        if (!Examples.IsHelp(parsed) && EmptyPaths.In(parsed).FirstOrDefault() is { } empty)
+        if (!Examples.IsHelp(parsed) && EmptyPathCheck.In(parsed).FirstOrDefault() is { } empty)
         {
             console.Error.WriteLine($"kvctl: {empty}");
             return (int)ExitCode.Usage;

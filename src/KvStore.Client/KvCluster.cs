@@ -16,7 +16,7 @@ public sealed class KvCluster : IKvCluster
     private readonly Dispatcher _dispatcher;
     private readonly KvClient _client;
     private readonly RetryingCalls _calls;
-    private readonly DirectCalls _direct;
+    private readonly SingleNodeCalls _direct;
     private readonly RangeCalls _ranges;
 
     internal KvCluster(Dispatcher dispatcher, KvClient client)
@@ -24,7 +24,7 @@ public sealed class KvCluster : IKvCluster
         _dispatcher = dispatcher;
         _client = client;
         _calls = new RetryingCalls(client);
-        _direct = new DirectCalls(dispatcher, client);
+        _direct = new SingleNodeCalls(dispatcher, client);
         _ranges = new RangeCalls(client);
         History = new HistoryCalls(client);
         Migrations = new KvMigrations(client);

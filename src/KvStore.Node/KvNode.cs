@@ -233,7 +233,7 @@ public sealed class KvNode : IDisposable
 
     internal IEnumerable<GroupReplica> LedReplicas => _replicas.View.Replicas.Where(replica => replica.View.IsLeader);
 
-    internal Transactions.Turns.KeyTurns Turns => _runtime.Transactions.Turns;
+    internal Transactions.Turns.HotKeyScheduler Turns => _runtime.Transactions.Turns;
 
     internal UserTableCache Users { get; }
 

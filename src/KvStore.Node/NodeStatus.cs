@@ -59,7 +59,7 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>
     /// The status of each continuous backup's retention hold, which keeps history from being compacted, in each range.
     /// </summary>
-    internal IEnumerable<HoldStatus> Holds { get; init; } = [];
+    internal IEnumerable<RetentionHoldStatus> Holds { get; init; } = [];
 
     /// <summary>The transactions, reservations and snapshots that hold key locks in the group.</summary>
     public int PreparedParts { get; init; }
@@ -93,12 +93,13 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
             Reconciliation = machine is null ? null
                 : machine.Reconciliation.Describe() ?? Transactions.TornTransactions.DescribeUnsettled(machine),
             PreparedParts = parts.Count, CommitRecords = machine?.Commits.Count ?? 0,
-            OldestPartAge = parts.Count == 0 ? default : PartResolver.AgeOf(parts[0], replica.GroupTimeAt(now)),
+            OldestPartAge = parts.Count == 0
+                ? default : PreparedTransactionResolver.AgeOf(parts[0], replica.GroupTimeAt(now)),
             TornTransactions = tornTransactions ?? [], Owned = machine?.Owned,
             CompleteAt = replica.HasCaughtUp ? replica.FreshSince : null,
             TimesLed = replica.TimesLed, LeadersSeen = view.LeadersSeen,
             Followers = view.IsLeader ? replica.Followers : [],
-            Holds = replica.Machine?.Owned.All.SelectMany(HoldStatus.Of).ToArray() ?? [],
+            Holds = replica.Machine?.Owned.All.SelectMany(RetentionHoldStatus.Of).ToArray() ?? [],
         };
     }
 }

@@ -9,7 +9,7 @@ internal sealed class RaftLog
     private readonly RaftOptions _options;
     private readonly ILogSource _source;
     private readonly EntryRing _ring;
-    private readonly TermRuns _terms;
+    private readonly TermRangeIndex _terms;
     private readonly PendingWrites _writes = new();
     private readonly Queue<(LogIndex Last, long Bytes)> _applies = new();
     private long _applyBytes;
@@ -27,7 +27,7 @@ internal sealed class RaftLog
         _options = options;
         _source = start.Log;
         SnapshotIndex = start.SnapshotIndex;
-        _terms = new TermRuns(start.SnapshotIndex, start.SnapshotTerm);
+        _terms = new TermRangeIndex(start.SnapshotIndex, start.SnapshotTerm);
         foreach (var (first, term) in start.AppliedTerms ?? []) _terms.Append(first, term);
         Last = start.AppliedTerms is null ? start.SnapshotIndex : start.Applied;
         _ring = new EntryRing(Last.Next);

@@ -33,13 +33,13 @@ internal sealed class ClientApi(
     private readonly OpenStreams _streams = new();
     private readonly KeyspaceNames _keyspaces = new(node);
     /// <summary>The handlers with authorization and metrics, on which the etcd and HTTP APIs are built.</summary>
-    private readonly LocalServices _counted = new();
+    private readonly InProcessServiceRegistry _counted = new();
     private readonly LowMemoryCallLimiter _whenFull = new(node.Memory, node.MemoryPlan.CallsWhenFull);
     private readonly WatchService _watches =
         new(node, ranges, options.ToNodeOptions().WatchBookmarkInterval, access.ForWatches, router);
 
     /// <summary>The same services for callers within the process. It is filled by <see cref="Create"/>.</summary>
-    public LocalServices Local { get; } = new();
+    public InProcessServiceRegistry Local { get; } = new();
 
     public void MapTo(WebApplication web, IEnumerable<ServerServiceDefinition> reports, MetricReader metrics,
         DiskSpace disk)
@@ -47,7 +47,7 @@ internal sealed class ClientApi(
         var (services, etcd) = Create(reports, disk, web.Lifetime.ApplicationStopping);
         web.Use(CallMemory.Attach(new MemoryBudget(node.MemoryPlan.LimitBytes, node.Memory, time), etcd.Authenticator,
             RequestLimits.MessageBytesMax(options)));
-        var served = new LocalServices();
+        var served = new InProcessServiceRegistry();
         foreach (var service in services) web.MapGrpcService(_streams.Count(served.Add(service)));
         var backend =
             new HttpBackend(served, _counted, _whenFull, access.Gate, ranges, web.Lifetime.ApplicationStopping);

@@ -56,8 +56,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     public required EtcdRevisions EtcdRevisions { get; init; }
     public required KeyspaceCommands Keyspaces { get; init; }
     public required MigrationCommands Migrations { get; init; }
-    public required PartTable Parts { get; init; }
-    public required PartCommands PartCommands { get; init; }
+    public required PreparedTransactionTable Parts { get; init; }
+    public required ParticipantCommands ParticipantCommands { get; init; }
     public required DecisionCommands DecisionCommands { get; init; }
 
     public void BeginEntry(LogIndex index, ulong time)
@@ -65,7 +65,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         _index = index;
         _groupTime = time;
         _sessionOpened = false;
-        PartCommands.BeginEntry();
+        ParticipantCommands.BeginEntry();
     }
 
     /// <summary>
@@ -97,15 +97,15 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
             case GroupCommand.CommandOneofCase.StartAbove:
                 return StartAbove(command.StartAbove);
             case GroupCommand.CommandOneofCase.HoldHistory:
-                return HoldCommands.Hold(ranges, command.HoldHistory, Parts, hash);
+                return RetentionHoldCommands.Hold(ranges, command.HoldHistory, Parts, hash);
             case GroupCommand.CommandOneofCase.ReleaseHistory:
-                return HoldCommands.Release(ranges, command.ReleaseHistory);
+                return RetentionHoldCommands.Release(ranges, command.ReleaseHistory);
             case GroupCommand.CommandOneofCase.HoldSnapshot:
                 return SnapshotHoldCommand.Apply(ranges, command.HoldSnapshot, _groupTime, hash);
             case GroupCommand.CommandOneofCase.ExpireKeys:
                 return expiry.Expire(command.ExpireKeys, _groupTime);
             case GroupCommand.CommandOneofCase.Reconcile:
-                if (command.Reconcile.Begin is not null) Volatile.Write(ref _users, UserIdGap.After(_users));
+                if (command.Reconcile.Begin is not null) Volatile.Write(ref _users, UserIdReuseGuard.After(_users));
                 return Reconciler.Apply(command.Reconcile, _index);
             case GroupCommand.CommandOneofCase.HandOffStep:
                 return HandOffs.Apply(command.HandOffStep, SessionBase + _index.Value, new Revision(SessionBase));
@@ -119,7 +119,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 _hashComparison = true;
                 return Unchanged;
             default:
-                if ((PartCommands.Apply(command) ?? DecisionCommands.Apply(command)) is { } step) return step;
+                if ((ParticipantCommands.Apply(command) ?? DecisionCommands.Apply(command)) is { } step) return step;
                 if ((leases.Apply(command) ?? locks.Apply(command)) is { } result) return result;
                 throw new InvariantViolationException(
                     "a log entry contains a group command that this release does not support: the node is older than "

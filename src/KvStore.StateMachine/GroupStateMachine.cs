@@ -72,7 +72,7 @@ public sealed class GroupStateMachine
         _fences = new FenceTable(_hash);
         _fences.Restore(state);
         var attachments = new LeaseAttachments(_leases);
-        Parts = new PartTable(_leases, _hash, _entry);
+        Parts = new PreparedTransactionTable(_leases, _hash, _entry);
         Parts.Restore(state);
         Commits = new CommitTable(_hash);
         Commits.Restore(state);
@@ -81,7 +81,7 @@ public sealed class GroupStateMachine
         Parts.Unlocked += _leases.ResumeCollection;
         var records = new RecordWriter(_hash, attachments, Expiries, _entry);
         var fenceGuard = new FenceGuard(_ranges, _locks, _fences, _entry);
-        var shares = new PartExecutor(_ranges, Parts, records, attachments, _entry);
+        var shares = new ParticipantExecutor(_ranges, Parts, records, attachments, _entry);
         var transactions = new TransactionExecutor(records, attachments, Parts,
             new GroupTransactionExecutor(_ranges, Parts, shares), _entry);
         _prefetcher = new EntryPrefetcher(_ranges);
@@ -111,7 +111,8 @@ public sealed class GroupStateMachine
                     _handOffs, _hash),
                 EtcdRevisions = new EtcdRevisions(_ranges, _hash, _entry),
                 Migrations = new MigrationCommands(_ranges, new MigratedLeases(_leases), _hash, _entry),
-                PartCommands = new PartCommands(_ranges, Parts, shares, _rangeCommands, expiry, leaseCommands, _entry),
+                ParticipantCommands = new ParticipantCommands(_ranges, Parts, shares, _rangeCommands, expiry,
+                    leaseCommands, _entry),
                 DecisionCommands = new DecisionCommands(_ranges, Parts, Commits, shares, _sessions, fenceGuard,
                     _rangeCommands, _entry),
             };
@@ -132,8 +133,8 @@ public sealed class GroupStateMachine
     /// <summary>The lease table. Only the apply worker uses it, except for <see cref="LeaseTable.Agenda"/>.</summary>
     internal LeaseTable Leases => _leases;
     internal ExpirySchedule Expiries { get; }
-    /// <summary>Only the apply worker uses it, except for <see cref="PartTable.Open"/>.</summary>
-    internal PartTable Parts { get; }
+    /// <summary>Only the apply worker uses it, except for <see cref="PreparedTransactionTable.Open"/>.</summary>
+    internal PreparedTransactionTable Parts { get; }
     /// <summary>
     /// The commit records of the transactions that this group coordinates. Safe to read from any thread.
     /// </summary>
@@ -200,7 +201,8 @@ public sealed class GroupStateMachine
     /// Returns the command that raises the group's counters to the minimum values that a restore has recorded in the
     /// cluster map, or null if they have already reached those values. Thread-safe.
     /// </summary>
-    internal GroupCommand? CommandToReach(CounterFloors floors) => _groupCommands.SessionBase >= floors.Number ? null
+    internal GroupCommand? CommandToReach(CounterStartValues floors) => _groupCommands.SessionBase >= floors.Number
+        ? null
         : new() { StartAbove = new() { Number = floors.Number, LeaseNumber = floors.LeaseNumber, KeepsRanges = true } };
 
     /// <summary>Returns the whole state except for the records, as of <see cref="Applied"/>.</summary>

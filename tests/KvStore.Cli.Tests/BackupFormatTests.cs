@@ -62,7 +62,8 @@ public sealed class BackupFormatTests : IDisposable
     private void ConvertLogToFormat1()
     {
         var window = _scene.Covered.Single();
-        foreach (var name in Files.Keys.Where(name => name.Contains(FormatGuard.LogName, StringComparison.Ordinal))
+        foreach (var name in Files.Keys.Where(name =>
+            name.Contains(BackupFormatMarker.LogName, StringComparison.Ordinal))
             .ToList())
             Files.Remove(name);
         foreach (var segment in Done(window.Log.CheckAsync(1, window.Last.Number, default)))

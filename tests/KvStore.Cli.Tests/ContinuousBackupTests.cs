@@ -32,7 +32,7 @@ public sealed class ContinuousBackupTests(SingleNode node) : IClassFixture<Singl
         await SaveAsync(client, key, async () => await client.PutAsync("kind/2", "2"));
         string[] restore = ["restore", Backups, "--prefix", "kind/", "--as", $"{encrypted}/", .. key];
         var files = Directory.GetFiles(Backups, "*", SearchOption.AllDirectories)
-            .Where(file => !file.Contains(FormatGuard.LogName, StringComparison.Ordinal)).ToList();
+            .Where(file => !file.Contains(BackupFormatMarker.LogName, StringComparison.Ordinal)).ToList();
         Assert.Superset(
             new HashSet<string?> { "manifest.json", "leases.jsonl.zst", "000001.jsonl.zst", "0000000001.json" },
             files.Select(Path.GetFileName).ToHashSet());
@@ -155,7 +155,8 @@ public sealed class ContinuousBackupTests(SingleNode node) : IClassFixture<Singl
     {
         using var storage = new DirectoryStorage(Backups);
         var cluster = new ConnectedCluster(client);
-        var start = await new LogOpener(cluster, storage, key is [_, var file] ? BackupKeyFile.Read(file) : null, null,
+        var start = await new BackupLogOpener(cluster, storage, key is [_, var file]
+            ? BackupKeyFile.Read(file) : null, null,
             TimeProvider.System, new Notices(Assert.Fail, Assert.Fail)).OpenAsync(null, default);
         Assert.Equal(0, (await RunAsync(["backup", "create", Backups, .. key])).ExitCode);
         await write();

@@ -16,7 +16,7 @@ public sealed class ObstacleTests
         var obstacle =
             new Obstacles(Map, [Holding(1, stopped: "bad checksum"), Holding(2), Empty(3), Empty(4)]).ToReplace(3);
         var clock = new Clock();
-        var watch = new ObstacleTimeout("node replace 3", clock);
+        var watch = new BlockedOperationTimeout("node replace 3", clock);
         watch.Observe(obstacle);
         clock.Now += obstacle!.TimeLimit;
 
@@ -55,7 +55,7 @@ public sealed class ObstacleTests
     {
         var clock = new Clock();
         var (watch, obstacle) =
-            (new ObstacleTimeout("node drain 1", clock), new Obstacle("x", TimeSpan.FromSeconds(9)));
+            (new BlockedOperationTimeout("node drain 1", clock), new Obstacle("x", TimeSpan.FromSeconds(9)));
         watch.Observe(obstacle);
         clock.Now += obstacle.TimeLimit;
         watch.Observe(null);

@@ -78,7 +78,7 @@ public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleN
         await using var saver = Connect(certificate);
         using var storage = new DirectoryStorage(_backups);
         var cluster = new ConnectedCluster(saver);
-        var start = await new LogOpener(cluster, storage, null, null, TimeProvider.System,
+        var start = await new BackupLogOpener(cluster, storage, null, null, TimeProvider.System,
             new Notices(Assert.Fail, Assert.Fail)).OpenAsync(null, default);
         var lease = await root.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
         await root.PutAsync("app/1", "1", new KvWriteOptions { Lease = lease });

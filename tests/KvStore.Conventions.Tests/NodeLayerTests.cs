@@ -53,7 +53,7 @@ public sealed partial class NodeLayerTests
     [InlineData("using static KvStore.Node.Balancing.Planner;", "Balancing")]
     [InlineData("Node.Balancing.Balancer balancer;", "Balancing")]
     [InlineData("Balancing.Balancer balancer;", "Balancing")]
-    [InlineData("Transactions.Turns.KeyTurns turns;", "Transactions")]
+    [InlineData("Transactions.Turns.HotKeyScheduler turns;", "Transactions")]
     [InlineData("KvNode node;", "KvNode.cs")]
     [InlineData("KvStore.Node.ReplicaStatus status;", "NodeStatus.cs")]
     public void A_use_is_found_however_it_is_written(string code, string part) =>

@@ -65,7 +65,7 @@ internal sealed class ProxyNetwork : IAsyncDisposable
 
     private async ValueTask<Caller?> RecognizeAsync(int to, Socket socket, CancellationToken cancellationToken)
     {
-        if (await PeerGreeting.ReadAsync(socket, cancellationToken) is not { } greeting)
+        if (await PeerHelloReader.ReadAsync(socket, cancellationToken) is not { } greeting)
             return null;
         var from = greeting.Node is { } node ? node - 1 : SocketOwners.Find(socket, Processes());
         return from >= 0 && from < Nodes && from != to

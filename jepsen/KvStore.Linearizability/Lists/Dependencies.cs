@@ -19,7 +19,7 @@ internal static class Dependencies
                 graph.Add(reader, next.Writer, EdgeKinds.ReadWrite, version);
         }
 
-        new ChainOrder(graph, operations, versions, observations).AddEdges();
+        new VersionChainOrder(graph, operations, versions, observations).AddEdges();
         AddRealTime(graph, operations, observations);
         return graph;
     }

@@ -34,7 +34,7 @@ public static class ListAppendChecker
         observations.Collect(cancellation);
         var graph = Dependencies.Build(operations, versions, observations);
         foreach (var cycle in new CycleSearch(graph, operations, cancellation).Find())
-            findings.Add(CycleText.Describe(cycle, operations, versions));
+            findings.Add(CycleExplanation.Describe(cycle, operations, versions));
         return new ListAppendResult(history, findings.Anomalies, Obstacle: null);
     }
 }

@@ -109,7 +109,7 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
     {
         _lock ??= await storage.LockAsync(LogFolder.Parent, cancellationToken).ConfigureAwait(false);
         var opened =
-            await new LogOpener(cluster, storage, userKey, options.FullBackup.Keyspaces, time, notices)
+            await new BackupLogOpener(cluster, storage, userKey, options.FullBackup.Keyspaces, time, notices)
                 .OpenAsync(_abandoned, cancellationToken).ConfigureAwait(false);
         await _monitor.AuditAsync(opened.Last, cancellationToken).ConfigureAwait(false);
         _abandoned = null;

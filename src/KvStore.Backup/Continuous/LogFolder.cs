@@ -33,7 +33,7 @@ internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? use
     public static async Task<List<LogFolder>> ListAllAsync(IBackupStorage storage,
         CancellationToken cancellationToken) =>
         [.. ((await storage.ListAsync(Parent, cancellationToken).ConfigureAwait(false))?.Folders ?? [])
-            .Where(found => found != FormatGuard.LogName && BackupFolder.TimeOf(found) is not null)
+            .Where(found => found != BackupFormatMarker.LogName && BackupFolder.TimeOf(found) is not null)
             .Select(found => new LogFolder(storage, found, null))];
 
     public static string ManifestName(long number) => $"{number:D10}.json";

@@ -81,7 +81,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         // between could have newer revisions, and the cluster would look as if it had been rebuilt.
         var scope = await SurveyAsync(cancellationToken).ConfigureAwait(false);
         catalog.WarnOfUnreadable(notices);
-        LocationOwner.CheckForFullBackup(catalog, logs, scope.Survey, notices);
+        BackupSourceCluster.CheckForFullBackup(catalog, logs, scope.Survey, notices);
         return await WriteAsync(scope, catalog.Unfinished, cancellationToken).ConfigureAwait(false);
     }
 
@@ -109,7 +109,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         var (map, survey, outages, ranges, missing) = scope;
         var definitions = KeyspaceSet.Of(map, ranges, scope.IsComplete);
         _created = [.. definitions?.Live.Select(keyspace => keyspace.Id).Where(id => id != 0) ?? []];
-        await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
+        await BackupFormatMarker.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
         // Do not resume a backup that has higher revisions than the cluster. Such a backup was taken before the cluster
         // was rebuilt with the same id.
         var resumable = unfinished.Where(stopped => stopped.Manifest.Ranges.TrueForAll(range =>

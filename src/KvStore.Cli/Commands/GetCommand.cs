@@ -6,10 +6,10 @@ namespace KvStore.Cli.Commands;
 
 internal static class GetCommand
 {
-    internal sealed record Options(KvBytes Key, KvReadOptions Read, ValueEnding Ending);
+    internal sealed record Options(KvBytes Key, KvReadOptions Read, ValueTerminator Ending);
 
     /// <summary>The terminator that is printed after the value in the text format.</summary>
-    internal enum ValueEnding
+    internal enum ValueTerminator
     {
         NewLine,
         Nothing,
@@ -40,7 +40,7 @@ internal static class GetCommand
             };
             return RunAsync(
                 new Options(context.Keys.Read(parsed.GetValue(key)!), read,
-                    parsed.GetValue(raw) ? ValueEnding.Nothing : ValueEnding.NewLine), context, token);
+                    parsed.GetValue(raw) ? ValueTerminator.Nothing : ValueTerminator.NewLine), context, token);
         });
     }
 
@@ -57,9 +57,9 @@ internal static class GetCommand
         return ExitCode.Ok;
     }
 
-    internal static CommandOutput Describe(KvEntry entry, ValueEnding ending, KeyEncoding keys)
+    internal static CommandOutput Describe(KvEntry entry, ValueTerminator ending, KeyEncoding keys)
     {
-        byte[] text = ending == ValueEnding.NewLine
+        byte[] text = ending == ValueTerminator.NewLine
             ? [.. entry.Value.Memory.Span, (byte)'\n'] : entry.Value.Memory.ToArray();
         return new CommandOutput
         {

@@ -20,7 +20,7 @@ internal sealed class NodeRemovalWait(KvClient client, ulong node, TextWriter pr
     {
         var progress = new DrainProgress(node);
         var time = TimeProvider.System;
-        var obstacles = new ObstacleTimeout($"node drain {node}", time, ResumeCommand);
+        var obstacles = new BlockedOperationTimeout($"node drain {node}", time, ResumeCommand);
         var (begin, toldAt, told) = (time.GetTimestamp(), 0L, "");
         while (true)
         {
@@ -57,7 +57,7 @@ internal sealed class NodeRemovalWait(KvClient client, ulong node, TextWriter pr
     public async Task GoneAsync(CancellationToken cancellationToken)
     {
         string? told = null;
-        var obstacles = new ObstacleTimeout($"node remove {node}", TimeProvider.System, ResumeCommand);
+        var obstacles = new BlockedOperationTimeout($"node remove {node}", TimeProvider.System, ResumeCommand);
         var begin = TimeProvider.System.GetTimestamp();
         while (await MapAsync(cancellationToken) is var map
             && map.Nodes.FirstOrDefault(each => each.Id == node) is { } known)

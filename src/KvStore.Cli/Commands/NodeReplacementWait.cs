@@ -13,7 +13,7 @@ internal static class NodeReplacementWait
     public static async Task WaitAsync(KvClient client, ulong node, TextWriter progress, TimeProvider time,
         CancellationToken cancellationToken)
     {
-        var obstacles = new ObstacleTimeout($"node replace {node}", time);
+        var obstacles = new BlockedOperationTimeout($"node replace {node}", time);
         for (long? toldAt = null; ; await Task.Delay(LookInterval, cancellationToken))
         {
             var map = await client.Cluster.MapAsync(cancellationToken);

@@ -27,11 +27,11 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
     /// </summary>
     private static readonly TimeSpan BusyStepTimeout = TimeSpan.FromHours(1);
 
-    private readonly ObstacleTimeout _obstacles = new(CommandLine(lost), time);
+    private readonly BlockedOperationTimeout _obstacles = new(CommandLine(lost), time);
     /// <summary>
     /// Detects a stalled step. It is reset whenever the leader of an unfinished group applies an entry.
     /// </summary>
-    private readonly ObstacleTimeout _idleSteps = new(CommandLine(lost), time);
+    private readonly BlockedOperationTimeout _idleSteps = new(CommandLine(lost), time);
     private readonly Dictionary<ulong, ulong> _applied = [];
 
     /// <summary>

@@ -43,7 +43,7 @@ internal sealed class Completer(CliConsole console, SharedConnections? connectio
         var expectsOption = option is null && last.StartsWith('-');
         var (symbol, placeholder) = option is not null ? (option, option.HelpName)
             : expectsOption ? (null, null) : ((Symbol?)argument, argument?.HelpName ?? argument?.Name);
-        if (EmptyPaths.IsPath(placeholder)) return null;
+        if (EmptyPathCheck.IsPath(placeholder)) return null;
 
         var candidates = new List<string>();
         if (symbol is not null)

@@ -77,7 +77,7 @@ internal sealed class CertManagerIssuer(KubernetesApi api, HelmRelease release,
     private async Task<List<IssuedCertificate>> AwaitAsync(List<PodCertificate> certificates,
         CancellationToken cancellationToken)
     {
-        var wait = new ReportedWait(log);
+        var wait = new LoggingPollDelay(log);
         List<IssuedCertificate> all = [];
         foreach (var name in certificates.Select(SecretOf))
         {

@@ -47,7 +47,7 @@ internal sealed class NodeVolumes(KubernetesApi api, HelmRelease release, TextWr
                 && BytesOf(SizeOf(set["spec"]!["volumeClaimTemplates"]![0]!)) != BytesOf(size))
                 outdated.Add(path);
         foreach (var path in outdated) await api.DeleteAsync($"{path}?propagationPolicy=Orphan", cancellationToken);
-        var wait = new ReportedWait(log);
+        var wait = new LoggingPollDelay(log);
         foreach (var path in outdated)
             while (await api.FindAsync(path, cancellationToken) is not null)
                 await wait.PauseAsync("the StatefulSets with the previous size are being deleted", cancellationToken);

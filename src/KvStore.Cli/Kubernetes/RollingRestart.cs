@@ -11,7 +11,7 @@ internal sealed class RollingRestart(KubernetesApi api, HelmRelease release, IRe
 {
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var wait = new ReportedWait(log);
+        var wait = new LoggingPollDelay(log);
         while (await StepAsync(cancellationToken) is { } reason) await wait.PauseAsync(reason, cancellationToken);
     }
 

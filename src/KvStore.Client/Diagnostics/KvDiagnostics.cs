@@ -78,7 +78,8 @@ public sealed class KvDiagnostics
             Prefix = ByteString.CopyFrom(options.Prefix.Span),
         };
         return new KvTopReport(await SurveyAsync("top",
-            (nodes, timeout) => TopSurvey.ReadAsync(nodes, request, timeout, cancellationToken), cancellationToken)
+            (nodes, timeout) =>
+            ClusterLoadReport.ReadAsync(nodes, request, timeout, cancellationToken), cancellationToken)
             .ConfigureAwait(false));
     }
 
@@ -91,7 +92,8 @@ public sealed class KvDiagnostics
     /// <exception cref="KvPermissionDeniedException">The caller may not see metrics.</exception>
     public async Task<KvSlowReport> SlowAsync(TimeSpan? since = null, CancellationToken cancellationToken = default) =>
         new(await SurveyAsync("slow calls",
-            (nodes, timeout) => SlowSurvey.ReadAsync(nodes, since ?? TimeSpan.MaxValue, timeout, cancellationToken),
+            (nodes, timeout) =>
+            ClusterSlowCallReport.ReadAsync(nodes, since ?? TimeSpan.MaxValue, timeout, cancellationToken),
             cancellationToken).ConfigureAwait(false));
 
     /// <summary>

@@ -5,9 +5,9 @@ namespace KvStore.Client.Diagnostics;
 /// <summary>A slow call, or a slow batch of a session. The times of its six stages add up to its duration.</summary>
 public sealed class KvSlowCall
 {
-    private readonly ExplainedCall _call;
+    private readonly SlowCallExplanation _call;
 
-    internal KvSlowCall(ExplainedCall call) => _call = call;
+    internal KvSlowCall(SlowCallExplanation call) => _call = call;
 
     /// <summary>When the call ended, by the clock of this machine.</summary>
     public DateTimeOffset Time => _call.Time;

@@ -5,7 +5,7 @@ namespace KvStore.Client.Diagnostics;
 /// <summary>The result of <see cref="KvDiagnostics.SlowAsync"/>.</summary>
 public sealed class KvSlowReport
 {
-    internal KvSlowReport(SlowSurvey survey)
+    internal KvSlowReport(ClusterSlowCallReport survey)
     {
         Calls = [.. survey.Calls.Select(call => new KvSlowCall(call))];
         SlowDisks =

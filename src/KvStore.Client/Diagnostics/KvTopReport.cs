@@ -6,7 +6,7 @@ namespace KvStore.Client.Diagnostics;
 /// <summary>The result of <see cref="KvDiagnostics.TopAsync"/>. Each list is sorted in descending order.</summary>
 public sealed class KvTopReport
 {
-    internal KvTopReport(TopSurvey survey)
+    internal KvTopReport(ClusterLoadReport survey)
     {
         var top = survey.Top;
         (Total, AreSizesComplete) = (KvRates.From(top.Total), !top.SizesMissing);

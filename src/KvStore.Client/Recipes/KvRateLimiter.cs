@@ -34,7 +34,7 @@ public sealed class KvRateLimiter
     private readonly RecipeEnvironment _environment;
     private readonly string _key;
     /// <summary>Lets one caller at a time open a window, because each attempt creates a lease.</summary>
-    private readonly CallGate _opening = new();
+    private readonly CallSerializer _opening = new();
     /// <summary>
     /// The number of finished attempts to open a window. It changes only within a call that <c>_opening</c> runs.
     /// </summary>

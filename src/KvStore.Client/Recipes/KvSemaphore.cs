@@ -34,7 +34,7 @@ public sealed class KvSemaphore
 
     private readonly IKvClient _client;
     private readonly TimeProvider _time;
-    private readonly SlotHints _hints;
+    private readonly SemaphoreSlotHints _hints;
     private readonly WaiterCount _waiters;
 
     /// <summary>Creates a semaphore.</summary>
@@ -51,7 +51,7 @@ public sealed class KvSemaphore
                 $"The number of permits is {permits}; it must be from 1 to {PermitsMax}.");
         (_client, _time, Name, Permits) = (client, new RecipeEnvironment(client).Time,
             RecipeNames.Part(name, "semaphore name"), permits);
-        _hints = new SlotHints(permits);
+        _hints = new SemaphoreSlotHints(permits);
         _waiters = new WaiterCount(client, GateName, _time);
     }
 

@@ -11,7 +11,7 @@ public sealed class KvServiceRegistration : IAsyncDisposable
     private readonly RecipeEnvironment _environment;
     private readonly string _key;
     private readonly TimeSpan _timeToLive;
-    private readonly CallGate _gate = new();
+    private readonly CallSerializer _gate = new();
     private readonly CancellationTokenSource _stop = new();
     /// <summary>The health that was last set, which the next write publishes.</summary>
     private volatile KvServiceHealth _health;

@@ -54,7 +54,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly KvLockOptions _lockOptions;
     private readonly int _workers;
-    private readonly CallGate _reserving = new();
+    private readonly CallSerializer _reserving = new();
     private readonly Lock _gate = new();
     /// <summary>Guarded by <see cref="_gate"/>.</summary>
     private readonly UniqueIdSequence _clock = new();

@@ -34,14 +34,14 @@ internal sealed class BackupOperations(ReplicaRegistry replicas, ReadPath reads,
     /// Creates or advances a retention hold. The command goes through the group's log, so that a deposed leader cannot
     /// answer.
     /// </summary>
-    public async Task<HoldPosition> HoldAsync(GroupId group, HoldHistory hold, MonotonicTime deadline)
+    public async Task<BackupHistoryPosition> HoldAsync(GroupId group, HoldHistory hold, MonotonicTime deadline)
     {
         RequireName(hold.Name);
         Require(ClusterFeature.HoldingHistory);
         var result = await ProposeAsync(group, new GroupCommand { HoldHistory = hold }, deadline);
         return result.Status switch
         {
-            CommandStatus.Ok => new HoldPosition(result.Revision, HoldCommands.CoveredSecond(result))
+            CommandStatus.Ok => new BackupHistoryPosition(result.Revision, RetentionHoldCommands.CoveredSecond(result))
             {
                 LatestSecond = result.HeldSecond,
             },

@@ -17,9 +17,10 @@ internal static class BalanceText
     public static string Time(TimeSpan time) =>
         string.Create(CultureInfo.InvariantCulture, $"{Math.Ceiling(time.TotalSeconds):0} s");
 
-    public static string SizeOf(GroupSurvey group) =>
+    public static string SizeOf(GroupLoadSnapshot group) =>
         $"group {group.Id} holds {Size(group.Bytes)}, and its share is {Size(group.Share)}";
 
-    public static string LoadOf(GroupSurvey group, ClusterSurvey survey) => string.Create(CultureInfo.InvariantCulture,
+    public static string LoadOf(GroupLoadSnapshot group, ClusterSurvey survey) =>
+        string.Create(CultureInfo.InvariantCulture,
         $"group {group.Id} serves {group.Load:0} operations per second, and the mean is {survey.MeanLoad:0}");
 }

@@ -23,10 +23,10 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
     private bool _isRunning;
 
     /// <summary>The balancer's state during one term as the leader.</summary>
-    private sealed class LeaderTermState(Term term, ClusterSurveyBuilder surveyor)
+    private sealed class LeaderTermState(Term term, BalancingInputBuilder surveyor)
     {
         public Term Term { get; } = term;
-        public ClusterSurveyBuilder Surveyor { get; } = surveyor;
+        public BalancingInputBuilder Surveyor { get; } = surveyor;
         public BalanceReport? Report { get; set; }
         public MonotonicTime NextRound { get; set; }
     }
@@ -103,7 +103,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
         List<TaskCompletionSource<BalanceReport?>> readers;
         lock (_lock)
         {
-            if (_termState?.Term != term) _termState = new LeaderTermState(term, new ClusterSurveyBuilder(Policy));
+            if (_termState?.Term != term) _termState = new LeaderTermState(term, new BalancingInputBuilder(Policy));
             termState = _termState;
             var hasChanged = (map.Balancing == BalancingMode.On || map.Policies.Misplaced.Count > 0)
                 && map.Revision != termState.Report?.Map.Revision;

@@ -8,7 +8,7 @@ namespace KvStore.Node.Balancing;
 /// <param name="Groups">The groups among which ranges are balanced.</param>
 /// <param name="History">The recently ended hand-offs.</param>
 /// <param name="Now">The time of the survey.</param>
-internal sealed record ClusterSurvey(ClusterMap Map, IReadOnlyList<GroupSurvey> Groups, HandOffHistory History,
+internal sealed record ClusterSurvey(ClusterMap Map, IReadOnlyList<GroupLoadSnapshot> Groups, HandOffHistory History,
     MonotonicTime Now)
 {
     /// <summary>

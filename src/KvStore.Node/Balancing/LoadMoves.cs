@@ -31,7 +31,7 @@ internal static class LoadMoves
 
     private const double SplitCost = 0.3;
 
-    public static void Plan(ClusterSurvey survey, BalancingPolicy policy, PlanDraft draft)
+    public static void Plan(ClusterSurvey survey, BalancingPolicy policy, BalancePlanBuilder draft)
     {
         var level = Math.Max(survey.MeanLoad, policy.LoadMin / 2);
         foreach (var source in survey.Groups.Where(group => group.BusyFor >= policy.LoadDelay)
@@ -44,7 +44,8 @@ internal static class LoadMoves
         }
     }
 
-    private static bool TryMove(ClusterSurvey survey, PlanDraft draft, GroupSurvey source, GroupSurvey target,
+    private static bool TryMove(ClusterSurvey survey, BalancePlanBuilder draft, GroupLoadSnapshot source,
+        GroupLoadSnapshot target,
         double level)
     {
         var (surplus, gap, bytesMax) = (source.Load - level, source.Load - target.Load, draft.MoveBytes);
@@ -55,7 +56,7 @@ internal static class LoadMoves
         return draft.TryMove(BalanceGoal.Load, source.Ranges.SelectMany(RangePart.All), target,
             part => !part.IsLoadSteady || part.Load < (part.IsSplit ? PartMin : WholeMin) * source.Load
                 || part.Load > GapUsedMax * gap ? null
-                : PlanDraft.Miss(part.Load, wanted) + (part.IsSplit ? SplitCost : 0)
+                : BalancePlanBuilder.Miss(part.Load, wanted) + (part.IsSplit ? SplitCost : 0)
                     + Math.Log(1 + part.Bytes / bytesMax),
             BalanceText.LoadOf(source, survey));
     }

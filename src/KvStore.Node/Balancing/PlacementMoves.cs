@@ -8,7 +8,7 @@ namespace KvStore.Node.Balancing;
 /// </summary>
 internal static class PlacementMoves
 {
-    public static void Plan(ClusterSurvey survey, PlanDraft draft)
+    public static void Plan(ClusterSurvey survey, BalancePlanBuilder draft)
     {
         var map = survey.Map;
         foreach (var range in map.Policies.Misplaced)

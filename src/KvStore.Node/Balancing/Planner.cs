@@ -10,7 +10,7 @@ internal static class Planner
 {
     public static BalancePlan Plan(ClusterSurvey survey, BalancingPolicy policy)
     {
-        var draft = new PlanDraft(survey, policy);
+        var draft = new BalancePlanBuilder(survey, policy);
         PlacementMoves.Plan(survey, draft);
         if (survey is { Obstacle: null, Map.Balancing: BalancingMode.On })
         {

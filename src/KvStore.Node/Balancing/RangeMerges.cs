@@ -22,7 +22,7 @@ internal static class RangeMerges
 
     private const long TinyBytes = 16 << 10;
 
-    public static void Plan(ClusterSurvey survey, BalancingPolicy policy, PlanDraft draft)
+    public static void Plan(ClusterSurvey survey, BalancingPolicy policy, BalancePlanBuilder draft)
     {
         var pairs = SmallNeighbours(survey, policy);
         if (pairs.Count == 0) return;
@@ -57,7 +57,7 @@ internal static class RangeMerges
                 $"range {small.Descriptor.Id} is small and idle, and joins its neighbour {large.Descriptor.Id}");
         }
 
-        bool IsReady(RangeSurvey range) => range.IdleFor >= policy.MergeDelay && !range.Report.HasHistory
+        bool IsReady(RangeLoadSnapshot range) => range.IdleFor >= policy.MergeDelay && !range.Report.HasHistory
             && draft.IsFree(groups[range.Descriptor.Group]);
     }
 
@@ -65,11 +65,11 @@ internal static class RangeMerges
     /// Finds pairs of small adjacent ranges. Ranges that have never been split or moved are excluded, which preserves
     /// the initial layout of the cluster or keyspace.
     /// </summary>
-    private static List<(RangeSurvey Lower, RangeSurvey Upper)> SmallNeighbours(ClusterSurvey survey,
+    private static List<(RangeLoadSnapshot Lower, RangeLoadSnapshot Upper)> SmallNeighbours(ClusterSurvey survey,
         BalancingPolicy policy)
     {
         var ranges = survey.Groups.SelectMany(group => group.Ranges).ToDictionary(range => range.Descriptor.Id);
-        var pairs = new List<(RangeSurvey, RangeSurvey)>();
+        var pairs = new List<(RangeLoadSnapshot, RangeLoadSnapshot)>();
         foreach (var (first, second) in survey.Map.Ranges.Zip(survey.Map.Ranges.Skip(1)))
         {
             if (first.Epoch > 1 && second.Epoch > 1 && HandOffRules.Precedes(first, second)

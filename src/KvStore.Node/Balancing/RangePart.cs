@@ -9,11 +9,11 @@ internal readonly record struct RangePart(RangeDescriptor Range, HandOffPart Par
 {
     public bool IsSplit => Part != HandOffPart.Whole;
 
-    public static RangePart Whole(RangeSurvey range) =>
+    public static RangePart Whole(RangeLoadSnapshot range) =>
         new(range.Descriptor, HandOffPart.Whole, default, range.Bytes, range.Load, IsLoadSteady: true);
 
     /// <summary>Returns the whole range and the two parts for each candidate split key.</summary>
-    public static IEnumerable<RangePart> All(RangeSurvey range)
+    public static IEnumerable<RangePart> All(RangeLoadSnapshot range)
     {
         yield return Whole(range);
         foreach (var (key, bytes, load, isSteady) in range.Report.Profile.Cuts)

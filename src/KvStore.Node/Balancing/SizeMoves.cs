@@ -29,7 +29,7 @@ internal static class SizeMoves
 
     private const double SplitCost = 0.5, LoadCost = 0.5;
 
-    public static void Plan(ClusterSurvey survey, BalancingPolicy policy, PlanDraft draft)
+    public static void Plan(ClusterSurvey survey, BalancingPolicy policy, BalancePlanBuilder draft)
     {
         if (!survey.Groups.Any(group => group.UnevenFor >= policy.SizeDelay)) return;
         // First plan direct moves, from groups that are too large to groups that are too small, so that each byte moves
@@ -41,8 +41,8 @@ internal static class SizeMoves
             Plan(survey, policy, draft, (_, _) => true);
     }
 
-    private static void Plan(ClusterSurvey survey, BalancingPolicy policy, PlanDraft draft,
-        Func<GroupSurvey, GroupSurvey, bool> allows)
+    private static void Plan(ClusterSurvey survey, BalancingPolicy policy, BalancePlanBuilder draft,
+        Func<GroupLoadSnapshot, GroupLoadSnapshot, bool> allows)
     {
         foreach (var source in survey.Groups.OrderByDescending(group => group.Surplus))
         {
@@ -52,13 +52,14 @@ internal static class SizeMoves
             foreach (var target in draft.TargetsFor(source, Fits, group => -group.Surplus))
                 if (TryMove(survey, draft, source, target, BalanceText.SizeOf(isTooLarge ? source : target))) break;
 
-            bool Fits(GroupSurvey target) => allows(source, target)
+            bool Fits(GroupLoadSnapshot target) => allows(source, target)
                 && (isTooLarge || (target.Surplus < 0 && target.UnevenFor >= policy.SizeDelay))
                 && source.Surplus - target.Surplus >= source.Tolerance * Math.Min(source.Share, target.Share);
         }
     }
 
-    private static bool TryMove(ClusterSurvey survey, PlanDraft draft, GroupSurvey source, GroupSurvey target,
+    private static bool TryMove(ClusterSurvey survey, BalancePlanBuilder draft, GroupLoadSnapshot source,
+        GroupLoadSnapshot target,
         string reason)
     {
         var gap = source.Surplus - target.Surplus;
@@ -68,7 +69,7 @@ internal static class SizeMoves
         var loadMax = Math.Max(LoadHeadroom * survey.LoadLimit - target.Load, LoadNegligible * survey.LoadLimit);
         return draft.TryMove(BalanceGoal.Size, source.Ranges.SelectMany(RangePart.All), target,
             part => part.Bytes < least || part.Bytes > GapUsedMax * gap || part.Load > loadMax ? null
-                : PlanDraft.Miss(part.Bytes, wanted) + (part.IsSplit ? SplitCost : 0)
+                : BalancePlanBuilder.Miss(part.Bytes, wanted) + (part.IsSplit ? SplitCost : 0)
                     + LoadCost * part.Load / survey.LoadLimit,
             reason);
     }

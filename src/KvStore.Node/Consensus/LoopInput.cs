@@ -54,9 +54,9 @@ internal readonly struct LoopInput
         new(LoopInputKind.TakeOver, replica, order);
     public ForcedReconfiguration Order => (ForcedReconfiguration)_subject!;
 
-    public static LoopInput CheckReplacement(GroupReplica replica, ReplacementCheck check) =>
+    public static LoopInput CheckReplacement(GroupReplica replica, NodeReplacementCheck check) =>
         new(LoopInputKind.CheckReplacement, replica, check);
-    public ReplacementCheck Check => (ReplacementCheck)_subject!;
+    public NodeReplacementCheck Check => (NodeReplacementCheck)_subject!;
 
     public static LoopInput CountCopies(GroupReplica replica, ReplicationCountRequest counting) =>
         new(LoopInputKind.CountCopies, replica, counting);

@@ -19,7 +19,7 @@ internal sealed class ReplicaDriver
     private readonly GroupClock _clock;
     private readonly GroupTimeExchange _times;
     private readonly ProposalQueue _proposals;
-    private readonly ReadRounds _reads;
+    private readonly ReadIndexRounds _reads;
     private readonly DriverServices _services;
     private readonly ILeaderTasks _leaderTasks;
     private readonly RaftMessageSender _messages;
@@ -48,7 +48,7 @@ internal sealed class ReplicaDriver
         _proposals = new(replica, services.PayloadWriter, options.EntryBytesMax, options.Memory.GroupBytes,
             options.ValueBytesMax, new ProposalWindow(services.RoundTrips, options.EntryBytesMax), services.WallClock,
             services.Map);
-        _reads = new ReadRounds(replica, services.Random.Next(), services.Options, services.RoundTrips);
+        _reads = new ReadIndexRounds(replica, services.Random.Next(), services.Options, services.RoundTrips);
         _leaderTasks = services.CreateLeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica, raft, _times, services);
         _log = new ReplicaLog(this, raft, clock, services);
@@ -112,7 +112,7 @@ internal sealed class ReplicaDriver
         else _proposals.Add(proposal);
     }
 
-    public void CheckReplacement(ReplacementCheck check, MonotonicTime now) =>
+    public void CheckReplacement(NodeReplacementCheck check, MonotonicTime now) =>
         check.Complete(_stopped ? Replica.StoppedError() : _leaderTasks.CheckReplaceable(check.Node, now));
 
     public void CountCopies(ReplicationCountRequest counting, MonotonicTime now)

@@ -62,7 +62,7 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
         bool TakesPart(GroupId group) => group == handOff.SourceGroup || group == handOff.TargetGroup;
 
         bool ProvesCommit(RangeDescriptor range) =>
-            range.Epoch >= handOff.Moved.Epoch && RangeAdoption.Overlap(range, handOff.Moved);
+            range.Epoch >= handOff.Moved.Epoch && RangeOwnershipRepair.Overlap(range, handOff.Moved);
     }
 
     public static GroupCommand ForcedFinish(HandOff decided)
@@ -105,7 +105,7 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
     /// </summary>
     public async Task AdoptRangesAsync(ClusterMap map)
     {
-        var newer = RangeAdoption.FindNewer(map, await _steps.ReadOwnedRangesAsync(map));
+        var newer = RangeOwnershipRepair.FindNewer(map, await _steps.ReadOwnedRangesAsync(map));
         if (newer.Count == 0) return;
         var adopt = new RangeList { Ranges = { newer.Select(RangeDescriptorCodec.ToRecord) } };
         var result = await _steps.RunAsync(

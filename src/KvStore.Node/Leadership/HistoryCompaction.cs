@@ -94,7 +94,7 @@ internal sealed class HistoryCompaction(NodeOptions options)
         // the hold while already compacted history is still being freed, because those bytes would be counted against
         // the backup.
         command.BeyondHolds = !owned.Store.IsFreeingHistory
-            && HoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
+            && RetentionHoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
         command.Revision = command.BeyondHolds ? floor.Next.Value : floor.Value;
         return command.Revision > owned.Store.CompactRevision.Value ? command : null;
     }

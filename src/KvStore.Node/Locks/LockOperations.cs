@@ -146,7 +146,7 @@ public sealed class LockOperations
     /// </summary>
     /// <exception cref="NodeException">The name is invalid, or this node has no replica of the lock's
     /// group.</exception>
-    public LockWatch Watch(string name, Action changed)
+    public LockChangeSubscription Watch(string name, Action changed)
     {
         ArgumentNullException.ThrowIfNull(changed);
         return ValidateLocal(name, out var home) is { } error
@@ -166,10 +166,10 @@ public sealed class LockOperations
     /// Lists the locks that each lease holds or waits for, and omits leases without any. The read is linearizable.
     /// </summary>
     /// <exception cref="NodeException">This node has no replica of the group, or the group has no leader.</exception>
-    internal ValueTask<List<LeaseClaims>> ClaimsAsync(GroupId home, IReadOnlyList<ulong> leases,
+    internal ValueTask<List<LocksOfLease>> ClaimsAsync(GroupId home, IReadOnlyList<ulong> leases,
         CancellationToken cancellationToken) =>
         _reads.InspectAsync(home, LinearizableAt(home),
-            (machine, _) => leases.Where(machine.Locks.HasClaim).Select(lease => new LeaseClaims(new LeaseId(lease),
+            (machine, _) => leases.Where(machine.Locks.HasClaim).Select(lease => new LocksOfLease(new LeaseId(lease),
                 machine.Leases.Find(new LeaseId(lease))?.Granter ?? 0, machine.Locks.ClaimsOf(lease))).ToList(),
             cancellationToken);
 

@@ -11,7 +11,7 @@ namespace KvStore.Node.Locks;
 internal sealed class LockWaits : ILockListener
 {
     private readonly Dictionary<(GroupId, string, ulong), List<LockWait>> _waits = [];
-    private readonly Dictionary<(GroupId, string), List<LockWatch>> _watches = [];
+    private readonly Dictionary<(GroupId, string), List<LockChangeSubscription>> _watches = [];
 
     /// <summary>Guards this object and the state of each <see cref="LockWait"/>.</summary>
     internal Lock Gate { get; } = new();
@@ -27,9 +27,9 @@ internal sealed class LockWaits : ILockListener
         return wait;
     }
 
-    public LockWatch Watch(GroupId group, string name, Action changed)
+    public LockChangeSubscription Watch(GroupId group, string name, Action changed)
     {
-        var watch = new LockWatch(this, group, name, changed);
+        var watch = new LockChangeSubscription(this, group, name, changed);
         lock (Gate)
         {
             if (!_watches.TryGetValue((group, name), out var list)) _watches.Add((group, name), list = []);
@@ -45,7 +45,7 @@ internal sealed class LockWaits : ILockListener
         if (list.Count == 0) _waits.Remove((wait.Group, wait.Lock, wait.Lease));
     }
 
-    internal void Remove(LockWatch watch)
+    internal void Remove(LockChangeSubscription watch)
     {
         lock (Gate)
         {
@@ -72,7 +72,7 @@ internal sealed class LockWaits : ILockListener
     public void Replaced(GroupId group, LogIndex index, LockTable locks)
     {
         List<LockWait> waiting;
-        List<LockWatch> watching;
+        List<LockChangeSubscription> watching;
         lock (Gate)
         {
             waiting = [.. _waits.Where(pair => pair.Key.Item1 == group).SelectMany(pair => pair.Value)];
@@ -101,7 +101,7 @@ internal sealed class LockWaits : ILockListener
         lock (Gate) return _waits.TryGetValue((group, what.Lock, what.Lease), out var list) ? [.. list] : [];
     }
 
-    private List<LockWatch> WatchesOf(GroupId group, string name)
+    private List<LockChangeSubscription> WatchesOf(GroupId group, string name)
     {
         lock (Gate) return _watches.TryGetValue((group, name), out var list) ? [.. list] : [];
     }

@@ -19,17 +19,17 @@ internal sealed record LockConflict(KeyspaceId Keyspace, ReadOnlyMemory<byte> Ke
     /// <summary>
     /// Returns the conflict for the lowest key on which a prepared transaction's locks block the wanted locks.
     /// </summary>
-    public static LockConflict Of(PreparedPart part, KeyLocks wanted) => Of(part,
+    public static LockConflict Of(PreparedTransaction part, KeyLocks wanted) => Of(part,
         FirstCommon(wanted.Exclusive.Intervals, part.Locks.All.Intervals)
         ?? FirstCommon(wanted.All.Intervals, part.Locks.Exclusive.Intervals) ?? part.Locks.FirstKey);
 
     /// <summary>
     /// Returns the conflict for the lowest key in the interval that a prepared transaction has locked for writing.
     /// </summary>
-    public static LockConflict Of(PreparedPart part, KeyBounds read) =>
+    public static LockConflict Of(PreparedTransaction part, KeyBounds read) =>
         Of(part, FirstCommon([read], part.Locks.Exclusive.Intervals) ?? part.Locks.FirstKey);
 
-    public static LockConflict Of(PreparedPart part, ReadOnlyMemory<byte> key) =>
+    public static LockConflict Of(PreparedTransaction part, ReadOnlyMemory<byte> key) =>
         new(part.Locks.Keyspace, key, part.Kind, part.Id);
 
     private static ReadOnlyMemory<byte>? FirstCommon(IReadOnlyList<KeyBounds> first, IReadOnlyList<KeyBounds> second)

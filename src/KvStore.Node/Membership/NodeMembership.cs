@@ -90,7 +90,7 @@ public sealed class NodeMembership
     /// <returns>The reason why the node cannot be replaced now, or null if it can.</returns>
     public Task<NodeError?> CheckReplaceableAsync(NodeId node)
     {
-        var check = new ReplacementCheck(node);
+        var check = new NodeReplacementCheck(node);
         if (_failure.Exception is not null) check.Complete(_failure.AsError() with { OutcomeUnknown = false });
         else if (_registry.View.Find(GroupId.Meta) is not { } meta)
             check.Complete(new NodeError(NodeErrorCode.NotLeader, "this node has no replica of the meta group"));

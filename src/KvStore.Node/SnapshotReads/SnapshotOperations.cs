@@ -132,7 +132,7 @@ internal sealed class SnapshotOperations(ReplicaRegistry replicas, GroupCalls ca
                 $"range {range.Id} already retains history for {hold.HoldsMax} exports or backups; try again when some "
                 + "of them have finished");
 
-    private async Task<(Revision Revision, bool IsUnchanged)> CheckAsync(SnapshotPart part, Revision? since,
+    private async Task<(Revision Revision, bool IsUnchanged)> CheckAsync(RangeSnapshotIntervals part, Revision? since,
         MonotonicTime deadline)
     {
         var check = new RangeCheck { Route = RouteOf(part.Range) };

@@ -13,10 +13,10 @@ internal sealed record SnapshotScope(IReadOnlyList<KeyspaceId> Keyspaces, IReadO
     public IEnumerable<KeyBounds> Bounds => Intervals.Count > 0 ? Intervals.Where(keys => !keys.IsEmpty) : [default];
 
     /// <summary>Returns a part for each range that has keys of the scope, in the order of the map.</summary>
-    public List<SnapshotPart> Cut(ClusterMap map) =>
+    public List<RangeSnapshotIntervals> Cut(ClusterMap map) =>
     [
         .. map.Ranges.Where(range => Keyspaces.Contains(range.Keyspace))
-            .Select(range => new SnapshotPart(range,
+            .Select(range => new RangeSnapshotIntervals(range,
                 [.. Bounds.Select(keys => keys.Within(range.Keys)).Where(keys => !keys.IsEmpty)]))
             .Where(part => part.Intervals.Count > 0),
     ];

@@ -26,7 +26,7 @@ internal static class BootstrapSettingsCheck
         var logged = new Lazy<IReadOnlyList<ClusterMap>>(() => UnappliedClusterMaps.Read(recovered));
         options = options with
         {
-            Relocations = ClusterSeparation.Run(options, directory, map, logged, fileSystem, logger),
+            Relocations = ClonedClusterConverter.Run(options, directory, map, logged, fileSystem, logger),
         };
         if (directory.Identity.Admission != AdmissionState.InitialMember) options = options with { Founders = [] };
         options = Reconcile(options, directory.Identity, recovered, logger);

@@ -19,13 +19,13 @@ internal sealed class BlockedReads
     private readonly GroupCalls _calls;
     private readonly ITimeSource _time;
     private readonly TransactionCounts _counts;
-    private readonly PartWaiters<BlockedRead> _parts;
+    private readonly ParticipantWaiters<BlockedRead> _parts;
     private readonly LinkedList<BlockedRead> _reads = [];
 
     public BlockedReads(GroupCalls calls, ITimeSource time, TransactionCounts counts)
     {
         (_calls, _time, _counts) = (calls, time, counts);
-        _parts = new PartWaiters<BlockedRead>(calls, Closed);
+        _parts = new ParticipantWaiters<BlockedRead>(calls, Closed);
     }
 
     public bool IsEmpty => _reads.Count == 0;
@@ -33,9 +33,9 @@ internal sealed class BlockedReads
     /// <summary>
     /// Returns the waiter that the read must await, or null if none of its keys is locked. Thread-safe.
     /// </summary>
-    public ReadWaiter? Find(PreparedPartSet open, RangeDescriptor range, AwaitedKeys awaited)
+    public ReadWaiter? Find(PreparedTransactionSet open, RangeDescriptor range, AwaitedKeys awaited)
     {
-        List<(PreparedPart Part, KeySpan Keys)>? locks = null;
+        List<(PreparedTransaction Part, KeySpan Keys)>? locks = null;
         foreach (var keys in awaited.Keys)
         {
             if (keys.End is null)
@@ -60,7 +60,8 @@ internal sealed class BlockedReads
     /// Returns the prepared transactions that hold write locks in an interval of the range, or null if there is none.
     /// Locks in the group's other ranges of the same keyspace are ignored.
     /// </summary>
-    public static List<PreparedPart>? FindWriters(PreparedPartSet open, RangeDescriptor range, KeySpan interval)
+    public static List<PreparedTransaction>? FindWriters(PreparedTransactionSet open, RangeDescriptor range,
+        KeySpan interval)
     {
         var keys = new KeyBounds(interval.Key, interval.End!.Value).Within(range.Keys);
         return keys.IsEmpty ? null : open.FindWriters(range.Keyspace, keys.Start.Span, keys.End.Span);
@@ -94,7 +95,7 @@ internal sealed class BlockedReads
         else _parts.Add(read.Locks[read.Released].Part, read);
     }
 
-    private void Closed(PreparedPart part, List<BlockedRead> reads)
+    private void Closed(PreparedTransaction part, List<BlockedRead> reads)
     {
         foreach (var read in reads)
         {
@@ -112,7 +113,7 @@ internal sealed class BlockedReads
         else read.Waiter.Fail(error);
     }
 
-    private static NodeError StillLocked(List<(PreparedPart Part, KeySpan Keys)> held) =>
+    private static NodeError StillLocked(List<(PreparedTransaction Part, KeySpan Keys)> held) =>
         Retryable($"a key is locked by a transaction whose coordinator, group {held[0].Part.Id.Coordinator}, has not "
             + "reported its outcome yet; try again") with
         {
@@ -122,10 +123,10 @@ internal sealed class BlockedReads
     private static NodeError Retryable(string message) =>
         new(NodeErrorCode.Unavailable, message) { RetryAfter = TimeSpan.FromMilliseconds(10) };
 
-    private sealed class BlockedRead(List<(PreparedPart Part, KeySpan Keys)> locks, MonotonicTime began,
+    private sealed class BlockedRead(List<(PreparedTransaction Part, KeySpan Keys)> locks, MonotonicTime began,
         MonotonicTime deadline)
     {
-        public List<(PreparedPart Part, KeySpan Keys)> Locks => locks;
+        public List<(PreparedTransaction Part, KeySpan Keys)> Locks => locks;
 
         public MonotonicTime Began => began;
 

@@ -13,8 +13,8 @@ namespace KvStore.Node.Transactions;
 
 /// <summary>
 /// Runs two-phase commit for the transactions whose first key is in a group that this node leads. An attempt exists
-/// only in memory. If this node dies, the participants ask the group's next leader (<see cref="PartResolver"/>). Only
-/// the <see cref="GroupCalls"/> worker uses it.
+/// only in memory. If this node dies, the participants ask the group's next leader
+/// (<see cref="PreparedTransactionResolver"/>). Only the <see cref="GroupCalls"/> worker uses it.
 /// </summary>
 /// <remarks>
 /// <list type="number">
@@ -215,7 +215,7 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
 
         public TransactionAttempt Steps => steps;
 
-        public IReadOnlyList<PlannedPart> Parts => request.Plan.Parts;
+        public IReadOnlyList<ParticipantPlan> Parts => request.Plan.Parts;
 
         /// <summary>
         /// The number of participating groups, counted from the first, that have been sent a Prepare and so may hold

@@ -78,7 +78,8 @@ public sealed class KeyLockOperations
     }
 
     /// <summary>The same as the other overload, for one keyspace and with the usual lifetime of the locks.</summary>
-    public Task<IReadOnlyList<LockedRevision>?> ReadRevisionsAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,
+    public Task<IReadOnlyList<RevisionUnderSharedLocks>?> ReadRevisionsAsync(KeyspaceId keyspace,
+        IReadOnlyList<KeySpan> keys,
         MonotonicTime deadline) => ReadRevisionsAsync([keyspace], keys, KeyLockTimeouts.SnapshotLifetime, deadline);
 
     /// <summary>
@@ -87,7 +88,7 @@ public sealed class KeyLockOperations
     /// </summary>
     /// <returns>Null if a lock expired before the last one was taken. The caller should try again.</returns>
     /// <exception cref="NodeException">The keys are invalid, or could not be locked before the deadline.</exception>
-    public Task<IReadOnlyList<LockedRevision>?> ReadRevisionsAsync(IReadOnlyList<KeyspaceId> keyspaces,
+    public Task<IReadOnlyList<RevisionUnderSharedLocks>?> ReadRevisionsAsync(IReadOnlyList<KeyspaceId> keyspaces,
         IReadOnlyList<KeySpan> keys, TimeSpan lockLifetime, MonotonicTime deadline) =>
         FollowMovesAsync(() => TryReadRevisionsAsync(keyspaces, keys, lockLifetime, deadline), deadline);
 
@@ -109,7 +110,8 @@ public sealed class KeyLockOperations
         }
     }
 
-    private async Task<IReadOnlyList<LockedRevision>?> TryReadRevisionsAsync(IReadOnlyList<KeyspaceId> keyspaces,
+    private async Task<IReadOnlyList<RevisionUnderSharedLocks>?> TryReadRevisionsAsync(
+        IReadOnlyList<KeyspaceId> keyspaces,
         IReadOnlyList<KeySpan> keys, TimeSpan lockLifetime, MonotonicTime deadline)
     {
         var plans = keyspaces.Distinct().OrderBy(keyspace => keyspace.Value).Select(each => Plan(each, keys)).ToList();
@@ -135,7 +137,7 @@ public sealed class KeyLockOperations
         return
         [
             .. steps.SelectMany(step => step.Attempt.Revisions(step.Part))
-                .Select(each => new LockedRevision(each.Range, each.Revision))
+                .Select(each => new RevisionUnderSharedLocks(each.Range, each.Revision))
                 .OrderBy(each => each.Range.Keyspace.Value)
                 .ThenBy(each => each.Range.Start,
                     Comparer<ReadOnlyMemory<byte>>.Create((a, b) => a.Span.SequenceCompareTo(b.Span))),

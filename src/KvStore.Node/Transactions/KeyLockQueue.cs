@@ -45,7 +45,7 @@ internal sealed class KeyLockQueue
     private readonly TransactionCounts _counts;
     private readonly Action<WriteBatch> _propose;
     private readonly long _bytesMax;
-    private readonly PartWaiters<LockWaiter> _parts;
+    private readonly ParticipantWaiters<LockWaiter> _parts;
 
     /// <summary>The requests that have encountered a lock conflict, in order of arrival.</summary>
     private readonly LinkedList<LockWaiter> _waiters = [];
@@ -59,14 +59,14 @@ internal sealed class KeyLockQueue
         Action<WriteBatch> propose, long bytesMax)
     {
         (_replica, _calls, _time, _counts, _propose, _bytesMax) = (replica, calls, time, counts, propose, bytesMax);
-        _parts = new PartWaiters<LockWaiter>(calls, Closed);
+        _parts = new ParticipantWaiters<LockWaiter>(calls, Closed);
     }
 
     public GroupReplica Replica => _replica;
 
     public bool IsEmpty => _waiters.Count == 0 && _prepares.Count == 0;
 
-    private PreparedPartSet? Open => _replica.Machine?.Parts.Open;
+    private PreparedTransactionSet? Open => _replica.Machine?.Parts.Open;
 
     public void Add(GroupProposal proposal)
     {
@@ -202,7 +202,7 @@ internal sealed class KeyLockQueue
 
     private static ByteString TakenOver(WaitingPrepare prepare) => prepare.Proposal.Command.PreparePart.TakesOver;
 
-    private void Block(LockWaiter waiter, PreparedPart part)
+    private void Block(LockWaiter waiter, PreparedTransaction part)
     {
         (waiter.BlockingPart, waiter.BlockedSince) = (part, _time.Now);
         waiter.BlockingLock = LockConflict.Of(part, waiter.Locks);
@@ -224,7 +224,7 @@ internal sealed class KeyLockQueue
         (waiter.BlockingPart, waiter.BlockingWaiter) = (null, null);
     }
 
-    private void Closed(PreparedPart part, List<LockWaiter> waiters)
+    private void Closed(PreparedTransaction part, List<LockWaiter> waiters)
     {
         foreach (var waiter in waiters.OrderBy(waiter => waiter is not ParkedWrite).ThenBy(waiter => waiter.Number))
         {

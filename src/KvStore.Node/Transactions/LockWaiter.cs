@@ -20,7 +20,7 @@ internal abstract class LockWaiter(MonotonicTime arrived)
     public LinkedListNode<LockWaiter>? Place { get; set; }
 
     /// <summary>The prepared transaction, reservation or snapshot whose locks this request waits for, if any.</summary>
-    public PreparedPart? BlockingPart { get; set; }
+    public PreparedTransaction? BlockingPart { get; set; }
 
     /// <summary>The key and the holder of the most recent <see cref="BlockingPart"/>.</summary>
     public LockConflict? BlockingLock { get; set; }

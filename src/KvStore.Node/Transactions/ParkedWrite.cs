@@ -56,7 +56,7 @@ internal sealed class ParkedWrite : LockWaiter
     public override int Bytes => _batch.Commands.Bytes.Length;
 
     /// <summary>Returns a lock holder that the first pending command must wait for, or null if there is none.</summary>
-    public PreparedPart? FindBlocker(PreparedPartSet? open) => FindBlocker(open, _pending[0], Locks);
+    public PreparedTransaction? FindBlocker(PreparedTransactionSet? open) => FindBlocker(open, _pending[0], Locks);
 
     /// <summary>Returns the pending commands as a batch.</summary>
     public ValidatedCommands Pending()
@@ -79,7 +79,7 @@ internal sealed class ParkedWrite : LockWaiter
     }
 
     /// <summary>Fails the first pending command, and every other pending command that a lock would block.</summary>
-    public void GiveUpLocked(PreparedPartSet? open)
+    public void GiveUpLocked(PreparedTransactionSet? open)
     {
         var first = _pending[0];
         _pending.RemoveAll(position => position == first || FindBlocker(open, position, LocksOf(position)) is not null);
@@ -109,7 +109,7 @@ internal sealed class ParkedWrite : LockWaiter
 
     private bool IsLocked(int position) => _results[position].Status == CommandStatus.KeyLocked;
 
-    private PreparedPart? FindBlocker(PreparedPartSet? open, int position, KeyLocks locks)
+    private PreparedTransaction? FindBlocker(PreparedTransactionSet? open, int position, KeyLocks locks)
     {
         var takesOver = _batch.Commands.AcrossRanges
             ? Transaction.Parser.ParseFrom(CommandAt(position).Transaction).Reservation : ByteString.Empty;

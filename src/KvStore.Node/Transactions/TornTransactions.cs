@@ -44,7 +44,7 @@ internal sealed class TornTransactions(Func<DateTimeOffset> wallClock, ILogger l
         return count == 0 ? null : $"is settling {count} open {(count == 1 ? "transaction" : "transactions")}";
     }
 
-    public void PartAborted(GroupReplica replica, PreparedPart part)
+    public void PartAborted(GroupReplica replica, PreparedTransaction part)
     {
         if (replica.Machine is { } machine && Precedes(part, machine.Reconciliation.Round))
             Report(replica.Group, part.Id, $"group {replica.Group} has discarded its part, which starts at key "
@@ -59,7 +59,7 @@ internal sealed class TornTransactions(Func<DateTimeOffset> wallClock, ILogger l
                 + $"{KeyText.Of(found.FirstKey.Span)}, but group {participant} may have lost its part");
     }
 
-    private static bool Precedes(PreparedPart part, ulong recovery) =>
+    private static bool Precedes(PreparedTransaction part, ulong recovery) =>
         part.Kind == PartKind.Transaction && part.Ticket.Index < recovery;
 
     private static bool Precedes(CommitRecord record, ulong recovery) => record.Index.Value < recovery;

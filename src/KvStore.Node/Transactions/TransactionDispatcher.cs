@@ -18,8 +18,8 @@ namespace KvStore.Node.Transactions;
 
 /// <summary>
 /// The non-replicated side of transactions across ranges. This class routes each input to the
-/// <see cref="Coordinator"/>, a <see cref="KeyLockQueue"/> or a <see cref="PartResolver"/>. They all run on the
-/// <see cref="GroupCalls"/> worker, so that many transactions share frames and log entries.
+/// <see cref="Coordinator"/>, a <see cref="KeyLockQueue"/> or a <see cref="PreparedTransactionResolver"/>. They all run
+/// on the <see cref="GroupCalls"/> worker, so that many transactions share frames and log entries.
 /// </summary>
 internal sealed class TransactionDispatcher : ICallInterceptor
 {
@@ -40,7 +40,7 @@ internal sealed class TransactionDispatcher : ICallInterceptor
 
     /// <summary>The queues that are not empty, and those that have become empty since the last tick.</summary>
     private readonly List<KeyLockQueue> _queues = [];
-    private readonly Dictionary<GroupId, PartResolver> _resolvers = [];
+    private readonly Dictionary<GroupId, PreparedTransactionResolver> _resolvers = [];
     private MonotonicTime _nextTick;
 
     /// <param name="propose">Proposes the parked commands of a batch again.</param>
@@ -57,7 +57,7 @@ internal sealed class TransactionDispatcher : ICallInterceptor
         _coordinator = new Coordinator(
             view, calls, _participants, leases, ids, _delivery, Counts, moving, Owners, _time, Releasing);
         KeyLocks = new KeyLockOperations(() => view().Map, calls, _participants, ids, handOffWaits, Owners, _time);
-        Turns = new KeyTurns(view, calls, _time);
+        Turns = new HotKeyScheduler(view, calls, _time);
     }
 
     public TransactionCounts Counts { get; }
@@ -70,7 +70,7 @@ internal sealed class TransactionDispatcher : ICallInterceptor
 
     public KeyLockOperations KeyLocks { get; }
 
-    public KeyTurns Turns { get; }
+    public HotKeyScheduler Turns { get; }
 
     /// <summary>
     /// Takes a batch with a transaction across ranges, which has reserved space in the group's queue. Returns false if
@@ -92,7 +92,7 @@ internal sealed class TransactionDispatcher : ICallInterceptor
         if (request.Transaction.Reservation is { IsEmpty: false } token && batch is not RetriedBatch)
             KeyLocks.Release(token, except: request.Plan.Parts.Select(part => part.Group));
         if (request.Plan.Parts.Count == 1) return false;
-        if (batch is TurnCommit commit) commit.SpansGroups = true;
+        if (batch is HotKeyCommit commit) commit.SpansGroups = true;
         if (batch is RetriedBatch repeated)
         {
             replica.Unqueue(batch);
@@ -132,7 +132,8 @@ internal sealed class TransactionDispatcher : ICallInterceptor
         if (!replica.View.IsLeader || replica.Machine is not { } machine) return;
         _delivery.Sweep(replica, machine, _coordinator.IsRunning);
         if (!_resolvers.TryGetValue(replica.Group, out var resolver) || resolver.Replica != replica)
-            _resolvers[replica.Group] = resolver = new PartResolver(replica, _participants, _time, Torn, _logger);
+            _resolvers[replica.Group] = resolver = new PreparedTransactionResolver(replica, _participants, _time, Torn,
+                _logger);
         resolver.Sweep(machine.Parts.Open);
     });
 
@@ -151,7 +152,7 @@ internal sealed class TransactionDispatcher : ICallInterceptor
                 return true;
             case GroupCommand.CommandOneofCase.ResolvePart:
                 if (_coordinator.IsRunning(AttemptId.From(command.ResolvePart.Attempt)))
-                    proposal.Completed(LogIndex.None, PartResolver.StillRunning, null);
+                    proposal.Completed(LogIndex.None, PreparedTransactionResolver.StillRunning, null);
                 else ProposeWithheld(replica, proposal, new GroupId(command.ResolvePart.Group));
                 return true;
             default:

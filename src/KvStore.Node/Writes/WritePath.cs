@@ -49,7 +49,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     public void Propose(WriteBatch batch)
     {
         Invariant.That(batch.Commands.Count > 0, "only validated commands are proposed");
-        if (batch.Commands is { UsesTurn: true, Count: 1 } && batch is not (TurnCommit or RetriedBatch))
+        if (batch.Commands is { UsesTurn: true, Count: 1 } && batch is not (HotKeyCommit or RetriedBatch))
             transactions.Turns.Commit(batch, Propose);
         else if (batch.Commands.Fences is { } fences) RegisterFences(batch, fences, registered: 0);
         else Enqueue(batch);

@@ -26,7 +26,7 @@ internal sealed class NodeAccess : IDisposable
         var signIns = new PasswordAuthenticator(Gate, node.Users, passwords);
         Calls = new GuardedCalls(Gate, Callers, new AccessRequestBuilder(ranges), _running);
         Leases = new LeaseAccess(node, router, Gate);
-        Claims = new ClaimAccess(node, router, Gate, Leases);
+        Claims = new LockAccessRules(node, router, Gate, Leases);
         Metrics = new MetricsAccess(Gate, Callers, signIns);
         var changes = new UserChanges(node, ranges, router, options.Tls, time);
         EtcdAccounts = new EtcdAccounts(node, ranges, Gate, changes, options);
@@ -38,7 +38,7 @@ internal sealed class NodeAccess : IDisposable
     public CallerAuthenticator Callers { get; }
     public GuardedCalls Calls { get; }
     public LeaseAccess Leases { get; }
-    public ClaimAccess Claims { get; }
+    public LockAccessRules Claims { get; }
     public MetricsAccess Metrics { get; }
     public UsersService Users { get; }
     public EtcdAccounts EtcdAccounts { get; }

@@ -25,7 +25,8 @@ internal sealed class EtcdApi
     /// <param name="native">The native handlers with their authorization, all registered already.</param>
     /// <param name="stopping">Cancelled when the server stops.</param>
     public EtcdApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
-        LocalServices native, LowMemoryCallLimiter whenFull, DiskSpace disk, CallRecorder recorder, ITimeSource time,
+        InProcessServiceRegistry native, LowMemoryCallLimiter whenFull, DiskSpace disk, CallRecorder recorder,
+        ITimeSource time,
         CancellationToken stopping)
     {
         var ports = EtcdPortList.Parse(options.EtcdPorts)!;
@@ -36,9 +37,9 @@ internal sealed class EtcdApi
         var alarms = new EtcdAlarms(node, ranges, router, revisions, disk);
         var status = new EtcdStatus(node, keyspaces, revisions, headers, relay, alarms);
         // Lock and Election are built on the services that are registered here.
-        var inner = new LocalServices();
+        var inner = new InProcessServiceRegistry();
         var watches = new KeyWatches(inner);
-        var queues = new ClaimQueues(inner, watches);
+        var queues = new LockWaiterQueues(inner, watches);
         var maintenance = new EtcdMaintenanceService(keyspaces, headers, status, alarms,
             new EtcdHashes(keyspaces, headers, native), new EtcdLeadership(node),
             new EtcdSnapshots(node, keyspaces, headers, native, access.Gate, access.EtcdAccounts),
@@ -47,7 +48,7 @@ internal sealed class EtcdApi
         var passwords =
             new EtcdPasswords(access.Gate, access.Passwords, access.EtcdTokens, native, options.EtcdBcryptCost);
         var timeouts = options.ToNodeOptions();
-        var leader = new RequiredLeader(node, keyspaces, timeouts.ElectionTimeoutMax, timeouts.WatchLeaderlessMax);
+        var leader = new RequireLeaderCheck(node, keyspaces, timeouts.ElectionTimeoutMax, timeouts.WatchLeaderlessMax);
         inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
             new EtcdWatchService(node, keyspaces, revisions, headers, leader, access.ForWatches, stopping)))));
         // A service needs no authorization of its own if it reaches data only through the native handlers, which check
@@ -58,7 +59,7 @@ internal sealed class EtcdApi
                 new EtcdKvService(native, keyspaces, headers, new LeasedPutAuthorizer(access.Leases),
                 options.ValueBytesMax)))),
             inner.Add(relay.Wrap(Lease.BindService(new EtcdLeaseService(native, keyspaces, revisions, headers)))),
-            Watch.BindService(new WatchSignIn(inner, access.Gate, keyspaces, headers)),
+            Watch.BindService(new WatchAuthentication(inner, access.Gate, keyspaces, headers)),
             access.Calls.Wrap(relay.WrapStreams(Maintenance.BindService(maintenance))),
             Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges, ports),
                 new MemberRemoval(node, native, router))),

@@ -9,11 +9,11 @@ namespace KvStore.Server.Etcd;
 /// The outermost layer of every etcd service. It identifies the caller before the handler runs, because the choice of
 /// keyspace and the relaying depend on the caller. It also translates errors and counts calls.
 /// </summary>
-internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCallers callers, RequiredLeader leader,
+internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCallers callers, RequireLeaderCheck leader,
     CallMetrics metrics) : PassThroughBinder(builder)
 {
     public static ServerServiceDefinition Wrap(ServerServiceDefinition service, EtcdCallers callers,
-        RequiredLeader leader, CallMetrics metrics)
+        RequireLeaderCheck leader, CallMetrics metrics)
     {
         var builder = ServerServiceDefinition.CreateBuilder();
         service.BindService(new EtcdCalls(builder, callers, leader, metrics));

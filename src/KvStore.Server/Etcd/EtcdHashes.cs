@@ -11,7 +11,7 @@ namespace KvStore.Server.Etcd;
 /// Hashes the keys that exist at a revision, as this node's replica stores them. Replicas of one keyspace have equal
 /// hashes at equal revisions. The hash differs from etcd's, which covers etcd's storage format.
 /// </summary>
-internal sealed class EtcdHashes(EtcdKeyspaces keyspaces, EtcdHeaders headers, LocalServices native)
+internal sealed class EtcdHashes(EtcdKeyspaces keyspaces, EtcdHeaders headers, InProcessServiceRegistry native)
 {
     private const string Kv = "kvstore.v1.Kv";
 

@@ -100,7 +100,7 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
     private static CallOptions With(CallOptions options, EtcdKeyspace keyspace, ServerCallContext context)
     {
         options.Headers!.Add(EtcdKeyspaces.RelayHeader, keyspace.Name);
-        if (RequiredLeader.IsRequested(context)) options.Headers.Add(RequiredLeader.Header, "true");
+        if (RequireLeaderCheck.IsRequested(context)) options.Headers.Add(RequireLeaderCheck.Header, "true");
         return options;
     }
 

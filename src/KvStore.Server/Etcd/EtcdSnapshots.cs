@@ -14,7 +14,8 @@ using StoredRecord = KvStore.Storage.Engine.StoredRecord;
 namespace KvStore.Server.Etcd;
 
 /// <summary>Streams a keyspace from this node's replica as a snapshot file that etcd can restore.</summary>
-internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHeaders headers, LocalServices native,
+internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHeaders headers,
+    InProcessServiceRegistry native,
     AccessGate gate, EtcdAccounts accounts)
 {
     /// <summary>

@@ -14,7 +14,7 @@ namespace KvStore.Server.Etcd;
 /// Answers Cluster.MemberRemove by draining and removing the node. Operators erase a member as soon as the call has
 /// succeeded, so it succeeds only when the cluster no longer depends on the node.
 /// </summary>
-internal sealed class MemberRemoval(KvNode node, LocalServices native, Router router)
+internal sealed class MemberRemoval(KvNode node, InProcessServiceRegistry native, Router router)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     /// <summary>Leaves time for the error to reach the client before its deadline.</summary>

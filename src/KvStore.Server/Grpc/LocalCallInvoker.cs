@@ -9,7 +9,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Grpc;
 
-/// <summary>Lets generated gRPC clients call the handlers of <see cref="LocalServices"/>. Thread-safe.</summary>
+/// <summary>
+/// Lets generated gRPC clients call the handlers of <see cref="InProcessServiceRegistry"/>. Thread-safe.
+/// </summary>
 internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> handlers, HttpContext origin,
     string? token) : CallInvoker
 {

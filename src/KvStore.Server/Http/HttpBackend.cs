@@ -14,7 +14,8 @@ namespace KvStore.Server.Http;
 /// <param name="Gate">The access control.</param>
 /// <param name="Ranges">Supplies the cluster map.</param>
 /// <param name="Stopping">Cancelled when the server stops.</param>
-internal sealed record HttpBackend(LocalServices Served, LocalServices Nested, LowMemoryCallLimiter WhenFull,
+internal sealed record HttpBackend(InProcessServiceRegistry Served, InProcessServiceRegistry Nested,
+    LowMemoryCallLimiter WhenFull,
     AccessGate Gate, RangeResolver Ranges, CancellationToken Stopping)
 {
     /// <summary>

@@ -16,8 +16,8 @@ internal sealed class CopyDetection : IDisposable
 {
     private readonly KvNode _node;
     private readonly string _directory;
-    private readonly RunHistory _history;
-    private readonly PeerRuns _peers;
+    private readonly NodeStartHistory _history;
+    private readonly PeerStartHistory _peers;
     private readonly Action<Exception> _stop;
 
     /// <param name="node">The opened node.</param>
@@ -31,8 +31,8 @@ internal sealed class CopyDetection : IDisposable
         (_node, _directory, _stop) = (node, directory, stop);
         try
         {
-            _history = RunHistory.Begin(fileSystem, directory, ProcessId, node.WalBatches.Recovered, logger);
-            _peers = new PeerRuns(fileSystem, directory, logger);
+            _history = NodeStartHistory.Begin(fileSystem, directory, ProcessId, node.WalBatches.Recovered, logger);
+            _peers = new PeerStartHistory(fileSystem, directory, logger);
         }
         catch (IOException failure)
         {
@@ -70,7 +70,7 @@ internal sealed class CopyDetection : IDisposable
             return false;
         if (hello.OutdatedReplicaId > 0 && !hello.IsRebuilt) return true;
         return seen.LastReplicaId > hello.OutdatedReplicaId
-            && RunHistory.AnnouncedIn(hello)?.FindMissing(seen, ulong.MaxValue) is not null;
+            && NodeStartHistory.AnnouncedIn(hello)?.FindMissing(seen, ulong.MaxValue) is not null;
     }
 
     /// <summary>
@@ -117,7 +117,7 @@ internal sealed class CopyDetection : IDisposable
     /// <param name="hello">The handshake of the connection.</param>
     /// <param name="frame">The frame.</param>
     /// <param name="run">The state of the connection, which is null before its first frame.</param>
-    public void Observe(Hello hello, PeerFrame frame, ref PeerRunProgress? run)
+    public void Observe(Hello hello, PeerFrame frame, ref PeerProgressAnnouncement? run)
     {
         if (run is not null) run.Advance(frame.WalBatch, frame.LastReplicaId);
         else if (hello.Run != 0 && (hello.OutdatedReplicaId == 0 || frame.LastReplicaId > hello.OutdatedReplicaId))

@@ -27,7 +27,7 @@ internal static class CrossRangeMarker
     /// <param name="range">The range of the batch's route. A range id never changes its bounds.</param>
     public static ReadOnlyMemory<byte> Mark(ReadOnlyMemory<byte> batch, RangeDescriptor range)
     {
-        if (!RangeCrossing.CanCrossImplicitly(range) || !HasCrossing(batch.Span, range)) return batch;
+        if (!CrossRangeAccessCheck.CanCrossImplicitly(range) || !HasCrossing(batch.Span, range)) return batch;
         return Replace(batch.Span, OperationTag, operation => Replace(operation, TransactionTag,
             transaction => Crosses(transaction, range) ? [.. transaction, AcrossRangesTag, 1] : [.. transaction]));
     }
@@ -47,7 +47,7 @@ internal static class CrossRangeMarker
         try
         {
             TransactionFields.Check(transaction);
-            return RangeCrossing.CrossesImplicitly(Transaction.Parser.ParseFrom(transaction), range);
+            return CrossRangeAccessCheck.CrossesImplicitly(Transaction.Parser.ParseFrom(transaction), range);
         }
         catch (TransactionRefusedException)
         {

@@ -44,7 +44,7 @@ internal sealed class HotKeyTurnService(KvNode node, RangeResolver ranges, Route
         using var turn =
             node.Turns.Take(range, request.Key, request.PendingKeys, CallTimeLimit.Deadline(context, time), origin);
         var recorded = calls.Begin("take_turn", origin, range, request.Key.Memory);
-        TurnGrant grant;
+        HotKeyAccessGrant grant;
         try
         {
             grant = await AwaitGrantAsync(turn, responses, cancellation).ConfigureAwait(false);
@@ -65,7 +65,8 @@ internal sealed class HotKeyTurnService(KvNode node, RangeResolver ranges, Route
         return true;
     }
 
-    private static async Task<TurnGrant> AwaitGrantAsync(KeyTurn turn, IServerStreamWriter<TakeTurnResponse> responses,
+    private static async Task<HotKeyAccessGrant> AwaitGrantAsync(HotKeyAccessRequest turn,
+        IServerStreamWriter<TakeTurnResponse> responses,
         CancellationToken cancellation)
     {
         Task granted = turn.Granted;
@@ -79,7 +80,7 @@ internal sealed class HotKeyTurnService(KvNode node, RangeResolver ranges, Route
         }
     }
 
-    private static TakeTurnResponse ResponseOf(TurnGrant grant) => new()
+    private static TakeTurnResponse ResponseOf(HotKeyAccessGrant grant) => new()
     {
         Turn = grant.Turn, Contended = grant.IsContended,
         Pending = { grant.PendingValues.Select(each => new KeyValue { Key = each.Key, Value = each.Value }) },

@@ -82,7 +82,7 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
     void IThreadPoolWorkItem.Execute()
     {
         Interlocked.Exchange(ref _isQueued, 0);
-        using var turns = InlineIterations.Collect();
+        using var turns = InlineWorkerExecution.Collect();
         // Propose only the writes that are queued now. Later writes schedule themselves, and must not delay the inline
         // run of the replica loop.
         for (var left = Volatile.Read(ref _waiting); left > 0 && _writes.TryDequeue(out var write); left--)

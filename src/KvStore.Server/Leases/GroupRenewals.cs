@@ -16,7 +16,7 @@ namespace KvStore.Server.Leases;
 /// <summary>
 /// Renews leases of one group. A lease is not renewed if it claims a lock that the lease's user may no longer write.
 /// </summary>
-internal sealed class GroupRenewals(KvNode node, ClaimAccess claims, ITimeSource time)
+internal sealed class GroupRenewals(KvNode node, LockAccessRules claims, ITimeSource time)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 

@@ -28,7 +28,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     private const int KeysPerGroupMax = 10_000;
     private const int LeasesPerPageMax = 10_000;
     private int _nextGroup;
-    private volatile GroupChoice? _choice;
+    private volatile LeaseGroupSelection? _choice;
 
     public override async Task<LeaseGrantResponse> Grant(LeaseGrantRequest request, ServerCallContext context)
     {
@@ -238,7 +238,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             var system = map.Resolve(KeyspaceId.System, default)!.Group;
             var groups = map.Ranges.Where(range => !range.HasOwnGroup).Select(range => range.Group).Distinct();
             groups = groups.Where(id => id == system || map.Policies.Serves(map.Find(id)!, map.Policies.OfLocks));
-            _choice = choice = new GroupChoice(map, unresponsive,
+            _choice = choice = new LeaseGroupSelection(map, unresponsive,
                 [.. groups.Where(id => node.ReachesQuorumOf(map, map.Find(id)!)).DefaultIfEmpty(system).Order()]);
         }
         return choice.Groups[(uint)Interlocked.Increment(ref _nextGroup) % (uint)choice.Groups.Length];
@@ -264,6 +264,6 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     private static RpcException Invalid(string message) =>
         Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument, message));
 
-    private sealed record GroupChoice(StateMachine.Placement.ClusterMap Map, IReadOnlyList<NodeId> Unresponsive,
+    private sealed record LeaseGroupSelection(StateMachine.Placement.ClusterMap Map, IReadOnlyList<NodeId> Unresponsive,
         GroupId[] Groups);
 }

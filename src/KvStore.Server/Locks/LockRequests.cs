@@ -17,7 +17,7 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.Server.Locks;
 
 /// <summary>The logic that the lock and election services share: deadlines, errors and waiting for a claim.</summary>
-internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claims, CallRecorder calls,
+internal sealed class LockRequests(KvNode node, Router router, LockAccessRules claims, CallRecorder calls,
     ITimeSource time)
 {
     /// <summary>

@@ -60,7 +60,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
     {
         if (NodesToAsk(options.Join) is not { } nodes) return;
         var seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-        using var directory = JoiningDirectory.Open(options.DataDirectory, files, seed);
+        using var directory = JoiningNodeDirectory.Open(options.DataDirectory, files, seed);
         if (directory is null) return;
         // Check the certificate before joining, so that a process that cannot run as this node does not take over its
         // identity.

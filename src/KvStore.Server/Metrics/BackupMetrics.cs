@@ -25,7 +25,7 @@ internal static class BackupMetrics
         meter.CreateObservableGauge("kvstore_backup_held_bytes_max", () => node.BackupHistoryBytesMax,
             description: "The maximum history that a range retains for a backup (`BackupHistoryMebibytesMax`).");
 
-        void PerHold(string name, Func<HoldStatus, long> value, string description) =>
+        void PerHold(string name, Func<RetentionHoldStatus, long> value, string description) =>
             meter.CreateObservableGauge(name,
                 () => from replica in node.Status().Replicas
                       where replica.StoppedReason is null

@@ -176,10 +176,10 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     /// Until the scope ends, <see cref="PostAndWrite"/> does not start a write for small responses. The gets of one
     /// request then usually share a message, which wakes the client only once.
     /// </summary>
-    public HoldScope Hold()
+    public DeferredFlushScope Hold()
     {
         lock (_lock) _isHolding = true;
-        return new HoldScope(this);
+        return new DeferredFlushScope(this);
     }
 
     /// <summary>
@@ -228,7 +228,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         }
     }
 
-    public readonly ref struct HoldScope(SessionOutput output)
+    public readonly ref struct DeferredFlushScope(SessionOutput output)
     {
         public void Dispose() => output.EndHold();
     }

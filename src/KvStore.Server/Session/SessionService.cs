@@ -50,7 +50,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
                 {
                     if (!output.HasRoom) await output.RoomAsync(context.CancellationToken).ConfigureAwait(false);
                     if (access.AwaitsUsers) await access.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
-                    using (InlineIterations.Collect())
+                    using (InlineWorkerExecution.Collect())
                     using (output.Hold())
                         place = Handle(request, place, traces, reads, access, output, context.CancellationToken);
                 }

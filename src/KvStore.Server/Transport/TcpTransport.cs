@@ -382,7 +382,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             LinkTo(from)?.RedialNow();
             var isCounted = tls is not null || Tls is null;
             var traffic = LinkTo(from)?.Traffic;
-            PeerRunProgress? run = null;
+            PeerProgressAnnouncement? run = null;
             while (frames.TryRead(out body))
             {
                 // A connection is counted at its first frame, because one that only sends a Hello is a probe for TLS
@@ -394,7 +394,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 Copies?.Observe(hello, frame, ref run);
                 if (frame.Probe != 0) Send(from, new PeerFrame { ProbeAnswer = frame.Probe });
                 if (frame.ProbeAnswer != 0) Processes.Answered(hello, frame.ProbeAnswer);
-                using (InlineIterations.Collect()) _receiver?.Received(from, frame);
+                using (InlineWorkerExecution.Collect()) _receiver?.Received(from, frame);
             }
         }
         catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException

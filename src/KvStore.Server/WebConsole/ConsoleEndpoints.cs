@@ -9,7 +9,8 @@ namespace KvStore.Server.WebConsole;
 /// <summary>
 /// Serves the web console on the HTTP port: its files, and a JSON API under /console/api/ that only the console uses.
 /// </summary>
-internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions sessions, LocalServices services)
+internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions sessions,
+    InProcessServiceRegistry services)
 {
     private const string ApiPath = "/console/api/";
     /// <summary>

@@ -27,7 +27,7 @@ internal static class SlowListing
 
     public static async Task<SlowView> ReadAsync(ConsoleCalls calls, ConsoleQuery query)
     {
-        var slow = await SlowSurvey.ReadAsync(calls.AllNodes, TimeSpan.FromMinutes(query.Minutes),
+        var slow = await ClusterSlowCallReport.ReadAsync(calls.AllNodes, TimeSpan.FromMinutes(query.Minutes),
             ConsoleCalls.SurveyTimeout, CancellationToken.None).ConfigureAwait(false);
         var thresholds = slow.Nodes.Select(node => (double?)node.Threshold.TotalMilliseconds);
         return new SlowView([.. slow.Calls.Reverse().Take(CallsMax).Select(ViewOf)],
@@ -36,7 +36,7 @@ internal static class SlowListing
             MissingNodeView.Of(slow.Missing));
     }
 
-    private static SlowCallView ViewOf(ExplainedCall call)
+    private static SlowCallView ViewOf(SlowCallExplanation call)
     {
         var record = call.Record;
         ulong[] stages =

@@ -28,7 +28,7 @@ internal static class TopListing
         {
             Limit = Rows, Order = query.Order, Keyspace = query.Keyspace, Prefix = ByteString.CopyFrom(query.Key.Span),
         };
-        var (top, _, missing) = await TopSurvey
+        var (top, _, missing) = await ClusterLoadReport
             .ReadAsync(calls.AllNodes, request, ConsoleCalls.SurveyTimeout, CancellationToken.None)
             .ConfigureAwait(false);
         return new TopView(ViewOf(top.Total), [.. top.Keys.Select(ViewOf)], [.. top.Prefixes.Select(ViewOf)],

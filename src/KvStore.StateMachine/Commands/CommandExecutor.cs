@@ -19,7 +19,7 @@ namespace KvStore.StateMachine.Commands;
 /// and the client session.
 /// </summary>
 internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments leases, FenceGuard fences,
-    PartTable parts, TransactionExecutor transactions, EntryContext entry)
+    PreparedTransactionTable parts, TransactionExecutor transactions, EntryContext entry)
 {
     /// <summary>The maximum length of a long in decimal: 19 digits and a sign.</summary>
     private const int LongBytesMax = 20;

@@ -11,7 +11,8 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>Applies the commands that decide the outcome of a transaction in its coordinator's log.</summary>
-internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, CommitTable commits, PartExecutor runner,
+internal sealed class DecisionCommands(RangeTable ranges, PreparedTransactionTable parts, CommitTable commits,
+    ParticipantExecutor runner,
     SessionTable sessions, FenceGuard fences, RangeCommandsApplier writes, EntryContext entry)
 {
     private static readonly CommandResult Aborted = new(CommandStatus.Aborted, default);
@@ -38,7 +39,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         return commits.Find(id) is { } record ? result with { CommitSecond = record.Second } : result;
     }
 
-    private CommandResult DecideOnce(DecideTransaction command, PreparedPart? own)
+    private CommandResult DecideOnce(DecideTransaction command, PreparedTransaction? own)
     {
         if (writes.IsBlocked
             || ranges.Find(new RangeRoute(new RangeId(command.Route.RangeId), command.Route.Epoch)) is not { } range)
@@ -54,7 +55,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         return result;
     }
 
-    private CommandResult Execute(DecideTransaction command, HostedRange range, PreparedPart? own)
+    private CommandResult Execute(DecideTransaction command, HostedRange range, PreparedTransaction? own)
     {
         if (command.Fence is { } fence && fences.Check(range, fence.Lock, fence.Token) is { } refused) return refused;
         if (own is null || !own.Ticket.Equals(command.Ticket) || !HoldsAllLocks(own.Id)) return Aborted;
@@ -77,7 +78,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
     private bool HoldsAllLocks(AttemptId id) => id.CompareTo(commits.Floor) > 0 && id.Term == entry.Term.Value;
 
     /// <returns>The response, with the revisions of this group's writes filled in.</returns>
-    private byte[] Commit(DecideTransaction command, PreparedPart own)
+    private byte[] Commit(DecideTransaction command, PreparedTransaction own)
     {
         var second = ranges.RaiseTimestamp(command.UnixSecond);
         var shares = runner.Locate(own);
@@ -89,7 +90,8 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
             FirstKey = ByteString.CopyFrom(own.Locks.FirstKey.Span),
         }));
         var response = TransactionResponse.Parser.ParseFrom(command.Response);
-        return PartExecutor.FillRevisions(response, shares) ? response.ToByteArray() : command.Response.ToByteArray();
+        return ParticipantExecutor.FillRevisions(response, shares)
+            ? response.ToByteArray() : command.Response.ToByteArray();
     }
 
     private CommandResult Resolve(ResolvePart command)

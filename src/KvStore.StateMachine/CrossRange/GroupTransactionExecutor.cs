@@ -7,7 +7,8 @@ using KvStore.StateMachine.Transactions;
 namespace KvStore.StateMachine.CrossRange;
 
 /// <summary>Executes a transaction over several ranges of one group, within one entry.</summary>
-internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable parts, PartExecutor runner)
+internal sealed class GroupTransactionExecutor(RangeTable ranges, PreparedTransactionTable parts,
+    ParticipantExecutor runner)
 {
     /// <summary>
     /// Executes the transaction. The caller has checked that no prepared part holds a conflicting key lock.
@@ -17,9 +18,9 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
     {
         var plan = Cut(keyspace, transaction);
         var part = plan.Parts[0];
-        List<PartExecutor.RangeOperations> shares = [.. part.Ranges.Zip(part.Shares,
+        List<ParticipantExecutor.RangeOperations> shares = [.. part.Ranges.Zip(part.Shares,
             (range, share) =>
-            new PartExecutor.RangeOperations(ranges.Find(new RangeRoute(range.Id, range.Epoch))!, share))];
+            new ParticipantExecutor.RangeOperations(ranges.Find(new RangeRoute(range.Id, range.Epoch))!, share))];
         var truths = ConditionResults.Initial(transaction);
         var keysVisited = runner.EvaluateConditions(shares, ref truths);
         var path = ConditionResults.PathOf(transaction, truths);
@@ -27,7 +28,7 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
         var response = ResultMerger.Merge(plan, path, [run], keysVisited);
         if (!run.Writes) return response;
         Write(shares, run.Path, KeyLocks.Of(keyspace, transaction));
-        PartExecutor.FillRevisions(response, shares);
+        ParticipantExecutor.FillRevisions(response, shares);
         return response;
     }
 
@@ -55,7 +56,7 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
     /// then the old state in the next. The lock lasts until the whole log entry is applied. It also covers the keys
     /// that were only read, because an earlier command of the entry may have written them.
     /// </summary>
-    private void Write(List<PartExecutor.RangeOperations> shares, ByteString path, KeyLocks locks)
+    private void Write(List<ParticipantExecutor.RangeOperations> shares, ByteString path, KeyLocks locks)
     {
         var second = ranges.RaiseTimestamp(0);
         var guard = parts.Describe(new PreparePart { Attempt = new AttemptRecord() }, locks.AsExclusive(), second);

@@ -23,7 +23,7 @@ internal sealed class KeyLocks
     /// <summary>The lowest locked key. Messages use it to identify a transaction.</summary>
     public ReadOnlyMemory<byte> FirstKey => All.FirstKey;
 
-    public static KeyLocks Of(PreparePart part) => Of(part, PartExecutor.Parse(part));
+    public static KeyLocks Of(PreparePart part) => Of(part, ParticipantExecutor.Parse(part));
 
     public static KeyLocks Of(PreparePart part, IEnumerable<Transaction> shares)
     {

@@ -15,7 +15,7 @@ internal static class NumberedPuts
     /// Reads the counters that lie in these ranges, except those that hold no integer. Returns a serialized
     /// <see cref="CounterValues"/>, so the results of several groups can be concatenated.
     /// </summary>
-    public static byte[] ReadCounters(List<PartExecutor.RangeOperations> shares)
+    public static byte[] ReadCounters(List<ParticipantExecutor.RangeOperations> shares)
     {
         var found = new CounterValues();
         foreach (var (range, share) in shares)

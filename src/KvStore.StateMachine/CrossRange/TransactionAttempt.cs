@@ -39,7 +39,7 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
 
     /// <summary>The leases that the group must know before it applies the command.</summary>
     public static IReadOnlyList<LeaseId> LeasesOf(PreparePart command) =>
-        PlannedPart.LeasesOf(PartExecutor.Parse(command).SelectMany(AccessedKeys.AllOf));
+        ParticipantPlan.LeasesOf(ParticipantExecutor.Parse(command).SelectMany(AccessedKeys.AllOf));
 
     /// <summary>
     /// Builds the command that prepares a part. All earlier parts must have been prepared. The command may be repeated.
@@ -95,7 +95,7 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
     public IReadOnlyList<int> PartsToRerun()
     {
         var path = Path;
-        var encoded = PathEncoding.Encode(path);
+        var encoded = TransactionPathEncoding.Encode(path);
         return [.. Enumerable.Range(0, _prepared.Length)
             .Where(part => RunOn(part, encoded) is null && plan.Parts[part].HasOperationsOn(path))];
     }
@@ -104,7 +104,7 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
     {
         RerunPart = new RerunPart
         {
-            Attempt = id.ToRecord(), Ticket = ResultOf(part).Ticket, Path = PathEncoding.Encode(Path),
+            Attempt = id.ToRecord(), Ticket = ResultOf(part).Ticket, Path = TransactionPathEncoding.Encode(Path),
             IsLong = plan.Parts[part].IsLong,
         },
     };
@@ -155,7 +155,7 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
             ? new FinishPart
             {
                 Attempt = id.ToRecord(), Ticket = ResultOf(part).Ticket, Commit = true,
-                Path = PathEncoding.Encode(Path), UnixSecond = decided.CommitSecond!.Value,
+                Path = TransactionPathEncoding.Encode(Path), UnixSecond = decided.CommitSecond!.Value,
                 IsLong = plan.Parts[part].IsLong,
             }
             : new FinishPart { Attempt = id.ToRecord() },
@@ -177,7 +177,7 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id, uin
     {
         Invariant.That(PartsToRerun().Count == 0, "every part has been run on the branches that are decided");
         var path = Path;
-        command.Path = PathEncoding.Encode(path);
+        command.Path = TransactionPathEncoding.Encode(path);
         var runs = Enumerable.Range(0, _prepared.Length).Select(part => RunOn(part, command.Path)).ToList();
         var keysVisited = _prepared.Aggregate(0UL, (sum, prepared) => sum + prepared!.KeysVisited);
         try

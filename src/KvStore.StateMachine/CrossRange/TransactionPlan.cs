@@ -9,7 +9,8 @@ namespace KvStore.StateMachine.CrossRange;
 /// <summary>A transaction that has been divided into one part per group. Immutable.</summary>
 internal sealed class TransactionPlan
 {
-    private TransactionPlan(Transaction transaction, RangeDescriptor firstRange, IReadOnlyList<PlannedPart> parts) =>
+    private TransactionPlan(Transaction transaction, RangeDescriptor firstRange,
+        IReadOnlyList<ParticipantPlan> parts) =>
         (Transaction, FirstRange, Parts) = (transaction, firstRange, parts);
 
     public Transaction Transaction { get; }
@@ -18,7 +19,7 @@ internal sealed class TransactionPlan
     public RangeDescriptor FirstRange { get; }
 
     /// <summary>The parts in order of group id. Preparing them in this order prevents deadlocks.</summary>
-    public IReadOnlyList<PlannedPart> Parts { get; }
+    public IReadOnlyList<ParticipantPlan> Parts { get; }
 
     /// <param name="transaction">A transaction that has passed <see cref="TransactionRules"/>.</param>
     /// <param name="keyspace">The transaction's keyspace.</param>
@@ -44,7 +45,7 @@ internal sealed class TransactionPlan
             }
         }
         var parts = sorted.Where((_, i) => isTouched[i]).GroupBy(range => range.Group).OrderBy(group => group.Key)
-            .Select(group => new PlannedPart(transaction, [.. group]));
+            .Select(group => new ParticipantPlan(transaction, [.. group]));
         return new TransactionPlan(transaction, sorted[IndexOf(sorted, uses[0].Key.Span)], [.. parts]);
     }
 

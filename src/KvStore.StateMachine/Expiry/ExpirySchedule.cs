@@ -9,14 +9,14 @@ namespace KvStore.StateMachine.Expiry;
 internal sealed class ExpirySchedule
 {
     private readonly RangeTable _ranges;
-    private readonly PartTable _parts;
+    private readonly PreparedTransactionTable _parts;
     private bool _hasDeferredKeys;
     private ulong _nextDeadline;
     private long _keysAdded;
     private long _count;
     private bool _hasChanged = true;
 
-    public ExpirySchedule(RangeTable ranges, PartTable parts)
+    public ExpirySchedule(RangeTable ranges, PreparedTransactionTable parts)
     {
         (_ranges, _parts) = (ranges, parts);
         Publish();

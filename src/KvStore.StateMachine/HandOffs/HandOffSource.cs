@@ -16,7 +16,7 @@ namespace KvStore.StateMachine.HandOffs;
 /// <summary>
 /// Applies the commands of a hand-off (a range split, move or merge) in the group that owns the original ranges.
 /// </summary>
-internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable leases, PartTable parts,
+internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable leases, PreparedTransactionTable parts,
     SessionTransfer sessions, RangeCleanup release, RangeMerge merge, EntryContext entry)
 {
     public OutgoingHandOff? Current { get; private set; }
@@ -162,7 +162,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
             : new(RefusalCode.LeaseCannotMove, chosen[0].Lease.Id, group);
     }
 
-    private IEnumerable<PreparedPart> PartsIn(HandOff handOff) => parts.In(handOff.Sources);
+    private IEnumerable<PreparedTransaction> PartsIn(HandOff handOff) => parts.In(handOff.Sources);
 
     private HostedRange[]? Locate(HandOff handOff)
     {

@@ -18,7 +18,8 @@ namespace KvStore.StateMachine.Keyspaces;
 /// duplicated or delayed (docs/internals/keyspaces.md).
 /// </summary>
 internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, RangeTable ranges, LeaseTable leases,
-    PartTable parts, ExpirySchedule expiries, RangeCleanup release, HandOffCommands handOffs, StateHasher hash)
+    PreparedTransactionTable parts, ExpirySchedule expiries, RangeCleanup release, HandOffCommands handOffs,
+    StateHasher hash)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
     private static readonly CommandResult NotYet = new(CommandStatus.ResourceExhausted, default);

@@ -12,7 +12,7 @@ namespace KvStore.StateMachine.Leases;
 
 /// <summary>Applies the group commands about leases.</summary>
 internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable leases, RecordWriter records,
-    PartTable parts, EntryContext entry)
+    PreparedTransactionTable parts, EntryContext entry)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
     private static readonly CommandResult Changed = new(CommandStatus.Ok, default) { HasChanged = true };

@@ -35,12 +35,12 @@ internal sealed class FenceTable(StateHasher hash)
     /// <summary>The remembered removals, oldest first.</summary>
     private readonly LinkedList<Removal> _removals = [];
     private LogIndex _forgotten;
-    private KnownFences _view = KnownFences.Empty;
+    private FencingTokenSnapshot _view = FencingTokenSnapshot.Empty;
 
     private readonly record struct Removal(string Lock, ulong Token, LogIndex Index);
 
     /// <summary>An immutable snapshot of the admitted and removed tokens. Safe to read from any thread.</summary>
-    public KnownFences Known => Volatile.Read(ref _view);
+    public FencingTokenSnapshot Known => Volatile.Read(ref _view);
 
     /// <returns>Ok if the token is accepted from now on, or Fenced if it has been removed. FenceUnregistered if the
     /// command is too old to decide, so that the caller must register with the lock's home again.</returns>
@@ -104,7 +104,7 @@ internal sealed class FenceTable(StateHasher hash)
 
     public void Restore(GroupState state)
     {
-        var restored = KnownFences.Empty;
+        var restored = FencingTokenSnapshot.Empty;
         foreach (var fence in state.AdmittedFences)
         {
             _admitted.Add(fence.Lock, fence.Token);
@@ -122,7 +122,7 @@ internal sealed class FenceTable(StateHasher hash)
 
     private ulong RemovedToken(string name) => _removed.TryGetValue(name, out var node) ? node.Value.Token : 0;
 
-    private KnownFences Forget(KnownFences next)
+    private FencingTokenSnapshot Forget(FencingTokenSnapshot next)
     {
         var oldest = _removals.First!.Value;
         _removals.RemoveFirst();
@@ -137,5 +137,5 @@ internal sealed class FenceTable(StateHasher hash)
         hash.Mix(System.Text.Encoding.UTF8.GetBytes(name));
     }
 
-    private void Publish(KnownFences next) => Volatile.Write(ref _view, next);
+    private void Publish(FencingTokenSnapshot next) => Volatile.Write(ref _view, next);
 }

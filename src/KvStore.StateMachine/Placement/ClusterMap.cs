@@ -120,7 +120,7 @@ public sealed class ClusterMap
     /// The values above which all groups start their counters. They are zero unless a backup was restored into the
     /// cluster.
     /// </summary>
-    internal CounterFloors Floors { get; init; }
+    internal CounterStartValues Floors { get; init; }
     /// <summary>The keyspaces that were dropped. The message must not be modified.</summary>
     internal DroppedKeyspaces Dropped { get; init; } = new();
     /// <summary>The nodes, in order of id.</summary>

@@ -37,7 +37,7 @@ internal static class ClusterMapChanges
                 NodeChanges.GiveUp(map, ClusterMapCodec.FromRecord(command.GiveUpNodes)),
             >= ChangeClusterMap.ChangeOneofCase.BeginHandOff and <= ChangeClusterMap.ChangeOneofCase.EndHandOff =>
                 HandOffChanges.Apply(map, command),
-            ChangeClusterMap.ChangeOneofCase.AdoptRanges => RangeAdoption.Apply(map, command.AdoptRanges),
+            ChangeClusterMap.ChangeOneofCase.AdoptRanges => RangeOwnershipRepair.Apply(map, command.AdoptRanges),
             ChangeClusterMap.ChangeOneofCase.SetBalancing when map.Supports(ClusterFeature.Balancing) =>
                 SetBalancing(map, (BalancingMode)command.SetBalancing),
             ChangeClusterMap.ChangeOneofCase.AddGroup when map.Supports(ClusterFeature.MovingRanges) =>

@@ -40,7 +40,7 @@ internal static class ClusterMapCodec
             HandOffs = [.. record.HandOffs.Select(HandOff.FromRecord)],
             EndedHandOffs = [.. record.EndedHandOffs.Select(HandOff.FromRecord)],
             StoredLastRange = new RangeId(record.LastRangeId),
-            Floors = new CounterFloors(record.FloorNumber, record.FloorLeaseNumber),
+            Floors = new CounterStartValues(record.FloorNumber, record.FloorLeaseNumber),
             Balancing = (BalancingMode)record.Balancing, Dropped = record.DroppedKeyspaces ?? new(),
             LastBackupSecond = record.LastBackupSecond,
         };

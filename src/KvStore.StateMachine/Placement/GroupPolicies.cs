@@ -8,8 +8,8 @@ namespace KvStore.StateMachine.Placement;
 /// Derives the placement policy of each group from the policies of the keyspaces whose ranges it stores. If all those
 /// ranges have the same policy, the group adopts it and its replicas move accordingly. Otherwise, each range whose
 /// policy differs from the group's is misplaced, and moves to a group with its policy. The ranges also move if adopting
-/// their policy would make the group's leases less durable (<see cref="LeaseSurvival"/>). If a group has a range that
-/// can never move, that range determines the group's policy. Immutable.
+/// their policy would make the group's leases less durable (<see cref="LeaseDurabilityRules"/>). If a group has a range
+/// that can never move, that range determines the group's policy. Immutable.
 /// </summary>
 internal sealed class GroupPolicies
 {
@@ -32,10 +32,11 @@ internal sealed class GroupPolicies
             var intended = pinned.Count > 0 ? pinned.Find(policy => !policy.IsNone) ?? PlacementPolicy.None
                 : movable is [var common] ? common
                 : movable.Count > 0 || policies.ContainsValue(group.Placement) ? group.Placement : PlacementPolicy.None;
-            if (pinned.Count == 0 && !LeaseSurvival.AllowsChange(map, group.Placement, intended))
+            if (pinned.Count == 0 && !LeaseDurabilityRules.AllowsChange(map, group.Placement, intended))
                 intended = group.Placement;
             if (group.Id == LockGroup && intended.IsNone && map.Supports(ClusterFeature.LockSurvival)
-                && LeaseSurvival.StrongestGoal(map) is var goal && goal > LeaseSurvival.GoalOf(map, intended))
+                && LeaseDurabilityRules.StrongestGoal(map) is var goal
+                && goal > LeaseDurabilityRules.GoalOf(map, intended))
                 intended = new PlacementPolicy { Survive = goal };
             _intended[group.Id] = intended;
             _misplaced.AddRange(ranges[false].Where(range => policies[range.Keyspace] != intended));
@@ -97,7 +98,8 @@ internal sealed class GroupPolicies
     /// always can, because <see cref="PolicyRules"/> checks its policy.
     /// </summary>
     public bool MayAdopt(GroupDescriptor group, PlacementPolicy policy, Func<GroupId, bool> ownsLeases) =>
-        group.Id == LockGroup || LeaseSurvival.AllowsChange(_map, group.Placement, policy) || !ownsLeases(group.Id);
+        group.Id == LockGroup || LeaseDurabilityRules.AllowsChange(_map, group.Placement, policy)
+            || !ownsLeases(group.Id);
 
     private PlacementPolicy IntendedFor(GroupDescriptor group) =>
         _intended.GetValueOrDefault(group.Id, group.Placement);

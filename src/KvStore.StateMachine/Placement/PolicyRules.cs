@@ -87,8 +87,8 @@ internal static class PolicyRules
             return $"the keyspace '{keyspace.Name}' shares its group with 'system', so the locks and leases of all "
                 + "keyspaces would lose replicas too. If that is intended, give 'system' this policy first";
         var goal = system is not null || keyspace.Id == KeyspaceId.System
-            ? LeaseSurvival.StrongestGoal(placed) : policy.Survive;
-        return placed.Policies.OfLocks is { IsNone: false } locks && LeaseSurvival.GoalOf(placed, locks) < goal
+            ? LeaseDurabilityRules.StrongestGoal(placed) : policy.Survive;
+        return placed.Policies.OfLocks is { IsNone: false } locks && LeaseDurabilityRules.GoalOf(placed, locks) < goal
             ? $"a keyspace would survive the loss of a {VoterLayout.NameOf(goal)}, but its locks and leases would not, "
                 + "because they follow the policy of 'system'. Give 'system' at least that survival goal"
             : null;

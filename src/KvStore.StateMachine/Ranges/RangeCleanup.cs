@@ -8,7 +8,7 @@ namespace KvStore.StateMachine.Ranges;
 /// <summary>
 /// Frees the entries of the group's other tables when keys leave the group in a move, a split or a drop.
 /// </summary>
-internal sealed class RangeCleanup(PartTable parts, LeaseTable leases, SessionTransfer sessions)
+internal sealed class RangeCleanup(PreparedTransactionTable parts, LeaseTable leases, SessionTransfer sessions)
 {
     /// <summary>Releases the prepared parts, lease attachments and client sessions of the ranges.</summary>
     /// <param name="leaving">The ranges that the group is about to remove or to split.</param>

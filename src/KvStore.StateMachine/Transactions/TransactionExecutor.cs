@@ -14,7 +14,7 @@ namespace KvStore.StateMachine.Transactions;
 /// Executes a transaction on one range. It first runs every check that can fail, and then writes all records at one
 /// revision, with sub-revisions counting from 0. If the transaction writes nothing, the revision does not change.
 /// </summary>
-internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments leases, PartTable parts,
+internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments leases, PreparedTransactionTable parts,
     GroupTransactionExecutor acrossRanges, EntryContext entry)
 {
     public CommandResult Execute(HostedRange range, scoped in CommandView command)
@@ -29,7 +29,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
             // If a transaction is allowed to cross ranges implicitly, the leader has already set across_ranges on it.
             if (!transaction.AcrossRanges
                 && !new ColocationUnit(range.Descriptor.Colocation, key.Span).LiesIn(range.Descriptor)
-                && !RangeCrossing.LiesIn(transaction, range.Descriptor))
+                && !CrossRangeAccessCheck.LiesIn(transaction, range.Descriptor))
                 throw TransactionRefusedException.Invalid(
                     new(RefusalCode.UnitOutsideRange, range.Descriptor.Id, key.Span));
             if (!parts.IsEmpty)
@@ -39,7 +39,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
                     return CommandResult.LockedBy(blocker.Number);
                 parts.ReleaseReservation(transaction.Reservation);
             }
-            var response = transaction.AcrossRanges && !RangeCrossing.LiesIn(transaction, range.Descriptor)
+            var response = transaction.AcrossRanges && !CrossRangeAccessCheck.LiesIn(transaction, range.Descriptor)
                 ? acrossRanges.Execute(keyspace, transaction)
                 : ExecuteInRange(range, transaction, ResponseBytesMaxOf(range, command));
             return new CommandResult(CommandStatus.Ok, range.Revision)

@@ -15,7 +15,7 @@ public sealed class LogSweep
     private readonly IRecordStore _records;
     private readonly Func<IReadOnlyDictionary<RangeIncarnation, RangeStore>> _ranges;
     private readonly ILogger _logger;
-    private readonly CopiedHistory _copies = new();
+    private readonly RelocatedVersionTracker _copies = new();
     /// <summary>The end of the log when the sweep began, or 0. Later records are copies or new writes.</summary>
     private long _end;
     /// <summary>The end of the log when the newest durable checkpoint began.</summary>

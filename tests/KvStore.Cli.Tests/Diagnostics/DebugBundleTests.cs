@@ -113,7 +113,8 @@ public sealed class DebugBundleTests : IAsyncLifetime
         var held = new ReportedLock { Kind = "turn", Key = key };
         var slow = new SlowResponse { Calls = { new SlowCallRecord { Key = key, Lock = held, LockWaitUs = 1 } } };
         slow.HeldLocks.Add(held);
-        var survey = SlowSurvey.Of(new([(1, (slow, DateTimeOffset.UnixEpoch))], []), since: TimeSpan.MaxValue);
+        var survey = ClusterSlowCallReport.Of(new([(1, (slow, DateTimeOffset.UnixEpoch))], []),
+            since: TimeSpan.MaxValue);
         var text = string.Concat(new DebugBundle(default, new([node], []), new([], 0, []), new(survey)).Files()
             .Select(file => Encoding.UTF8.GetString(file.Content)));
         Assert.DoesNotContain(Planted, text, StringComparison.Ordinal);

@@ -166,7 +166,7 @@ public sealed class BackupLossTests
         }
     }
 
-    private static List<HoldStatus> Holds(BackupScene scene)
+    private static List<RetentionHoldStatus> Holds(BackupScene scene)
     {
         var holds = scene.World.Nodes[0].Node.Status().Replicas.SelectMany(replica => replica.Holds).ToList();
         Assert.Equal(scene.Cluster.Ranges.Count, holds.Count);

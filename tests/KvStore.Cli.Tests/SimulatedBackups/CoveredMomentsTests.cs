@@ -238,6 +238,6 @@ public sealed class CoveredMomentsTests
     private static void Put(BackupScene scene, string key, string value, KvLeaseId lease = default) =>
         Done(scene.Cluster.PutAsync("default", key, value, new KvWriteOptions { Lease = lease }, default));
 
-    private static IEnumerable<HoldStatus> Holds(BackupScene scene) =>
+    private static IEnumerable<RetentionHoldStatus> Holds(BackupScene scene) =>
         scene.World.Nodes[0].Node.Status().Replicas.SelectMany(replica => replica.Holds);
 }

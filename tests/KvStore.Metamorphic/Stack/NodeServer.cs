@@ -17,7 +17,7 @@ namespace KvStore.Metamorphic.Stack;
 /// <summary>The real services of a node's client port. Their messages are bytes, as on the wire.</summary>
 internal sealed class NodeServer : ServiceBinderBase, IDisposable
 {
-    private readonly LocalServices _handlers = new();
+    private readonly InProcessServiceRegistry _handlers = new();
     private readonly CancellationTokenSource _stopped = new();
     private readonly Router _router;
     private readonly NodeAccess _access;

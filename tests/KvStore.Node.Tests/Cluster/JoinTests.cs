@@ -38,7 +38,7 @@ public class JoinTests
     {
         using var cluster = Started(2);
         var node = cluster.AddMachine();
-        JoiningDirectory.Open(Directory(node), node.Disk, seed: 1)!.Dispose();
+        JoiningNodeDirectory.Open(Directory(node), node.Disk, seed: 1)!.Dispose();
         node.Disk.Crash(1);
         Assert.Contains("has not joined its cluster yet", Assert.Throws<NodeStartException>(node.Start).Message,
             StringComparison.Ordinal);
@@ -183,7 +183,7 @@ public class JoinTests
     private static NodeId Join(VirtualCluster cluster, VirtualNode node)
     {
         var id = Ask(cluster, node, out var place);
-        using var directory = JoiningDirectory.Open(Directory(node), node.Disk, seed: 1)!;
+        using var directory = JoiningNodeDirectory.Open(Directory(node), node.Disk, seed: 1)!;
         directory.Admit(cluster.Map.ClusterId, id, new ReplicaId(place.LostReplicaId));
         node.Configure = options => options with { Id = NodeId.None, Founders = [] };
         return id;
@@ -191,7 +191,7 @@ public class JoinTests
 
     private static NodeId Ask(VirtualCluster cluster, VirtualNode node, out NodeRecord place)
     {
-        using var directory = JoiningDirectory.Open(Directory(node), node.Disk, seed: 1)!;
+        using var directory = JoiningNodeDirectory.Open(Directory(node), node.Disk, seed: 1)!;
         var record = new NodeRecord
         {
             ClientAddress = $"10.0.0.{node.Id}:7100", PeerAddress = $"10.0.0.{node.Id}:7200",

@@ -277,7 +277,7 @@ public class KeyLockTests
         world.Run(cluster.Reserve(cluster.C));
         Assert.Null(world.Run(ReadRevisions()));
 
-        Task<IReadOnlyList<LockedRevision>?> ReadRevisions() =>
+        Task<IReadOnlyList<RevisionUnderSharedLocks>?> ReadRevisions() =>
             world.Nodes[1].Node.KeyLocks.ReadRevisionsAsync(KeyspaceId.Default, [KeySpan.All], world.SoonEnough);
     }
 }

@@ -26,7 +26,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
     {
         var worker = new Recorder { IsBrief = true };
         var wakeup = StartHeld(worker);
-        using (InlineIterations.Collect())
+        using (InlineWorkerExecution.Collect())
         {
             wakeup.Wake();
             wakeup.Wake();
@@ -41,8 +41,8 @@ public sealed class ThreadWorkerHostTests : IDisposable
         Recorder first = new() { IsBrief = true }, second = new() { IsBrief = true }, slow = new();
         var wakeFirst = StartHeld(first);
         var (wakeSecond, wakeSlow) = (_host.Start(second), _host.Start(slow));
-        using (InlineIterations.Collect())
-        using (InlineIterations.Collect())
+        using (InlineWorkerExecution.Collect())
+        using (InlineWorkerExecution.Collect())
         {
             wakeSlow.Wake();
             wakeFirst.Wake();
@@ -65,7 +65,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         var (wakeFirst, wakeSecond) = (StartHeld(first), StartHeld(second));
         first.Turn = wakeSecond.Wake;
         second.Turn = wakeThird.Wake;
-        using (InlineIterations.Collect()) wakeFirst.Wake();
+        using (InlineWorkerExecution.Collect()) wakeFirst.Wake();
         Assert.Equal((1, Environment.CurrentManagedThreadId), (first.Turns, first.Thread));
         Assert.Equal((1, Environment.CurrentManagedThreadId), (second.Turns, second.Thread));
         Assert.True(third.Ran.WaitOne(TimeLimit));
@@ -77,7 +77,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
     {
         var worker = new Recorder { IsBrief = true };
         var wakeup = StartHeld(worker);
-        using (InlineIterations.Collect())
+        using (InlineWorkerExecution.Collect())
         {
             wakeup.Wake();
             worker.IsBrief = false;
@@ -97,7 +97,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
             if (worker.Turns == 1) self!.Wake();
         };
         self = StartHeld(worker);
-        using (InlineIterations.Collect()) self.Wake();
+        using (InlineWorkerExecution.Collect()) self.Wake();
         Assert.Equal((1, Environment.CurrentManagedThreadId), (worker.Turns, worker.Thread));
         _clock.LetGo();
         while (worker.Turns < 2) Assert.True(worker.Ran.WaitOne(TimeLimit));
@@ -109,7 +109,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
     {
         var worker = new Recorder { IsBrief = true, Again = TimeSpan.FromMilliseconds(1) };
         var wakeup = _host.Start(worker);
-        using (InlineIterations.Collect()) wakeup.Wake();
+        using (InlineWorkerExecution.Collect()) wakeup.Wake();
         while (worker.Turns < 3) Assert.True(worker.Ran.WaitOne(TimeLimit));
         Assert.NotEqual(Environment.CurrentManagedThreadId, worker.Thread);
     }
@@ -131,7 +131,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         {
             for (var i = 0; i < Rounds; i++)
             {
-                using (InlineIterations.Collect())
+                using (InlineWorkerExecution.Collect())
                 {
                     Interlocked.Increment(ref asked);
                     wakeup.Wake();
@@ -158,7 +158,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         var wakeup = StartHeld(worker);
         var borrower = new Thread(() =>
         {
-            using (InlineIterations.Collect()) wakeup.Wake();
+            using (InlineWorkerExecution.Collect()) wakeup.Wake();
         });
         borrower.Start();
         Assert.True(entered.Wait(TimeLimit));
@@ -168,7 +168,7 @@ public sealed class ThreadWorkerHostTests : IDisposable
         Assert.False(stopper.Join(TimeSpan.FromMilliseconds(50)));
         leave.Set();
         Assert.True(stopper.Join(TimeLimit) && borrower.Join(TimeLimit));
-        using (InlineIterations.Collect()) wakeup.Wake();
+        using (InlineWorkerExecution.Collect()) wakeup.Wake();
         Assert.Equal(1, worker.Turns);
     }
 

@@ -104,12 +104,12 @@ public sealed class NodeFileMutationTests
             case "REMOVED": directory.Removed.HasAny(GroupId.Meta); break;
             case "REPLICA-2": directory.NameOf(new GroupId(2)); break;
             case "TOKEN": new TokenCheck(Options, directory, null, disk).Run(new(() => []), log); break;
-            case "RUNS": RunHistory.Begin(disk, Data, 79, 50, log); break;
-            case "PEER-RUNS": new PeerRuns(disk, Data, log).Dispose(); break;
+            case "RUNS": NodeStartHistory.Begin(disk, Data, 79, 50, log); break;
+            case "PEER-RUNS": new PeerStartHistory(disk, Data, log).Dispose(); break;
             case "OUTDATED":
                 _ = new OutdatedReplicas(disk, Data, () => throw new InvalidOperationException("No node runs."), log);
                 break;
-            case "SEPARATED": ClusterSeparation.Run(Options, directory, null, new(() => []), disk, log); break;
+            case "SEPARATED": ClonedClusterConverter.Run(Options, directory, null, new(() => []), disk, log); break;
             case "SCRUB": ScrubProgress.Read(disk, Data); break;
             default: throw new ArgumentOutOfRangeException(nameof(file), file, "The file has no reader.");
         }

@@ -33,13 +33,13 @@ internal sealed class ModelCluster
     private readonly Dictionary<RangeId, MonotonicTime> _arrivals = [];
     private readonly Random _random;
     private HandOffHistory _history = HandOffHistory.Empty;
-    private ClusterSurveyBuilder _surveyor;
+    private BalancingInputBuilder _surveyor;
     private (ulong Revision, MonotonicTime Next) _planned, _placed;
 
     /// <summary>Starts three nodes in three zones, whose data is in one range.</summary>
     public ModelCluster(ModelData data, int seed)
     {
-        (Data, _random, _surveyor) = (data, new Random(seed), new ClusterSurveyBuilder(Policy));
+        (Data, _random, _surveyor) = (data, new Random(seed), new BalancingInputBuilder(Policy));
         var first = InitialClusterMap.Build(new BootstrapSettings("model",
             [.. Enumerable.Range(1, Founders).Select(i =>
             new InitialNode(new((ulong)i), $"n{i}:1", $"n{i}:2", ZoneOf(i)))],
@@ -128,7 +128,7 @@ internal sealed class ModelCluster
     public void SetMode(BalancingMode mode) => Apply(new() { SetBalancing = (uint)mode });
 
     /// <summary>A new leader has the history of hand-offs, but none of its predecessor's observations.</summary>
-    public void ChangeMetaLeader() => _surveyor = new ClusterSurveyBuilder(Policy);
+    public void ChangeMetaLeader() => _surveyor = new BalancingInputBuilder(Policy);
 
     /// <summary>Halves the widest ranges in place, as if the cluster had a longer past.</summary>
     public void CutInto(int count)

@@ -61,7 +61,7 @@ internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck che
         if (!life.HasEnded) watch.Dispose();
     }
 
-    private LockWatch? Watch(NodeLife life)
+    private LockChangeSubscription? Watch(NodeLife life)
     {
         try
         {

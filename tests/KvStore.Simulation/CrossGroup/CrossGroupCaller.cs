@@ -138,7 +138,7 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
     }
 
     /// <summary>Waits for a turn on the first key. The turn expires unless a commit names it.</summary>
-    public async Task<TurnGrant?> TakeTurnAsync(IReadOnlyList<string> keys)
+    public async Task<HotKeyAccessGrant?> TakeTurnAsync(IReadOnlyList<string> keys)
     {
         List<ByteString> pending = Random.Chance(80) ? [.. keys.Select(Steps.Bytes)] : [];
         var reply = await client.CallRoutedAsync(() => client.Map.RangeOf(keys[0])!.Group, node => node.Node.Turns.Take(

@@ -72,7 +72,7 @@ internal sealed class HotKeyWorkload(SimulationRun run, string name) : TeamWorkl
     }
 
     private async Task UpdateAsync(CrossGroupCaller caller, CounterCheck[] pair, Transaction transaction,
-        TurnGrant? turn)
+        HotKeyAccessGrant? turn)
     {
         foreach (var key in pair.Select(each => each.Key))
         {

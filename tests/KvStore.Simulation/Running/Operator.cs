@@ -59,7 +59,7 @@ internal sealed class Operator(SimulationRun run)
     {
         run.Cluster.TakeOutOfService(node);
         var path = run.Cluster.OptionsOf(node.Id).DataDirectory;
-        using (var directory = JoiningDirectory.Open(path, node.Disk, _random.Next())!)
+        using (var directory = JoiningNodeDirectory.Open(path, node.Disk, _random.Next())!)
         {
             var incarnation = ByteString.CopyFrom(directory.Incarnation.Span);
             await UntilAsync($"node {node.Id} gets a place",

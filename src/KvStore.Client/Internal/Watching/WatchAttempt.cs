@@ -5,12 +5,12 @@ using KvEntryMessage = KvStore.Protocol.V1.KeyValue;
 namespace KvStore.Client.Internal.Watching;
 
 /// <summary>
-/// One registration of a watch at one node. It forwards the node's updates to its <see cref="WatchPart"/>, and
+/// One registration of a watch at one node. It forwards the node's updates to its <see cref="RangeWatch"/>, and
 /// completes with the reason why the registration ended.
 /// </summary>
 /// <param name="predecessor">The earlier attempt, which keeps delivering events until this attempt is established. At
-/// most one of the two accesses the <see cref="WatchPart"/> at a time.</param>
-internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchRoute place,
+/// most one of the two accesses the <see cref="RangeWatch"/> at a time.</param>
+internal sealed class WatchAttempt(RangeWatch part, Dispatcher dispatcher, WatchRoute place,
     WatchAttempt? predecessor = null) : IWatchListener
 {
     private const int EventOverheadBytes = 200;

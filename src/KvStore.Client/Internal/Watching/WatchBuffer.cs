@@ -1,7 +1,7 @@
 namespace KvStore.Client.Internal.Watching;
 
 /// <summary>
-/// The queue between the single consumer of a watch and its producers, one <see cref="WatchPart"/> per range. Adding
+/// The queue between the single consumer of a watch and its producers, one <see cref="RangeWatch"/> per range. Adding
 /// never blocks. The size is still bounded, because a producer stops receiving events when the buffer reports that it
 /// is full.
 /// </summary>

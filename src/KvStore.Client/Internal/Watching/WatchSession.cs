@@ -4,7 +4,7 @@ using KvStore.Client.Internal.Routing;
 namespace KvStore.Client.Internal.Watching;
 
 /// <summary>
-/// One enumeration of a watch. It runs one <see cref="WatchPart"/> per range and merges their events.
+/// One enumeration of a watch. It runs one <see cref="RangeWatch"/> per range and merges their events.
 /// </summary>
 internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRange range, KvWatchOptions options,
     KvClientOptions client)
@@ -128,11 +128,11 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
         }
     }
 
-    /// <summary>Starts the <see cref="WatchPart"/> that watches an interval. The caller must hold the lock.</summary>
+    /// <summary>Starts the <see cref="RangeWatch"/> that watches an interval. The caller must hold the lock.</summary>
     private void Run(KvRange interval, ulong? revision)
     {
         if (!_isEstablished) _unestablished++;
-        var part = new WatchPart(this, dispatcher, interval, revision);
+        var part = new RangeWatch(this, dispatcher, interval, revision);
         _running.Add(Task.Run(() => part.RunAsync(_ended.Token)));
     }
 

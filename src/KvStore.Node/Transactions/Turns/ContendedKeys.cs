@@ -12,25 +12,25 @@ internal sealed class ContendedKeys
 {
     private const int SlotCount = 1024;
 
-    private readonly KeyTurnQueue?[] _slots = new KeyTurnQueue?[SlotCount];
+    private readonly HotKeyWaitQueue?[] _slots = new HotKeyWaitQueue?[SlotCount];
     private int _count;
 
     public bool Contains(KeyspaceId keyspace, ReadOnlySpan<byte> key) => Volatile.Read(ref _count) > 0
         && Volatile.Read(ref SlotOf(key)) is { } queue && queue.Keyspace == keyspace
         && key.SequenceEqual(queue.Key.Span);
 
-    public void Add(KeyTurnQueue queue)
+    public void Add(HotKeyWaitQueue queue)
     {
         if (Interlocked.Exchange(ref SlotOf(queue.Key.Span), queue) is null) Interlocked.Increment(ref _count);
     }
 
-    public void Remove(KeyTurnQueue queue)
+    public void Remove(HotKeyWaitQueue queue)
     {
         if (Interlocked.CompareExchange(ref SlotOf(queue.Key.Span), null, queue) == queue)
             Interlocked.Decrement(ref _count);
     }
 
-    private ref KeyTurnQueue? SlotOf(ReadOnlySpan<byte> key)
+    private ref HotKeyWaitQueue? SlotOf(ReadOnlySpan<byte> key)
     {
         var hash = default(HashCode);
         hash.AddBytes(key);

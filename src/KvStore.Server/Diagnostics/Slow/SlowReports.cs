@@ -19,7 +19,7 @@ internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, 
 
     public SlowResponse Read(ServerCallContext context)
     {
-        var names = new KeyDisclosure(gate, Caller.Of(context), context.Method, node.Map);
+        var names = new KeyVisibilityFilter(gate, Caller.Of(context), context.Method, node.Map);
         var ((calls, count), owners, threshold) = (slow.History.Read(), node.LockOwners.Read(), slow.HistoryLimit);
         var response = new SlowResponse
         {
@@ -39,7 +39,7 @@ internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, 
         return response;
     }
 
-    private SlowCallRecord RecordOf(SlowCallEntry kept, KeyDisclosure names)
+    private SlowCallRecord RecordOf(SlowCallEntry kept, KeyVisibilityFilter names)
     {
         var (call, group) = (kept.Call, kept.Call.Range?.Group ?? default(GroupId));
         var replicas = call.MaySpanGroups ? null : node.Map?.Find(group)?.Replicas;
@@ -61,7 +61,7 @@ internal sealed class SlowReports(KvNode node, SlowCalls slow, SlowSyncs syncs, 
         ulong Of(CallStage stage) => Microseconds(kept.Stages[(int)stage]);
     }
 
-    private IEnumerable<ReportedLock> HeldLocks(TimeSpan threshold, KeyDisclosure names) =>
+    private IEnumerable<ReportedLock> HeldLocks(TimeSpan threshold, KeyVisibilityFilter names) =>
         (from replica in node.LedReplicas
          let now = replica.GroupTimeAt(time.Now)
          from part in replica.Machine?.Parts.Open?.All ?? []

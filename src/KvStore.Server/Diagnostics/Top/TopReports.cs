@@ -18,7 +18,7 @@ internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes si
 
     public async Task<TopResponse> ReadAsync(TopRequest request, ServerCallContext context)
     {
-        var names = new KeyDisclosure(gate, Caller.Of(context), context.Method, node.Map);
+        var names = new KeyVisibilityFilter(gate, Caller.Of(context), context.Method, node.Map);
         var filter = FilterOf(request, names);
         var limit = request.Limit == 0 ? LimitDefault : (int)request.Limit;
         var response = RatesOf(request, filter, limit, names);
@@ -32,7 +32,7 @@ internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes si
         return response;
     }
 
-    private TopKeyFilter FilterOf(TopRequest request, KeyDisclosure names)
+    private TopKeyFilter FilterOf(TopRequest request, KeyVisibilityFilter names)
     {
         if (!Enum.IsDefined(request.Order)) throw Invalid($"order: {(int)request.Order} is not known to this node");
         if (request.Limit > TopLists.LimitMax) throw Invalid($"limit: must be at most {TopLists.LimitMax}");
@@ -55,7 +55,7 @@ internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes si
         return new TopKeyFilter(keyspace.Id, request.Prefix, depth);
     }
 
-    private TopResponse RatesOf(TopRequest request, TopKeyFilter filter, int limit, KeyDisclosure names)
+    private TopResponse RatesOf(TopRequest request, TopKeyFilter filter, int limit, KeyVisibilityFilter names)
     {
         var window = request.WindowMs == 0 ? WindowDefault : TimeSpan.FromMilliseconds(request.WindowMs);
         var (now, total, order) = (calls.Now, new CallRates(), request.Order);

@@ -9,7 +9,8 @@ using Native = KvStore.Protocol.V1;
 namespace KvStore.Server.Etcd.Authentication;
 
 /// <summary>Hashes and checks the passwords that arrive through the etcd API, on the node that was called.</summary>
-internal sealed class EtcdPasswords(AccessGate gate, Passwords passwords, EtcdTokens tokens, LocalServices native,
+internal sealed class EtcdPasswords(AccessGate gate, Passwords passwords, EtcdTokens tokens,
+    InProcessServiceRegistry native,
     int bcryptCost)
 {
     private static readonly NodeError Wrong = new(NodeErrorCode.Unauthenticated, "wrong name or password");

@@ -12,7 +12,7 @@ internal sealed class GatewayCall : InProcessCall
 {
     private const string MetadataPrefix = "Grpc-Metadata-";
     /// <summary>The only metadata that the etcd API defines.</summary>
-    private static readonly string[] Known = ["authorization", "token", RequiredLeader.Header];
+    private static readonly string[] Known = ["authorization", "token", RequireLeaderCheck.Header];
 
     public GatewayCall(string method, HttpContext http)
         : base(http, method, DateTime.MaxValue, http.RequestAborted)

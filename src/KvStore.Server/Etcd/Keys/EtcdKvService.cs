@@ -12,7 +12,7 @@ namespace KvStore.Server.Etcd.Keys;
 
 /// <summary>Implements etcdserverpb.KV. Each write is one call of a native handler, and so one log entry.</summary>
 /// <param name="requestBytesMax">The size limit of a request that may write.</param>
-internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspaces, EtcdHeaders headers,
+internal sealed class EtcdKvService(InProcessServiceRegistry native, EtcdKeyspaces keyspaces, EtcdHeaders headers,
     LeasedPutAuthorizer leasedPuts, int requestBytesMax) : KV.KVBase
 {
     private const string Service = "kvstore.v1.Kv";

@@ -8,7 +8,7 @@ using Native = KvStore.Protocol.V1;
 namespace KvStore.Server.Etcd.Keys;
 
 /// <summary>Serves etcd's Range with a native get, or with the pages of a native scan at one revision.</summary>
-internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
+internal sealed class EtcdRanges(InProcessServiceRegistry native, EtcdHeaders headers)
 {
     /// <summary>
     /// The memory overhead that is counted for each key-value entry of a response. The entry's .NET objects really take

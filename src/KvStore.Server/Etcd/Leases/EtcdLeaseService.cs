@@ -8,7 +8,8 @@ using Native = KvStore.Protocol.V1;
 namespace KvStore.Server.Etcd.Leases;
 
 /// <summary>Implements etcdserverpb.Lease with native leases that belong to the call's keyspace.</summary>
-internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keyspaces, EtcdRevisions revisions,
+internal sealed class EtcdLeaseService(InProcessServiceRegistry native, EtcdKeyspaces keyspaces,
+    EtcdRevisions revisions,
     EtcdHeaders headers) : Lease.LeaseBase
 {
     private const string Service = "kvstore.v1.Lease";
@@ -28,7 +29,7 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
         native.Unary<Native.LeaseListRequest, Native.LeaseListResponse>(Service, "List");
     private readonly UnaryServerMethod<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse> _history =
         native.Unary<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse>("kvstore.v1.Kv", "DescribeHistory");
-    private readonly NativeRenewals _renewals = new(native);
+    private readonly NativeLeaseRenewals _renewals = new(native);
 
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {

@@ -6,7 +6,7 @@ using KvStore.Etcd.V3.Locking;
 namespace KvStore.Server.Etcd.Locking;
 
 /// <summary>Implements v3electionpb.Election. Its own errors have the code Unknown, as in etcd.</summary>
-internal sealed class EtcdElectionService(ClaimQueues queues, KeyWatches watches) : Election.ElectionBase
+internal sealed class EtcdElectionService(LockWaiterQueues queues, KeyWatches watches) : Election.ElectionBase
 {
     public override async Task<CampaignResponse> Campaign(CampaignRequest request, ServerCallContext context)
     {
@@ -48,7 +48,7 @@ internal sealed class EtcdElectionService(ClaimQueues queues, KeyWatches watches
     public override async Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream,
         ServerCallContext context)
     {
-        var (start, end) = ClaimQueues.IntervalOf(request.Name);
+        var (start, end) = LockWaiterQueues.IntervalOf(request.Name);
         while (true)
         {
             var first = await queues.FirstAsync(request.Name, context).ConfigureAwait(false);

@@ -9,7 +9,7 @@ using KvStore.StateMachine;
 namespace KvStore.Server.Etcd.Locking;
 
 /// <summary>Implements v3lockpb.Lock.</summary>
-internal sealed class EtcdLockService(ClaimQueues queues, EtcdKeyspaces keyspaces, CallRecorder calls)
+internal sealed class EtcdLockService(LockWaiterQueues queues, EtcdKeyspaces keyspaces, CallRecorder calls)
     : KvStore.Etcd.V3.Locking.Lock.LockBase
 {
     public override async Task<LockResponse> Lock(LockRequest request, ServerCallContext context)
@@ -26,7 +26,8 @@ internal sealed class EtcdLockService(ClaimQueues queues, EtcdKeyspaces keyspace
         finally
         {
             if (wait is var (keyspace, origin, since))
-                calls.AddLockWait(origin, keyspace, ClaimQueues.IntervalOf(request.Name).Start.Span, calls.Now - since,
+                calls.AddLockWait(origin, keyspace, LockWaiterQueues.IntervalOf(request.Name).Start.Span,
+                    calls.Now - since,
                     calls.Now);
         }
     }

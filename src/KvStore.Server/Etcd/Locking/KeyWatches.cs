@@ -6,7 +6,7 @@ using KvStore.Server.Grpc;
 namespace KvStore.Server.Etcd.Locking;
 
 /// <summary>Runs single watches through the etcd Watch service, on behalf of a caller.</summary>
-internal sealed class KeyWatches(LocalServices etcd)
+internal sealed class KeyWatches(InProcessServiceRegistry etcd)
 {
     /// <summary>
     /// Passes events to <paramref name="isLast"/> until it returns true. The method also returns if the events have
@@ -18,7 +18,7 @@ internal sealed class KeyWatches(LocalServices etcd)
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var stream = new SingleWatchStream(watch, isLast);
         var running = etcd.Duplex<WatchRequest, WatchResponse>("etcdserverpb.Watch", "Watch")(
-            stream, stream, new InnerCall(context, context.Deadline, stop.Token));
+            stream, stream, new NestedCallContext(context, context.Deadline, stop.Token));
         if (await Task.WhenAny(stream.Finished, running).ConfigureAwait(false) == running)
         {
             // Unless the caller has disconnected, a watch is cancelled only when the server stops.

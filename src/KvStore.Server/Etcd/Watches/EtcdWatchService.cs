@@ -10,7 +10,7 @@ namespace KvStore.Server.Etcd.Watches;
 /// <summary>Implements etcdserverpb.Watch on the node's watches, with the authorization of native watches.</summary>
 /// <param name="stopping">Cancelled when the server stops.</param>
 internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, EtcdRevisions revisions,
-    EtcdHeaders headers, RequiredLeader leader, Func<ServerCallContext, WatchAccess?> accessOf,
+    EtcdHeaders headers, RequireLeaderCheck leader, Func<ServerCallContext, WatchAccess?> accessOf,
     CancellationToken stopping) : Watch.WatchBase
 {
     public override async Task Watch(IAsyncStreamReader<WatchRequest> requestStream,

@@ -6,7 +6,7 @@ namespace KvStore.Server.Hosting.Workers;
 
 /// <summary>
 /// A worker and its dedicated thread. The worker's iterations run one at a time, either on that thread or, if they are
-/// brief, inline on the thread that woke the worker (<see cref="InlineIterations"/>).
+/// brief, inline on the thread that woke the worker (<see cref="InlineWorkerExecution"/>).
 /// </summary>
 internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWakeup
 {
@@ -48,7 +48,7 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
             if (state is not (Idle or Running)) return;
             var wanted = state == Idle ? Wanted : RunningAndWanted;
             if (Interlocked.CompareExchange(ref _state, wanted, state) != state) continue;
-            if (state == Idle && !(worker.IsBrief && InlineIterations.TryTake(this))) _gate.Set();
+            if (state == Idle && !(worker.IsBrief && InlineWorkerExecution.TryTake(this))) _gate.Set();
             return;
         }
     }
@@ -109,7 +109,7 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
         }
         // A worker with long iterations mostly produces work for one with short iterations. Running that second worker
         // on this thread saves a wake-up.
-        using (InlineIterations.Collect()) RunOnce();
+        using (InlineWorkerExecution.Collect()) RunOnce();
     }
 
     /// <summary>

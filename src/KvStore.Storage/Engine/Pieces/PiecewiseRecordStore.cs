@@ -40,7 +40,7 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     public void ScanRecovered(RecordScan onRecord, CanSkip canSkip)
     {
         _skipped.Clear();
-        var heads = new HeadAssembler();
+        var heads = new RecordHeaderAssembler();
         log.ScanRecovered((in RecordId id, in RecordHead record) =>
         {
             if (RecordPieces.NumberOf(id) == 0) onRecord(id, record);
@@ -180,7 +180,7 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     /// </summary>
     private byte[]? ReadHead(in RecordId given, ReadOnlySpan<byte> piece)
     {
-        var heads = new HeadAssembler();
+        var heads = new RecordHeaderAssembler();
         for (int number = 1; ; number++)
         {
             var id = RecordPieces.IdOf(RecordPieces.OwnerOf(given), number);

@@ -127,7 +127,7 @@ internal sealed class GroupSet : IDisposable
         {
             var part = Set[group].Machine.Parts.Open!.Find(Steps.Id)!;
             var outcome = Set.Apply(Coordinator.Value, part.Resolve(new GroupId(group)));
-            Assert.True(Set.Apply(group, PreparedPart.FinishFor(outcome)).Flag);
+            Assert.True(Set.Apply(group, PreparedTransaction.FinishFor(outcome)).Flag);
             return outcome.Flag;
         }
     }

@@ -14,7 +14,7 @@ public sealed class KeyLockTests : IDisposable
 
     private readonly GroupSet _set = GroupSet.OfTwo();
 
-    private PreparedPartSet Open => _set[1].Machine.Parts.Open!;
+    private PreparedTransactionSet Open => _set[1].Machine.Parts.Open!;
 
     public void Dispose() => _set.Dispose();
 

@@ -28,7 +28,7 @@ public sealed class TransactionDateTests : IDisposable
         var decided = attempt.Decide(second: 11);
         WriteAt(60, "y");
         var held = Hold("z", second: 61);
-        Assert.Equal((61, 50UL), (held.Number, HoldCommands.CoveredSecond(held)));
+        Assert.Equal((61, 50UL), (held.Number, RetentionHoldCommands.CoveredSecond(held)));
         attempt.Finish(decided);
         WriteAt(40, "y");
         _set[2].Checkpoint();
@@ -37,7 +37,7 @@ public sealed class TransactionDateTests : IDisposable
         Assert.Equal([50UL, 60, 50, 61], Seconds("z"));
         Assert.Equal(50UL, _set.OwnerOf("z").Held.EarliestSecond(new Revision(1), new Revision(4)));
         Assert.Equal(50UL, _set.OwnerOf("z").Held.TransactionSecond);
-        Assert.Equal(62UL, HoldCommands.CoveredSecond(Hold("z", second: 62)));
+        Assert.Equal(62UL, RetentionHoldCommands.CoveredSecond(Hold("z", second: 62)));
     }
 
     [Fact]

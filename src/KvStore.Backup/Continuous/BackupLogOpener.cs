@@ -1,0 +1,158 @@
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Encryption;
+using KvStore.Backup.Files;
+using KvStore.Backup.Progress;
+using KvStore.Backup.Storage;
+using KvStore.Client;
+using KvStore.Client.History;
+using KvStore.Shared.Versions;
+
+namespace KvStore.Backup.Continuous;
+
+/// <summary>Resumes the newest log of a location if that leaves no gap, and otherwise starts a new log.</summary>
+internal sealed class BackupLogOpener(IBackupCluster cluster, IBackupStorage storage, byte[]? userKey,
+    IReadOnlyList<string>? keyspaces, TimeProvider time, Notices notices)
+{
+    /// <param name="abandoned">
+    /// The last segment of a log that can no longer be restored, or null. Its retention hold is released and placed
+    /// again, which makes the nodes' metrics report that nothing is restorable.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="KvBackupException">
+    /// The key or a keyspace is wrong, the cluster version is too low, or the location belongs to another cluster.
+    /// </exception>
+    public Task<OpenedLog> OpenAsync(SegmentManifest? abandoned, CancellationToken cancellationToken) =>
+        ClusterMapRetry.UseAsync(cluster, time, map => OpenAsync(map, abandoned, cancellationToken), cancellationToken);
+
+    private async Task<OpenedLog> OpenAsync(KvClusterMap map, SegmentManifest? abandoned,
+        CancellationToken cancellationToken)
+    {
+        map.Require(ClusterFeature.HoldingHistory);
+        var ranges = RangeSelection.Of(RangeSelection.WithoutDropping(map), keyspaces);
+        var logs = await CheckLocationAsync(map, ranges, cancellationToken).ConfigureAwait(false);
+        var run = (ulong)(time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds;
+        if (abandoned is not null)
+            await cluster.History.ReleaseInKeyspacesAsync(abandoned.Name, keyspaces ?? [], cancellationToken)
+                .ConfigureAwait(false);
+        else if (logs.Newest is var (found, last))
+        {
+            var folder = found.WithKey(userKey);
+            var stopped = new OpenedLog(folder, await folder.ReadAsync(last.Number, cancellationToken)
+                .ConfigureAwait(false), folder.Files.UnwrapKey(last, userKey), new(last.Name, last.Log, run), map)
+            {
+                Keyspaces = keyspaces,
+            };
+            RequireSameOptions(stopped, ranges);
+            await BackupFormatMarker.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
+            var obstacle = found.CorruptSegments.Values.FirstOrDefault()?.Message
+                ?? await TakeOverHoldAsync(stopped, cancellationToken).ConfigureAwait(false);
+            if (obstacle is null) return stopped;
+            notices.Warn($"{folder.Files.Path} ends at {RecoveryPoints.Format(last.Written)}, and a new log begins "
+                + $"after a gap: {obstacle}");
+        }
+        return await BeginAsync(map, ranges, abandoned ?? logs.Newest?.Last, run, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    private async Task<LogCatalog> CheckLocationAsync(KvClusterMap map, List<KvRangePlace> ranges,
+        CancellationToken cancellationToken)
+    {
+        var root = new BackupFolder(storage, "");
+        if (await root.HasAsync(BackupFolder.ManifestName, cancellationToken).ConfigureAwait(false))
+            throw BackupLocation.IsSingleBackup(root);
+        var backups = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        backups.RequireKnownFormats();
+        backups.WarnOfUnreadable(notices);
+        var logs = await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false);
+        if (backups.Finished.Count > 0 || logs.Newest is not null)
+            BackupSourceCluster.CheckForContinuousBackup(backups, logs,
+                await ClusterSurvey.TakeAsync(cluster, map.ClusterId, ranges, SkipReported(map), cancellationToken)
+                    .ConfigureAwait(false));
+        return logs;
+    }
+
+    /// <summary>
+    /// Returns an outage tracker that skips the groups that the cluster map reports as unavailable. The log can then
+    /// resume without waiting for those groups, and saves the writes to their ranges later.
+    /// </summary>
+    private static GroupOutages SkipReported(KvClusterMap map) =>
+        new(map, isRequired: group => !GroupOutages.IsReported(map, group));
+
+    /// <summary>
+    /// Starts a new log. It inherits the name of the retention hold and the retention period from the previous log.
+    /// </summary>
+    private async Task<OpenedLog> BeginAsync(KvClusterMap map, List<KvRangePlace> ranges, SegmentManifest? previous,
+        ulong run, CancellationToken cancellationToken)
+    {
+        // Check first that every group is reachable. If the start failed at one group, it would leave retention holds
+        // on the ranges of the other groups.
+        await ClusterSurvey.TakeAsync(cluster, map.ClusterId, ranges.DistinctBy(range => range.Group),
+            new GroupOutages(map, isRequired: static _ => true), cancellationToken).ConfigureAwait(false);
+        await BackupFormatMarker.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
+        var definitions = KeyspaceSet.Of(map, ranges, isComplete: keyspaces is null);
+        var hold = new KvHistoryHold(previous?.Name ?? RetentionHoldName.Derive(storage), run, run)
+        {
+            FollowsMoves = true, FollowsKeyspaces = definitions is { IsComplete: true },
+        };
+        var starts = new List<LogRange>();
+        foreach (var range in ranges)
+        {
+            var mark = await cluster.History.BeginAsync(range, hold, cancellationToken).ConfigureAwait(false);
+            starts.Add(LogPositions.Unwritten(range, definitions) with
+            {
+                After = mark.Revision, Through = mark.Revision, Second = mark.Second, LatestSecond = mark.LatestSecond,
+            });
+        }
+        var (now, key) = (time.GetUtcNow(), userKey is null ? null : BackupKey.Generate(userKey));
+        var origin = new SegmentManifest(BackupFormat.Current, map.ClusterId, hold.Name, hold.Log, now, key?.Wrapped,
+            previous?.PromisedSeconds ?? 0, Number: 0, now, starts, new BackupFile("", 0, 0, 0, ""))
+        {
+            Definitions = definitions,
+        };
+        return new OpenedLog(new LogFolder(storage, BackupFolder.NameAt(now), userKey), origin, key, hold, map)
+        {
+            Keyspaces = keyspaces,
+        };
+    }
+
+    private void RequireSameOptions(OpenedLog log, List<KvRangePlace> ranges)
+    {
+        var stored = log.Last.Ranges.Select(range => range.Keyspace).Distinct().ToList();
+        var difference = log.Key is null && userKey is not null ? "is not encrypted"
+            : keyspaces is null && log.Last.AllKeyspaces ? null
+            : stored.SequenceEqual(ranges.Select(range => range.Keyspace).Distinct()) ? null
+            : $"covers the keyspaces {string.Join(',', stored)}";
+        if (difference is not null)
+            throw new KvBackupException(KvBackupError.InvalidArgument,
+                $"{log.Folder.Files.Path} {difference}. Resume it with the same options, or use a new location.");
+    }
+
+    /// <returns>The reason why the log cannot be resumed, or null if the cluster has every missing write.</returns>
+    private async Task<string?> TakeOverHoldAsync(OpenedLog log, CancellationToken cancellationToken)
+    {
+        // Warnings are ignored here, because the first step of the log repeats this call and reports them.
+        if (LogLayout.After(log.Last).Follow(log.Map, keyspaces, log.Last, static _ => { }) is not { } layout)
+            return "the keyspaces of the cluster have changed";
+        try
+        {
+            foreach (var (range, saved) in RangeSelection.WithoutDropping(log.Map).Ranges
+                .Where(range => !GroupOutages.IsReported(log.Map, range.Group))
+                .Join(layout.Ranges, range => range.Id, saved => saved.Range, (range, saved) => (range, saved)))
+            {
+                var mark =
+                    await cluster.History.AdvanceAsync(range, log.HoldAfter(log.Last), new(saved.Through, 0),
+                        cancellationToken).ConfigureAwait(false);
+                // Check that the cluster still has the writes after the end of the log. The read fails if the log has
+                // lost its last files, because the retention hold has then advanced beyond the remaining segments.
+                await cluster.History.ReadAsync(range, saved.Through, mark.Revision, cancellationToken)
+                    .AnyAsync(cancellationToken).ConfigureAwait(false);
+            }
+            return null;
+        }
+        catch (KvException e) when (e is KvNotFoundException or KvCompactedException or KvFutureRevisionException)
+        {
+            return e.Message;
+        }
+    }
+}

@@ -1,0 +1,117 @@
+using Grpc.Core;
+using KvStore.Client.Internal.Routing;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Internal;
+
+/// <summary>The calls of <see cref="KvCluster"/> that ask particular nodes, and that are not retried.</summary>
+internal sealed class SingleNodeCalls(Dispatcher dispatcher, KvClient client)
+{
+    private readonly NodeCalls _nodes = new(dispatcher.Connections, dispatcher.Topology);
+
+    public async Task<KvClusterMap> MapAsync(CancellationToken cancellationToken)
+    {
+        var failures = new List<Failure>();
+        foreach (var address in dispatcher.Topology.Candidates())
+        {
+            try
+            {
+                var map =
+                    await dispatcher.Connections.To(address).Cluster.GetMapAsync(new GetMapRequest(),
+                        Options(cancellationToken)).ConfigureAwait(false);
+                if (dispatcher.Topology.Learn(map, address) is not { } foreign) return KvClusterMap.From(map);
+                failures.Add(foreign);
+            }
+            catch (RpcException e)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                failures.Add(FailureReader.Read(e, address));
+            }
+        }
+        cancellationToken.ThrowIfCancellationRequested();
+        throw FailureTranslation.ToException(failures[0],
+            $"cluster map: {string.Join("; ", failures.Select(f => f.Message))}", KvOutcome.NotApplied);
+    }
+
+    public async Task<KvNodeStatus> StatusAsync(string endpoint, CancellationToken cancellationToken)
+    {
+        var address = Endpoint.Parse(endpoint).First().Address;
+        try
+        {
+            return KvNodeStatus.From(
+                await _nodes.CallAsync(address, Options(cancellationToken),
+                    static (node, options) => node.Cluster.StatusAsync(new StatusRequest(), options),
+                    static status => status.NodeId).ConfigureAwait(false));
+        }
+        catch (RpcException e)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var failure = FailureReader.Read(e, address);
+            failure = await dispatcher.Topology.WrongPortAsync(failure, address).ConfigureAwait(false) ?? failure;
+            throw FailureTranslation.ToException(failure, $"status: {failure.Message}", KvOutcome.NotApplied);
+        }
+    }
+
+    public async Task TransferLeadershipAsync(ulong group, ulong targetNode, CancellationToken cancellationToken)
+    {
+        var map = await MapAsync(cancellationToken).ConfigureAwait(false);
+        var known = map.Groups.FirstOrDefault(g => g.Id == group)
+            ?? throw new KvNotFoundException($"transfer: there is no group {group}.");
+        if (map.Nodes.All(n => n.Id != targetNode))
+            throw new KvNotFoundException($"transfer: there is no node {targetNode}.");
+        var leaderId = known.Leader;
+        // If the map names no leader, ask the target node of the transfer, which has a replica of the group. The map
+        // may have come from a node that has no replica and therefore does not know the leader.
+        if (leaderId == 0)
+            leaderId = (await StatusAsync(map.Nodes.First(n => n.Id == targetNode).ClientAddress, cancellationToken)
+                .ConfigureAwait(false)).Replicas.FirstOrDefault(replica => replica.Group == group)?.Leader ?? 0;
+        var leader = map.Nodes.FirstOrDefault(n => n.Id == leaderId)
+            ?? throw new KvUnavailableException($"transfer: the leader of group {group} is not known.");
+        var request = new TransferLeadershipRequest { GroupId = group, TargetNode = targetNode };
+        try
+        {
+            await _nodes.CallAsync(leader.ClientAddress, Options(cancellationToken),
+                (node, options) => node.Cluster.TransferLeadershipAsync(request, options)).ConfigureAwait(false);
+        }
+        catch (RpcException e)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var failure = FailureReader.Read(e, leader.ClientAddress);
+            throw FailureTranslation.ToException(failure, $"transfer: {failure.Message}", KvOutcome.Unknown);
+        }
+    }
+
+    public async Task<KvVerification> VerifyAsync(string endpoint, CancellationToken cancellationToken)
+    {
+        var address = Endpoint.Parse(endpoint).First().Address;
+        try
+        {
+            for (var (ticket, pause) = (0UL, 50); ; pause = Math.Min(2 * pause, 2000))
+            {
+                var request = new VerifyRequest { Ticket = ticket };
+                var answer = await _nodes.CallAsync(address, Options(cancellationToken),
+                    (node, options) => node.Cluster.VerifyAsync(request, options)).ConfigureAwait(false);
+                if (answer.Done)
+                    return new KvVerification((long)answer.Bytes,
+                        [.. answer.Corruptions.Select(each => new KvCorruption(each.Path, each.Problem, each.Remedy))]);
+                ticket = answer.Ticket;
+                await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            throw new KvPreconditionFailedException(
+                "verify: the node runs an earlier release, which cannot verify its data", KvOutcome.NotApplied, e);
+        }
+        catch (RpcException e)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var failure = FailureReader.Read(e, address);
+            throw FailureTranslation.ToException(failure, $"verify: {failure.Message}", KvOutcome.NotApplied);
+        }
+    }
+
+    public CallOptions Options(CancellationToken cancellationToken) =>
+        new CallOptions().WithDeadline(DateTime.UtcNow + client.Options.Timeout).WithCancellationToken(
+            cancellationToken);
+}

@@ -1,7 +1,0 @@
-using KvStore.StateMachine.Placement;
-using KvStore.Storage.Engine;
-
-namespace KvStore.Node.Transactions;
-
-/// <summary>The revision that a range had while shared key locks kept writers away.</summary>
-public readonly record struct LockedRevision(RangeDescriptor Range, Revision Revision);

@@ -1,0 +1,65 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Raft;
+using KvStore.Server.Grpc;
+
+namespace KvStore.Server.Etcd;
+
+/// <summary>
+/// Implements the metadata <c>hasleader</c>, with which a client asks for an error while the node has no leader. A node
+/// without a replica of the keyspace relays the metadata instead.
+/// </summary>
+/// <param name="waitMax">How long a unary call waits for a leader, so that it survives a leader transfer.</param>
+/// <param name="leaderlessMax">How long a stream may be without a leader, so that it survives an election.</param>
+internal sealed class RequireLeaderCheck(KvNode node, EtcdKeyspaces keyspaces, TimeSpan waitMax, TimeSpan leaderlessMax)
+{
+    public const string Header = "hasleader";
+    private const int ChecksPerLimit = 5;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly NodeError NoLeader = new(NodeErrorCode.Unavailable,
+        "this node knows no leader of the keyspace's group, and the call requires one; try another node");
+
+    public static bool IsRequested(ServerCallContext context) =>
+        context.GetHttpContext().Request.Headers[Header] == "true";
+
+    /// <summary>Whether the call requires a leader, and this node's replica knows none.</summary>
+    public bool IsMissing(ServerCallContext context) => IsRequested(context) && HasNone(keyspaces.Of(context).Group);
+
+    /// <exception cref="NodeException">The call requires a leader, and none has appeared in time.</exception>
+    public async ValueTask WaitAsync(ServerCallContext context)
+    {
+        for (var waited = TimeSpan.Zero; IsMissing(context); waited += PollInterval)
+        {
+            if (waited >= waitMax) throw new NodeException(NoLeader);
+            await Task.Delay(PollInterval, context.CancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Runs a stream's handler, and ends it if it requires a leader and has had none for too long.</summary>
+    public async Task RunAsync(ServerCallContext context, Func<ServerCallContext, Task> handler)
+    {
+        if (!IsRequested(context))
+        {
+            await handler(context).ConfigureAwait(false);
+            return;
+        }
+        var (group, misses, interval) = (keyspaces.Of(context).Group, 0, leaderlessMax / ChecksPerLimit);
+        using var call = new CancellableCall(context);
+        using var checks = new Timer(_ =>
+        {
+            misses = HasNone(group) ? misses + 1 : 0;
+            if (misses > ChecksPerLimit) call.End(NoLeader);
+        }, null, interval, interval);
+        try
+        {
+            await handler(call).ConfigureAwait(false);
+        }
+        catch (Exception e) when (call.EndedBy is { } error && e is OperationCanceledException or RpcException)
+        {
+            throw new NodeException(error);
+        }
+    }
+
+    private bool HasNone(GroupId group) => node.Hears(group) && node.LeaderOf(group) == NodeId.None;
+}
