@@ -1,6 +1,5 @@
 using System.Globalization;
 using KvStore.Simulation.Checks;
-using KvStore.Simulation.CrossGroup;
 
 namespace KvStore.Simulation.Updates;
 

@@ -3,7 +3,6 @@ using KvStore.Node.Tests.StateMachine.CrossRange;
 using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Shared.Updates;
 using KvStore.Simulation.Clients;
-using KvStore.Simulation.World;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
