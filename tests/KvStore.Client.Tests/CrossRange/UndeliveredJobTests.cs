@@ -28,7 +28,8 @@ public sealed class UndeliveredJobTests(SingleNode node) : CrossRangeTest(node)
         for (var round = 0; round < 2; round++)
         {
             var stopping = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
-            var start = new BeforeTransaction();
+            // A worker's first transaction is the one that counts its attempts.
+            var start = new Before<TransactionRequest>();
             await using var client = Connect(start, KvTransport.Unary);
             await using var services = new ServiceCollection().AddSingleton<IKvClient>(client)
                 .AddScoped<Handler>(_ =>
@@ -53,10 +54,23 @@ public sealed class UndeliveredJobTests(SingleNode node) : CrossRangeTest(node)
         var scheduler = new KvScheduler(Client, _name);
         await scheduler.ScheduleAsync("job", KvSchedule.Once(DateTimeOffset.UnixEpoch) with { MaxAttempts = 1 });
         using var stop = new CancellationTokenSource();
-        await using (var client = Connect(new BeforeTransaction { Action = stop.Cancel }, KvTransport.Unary))
+        await using (var client = Connect(new Before<TransactionRequest> { Action = stop.Cancel }, KvTransport.Unary))
             await Assert.ThrowsAnyAsync<OperationCanceledException>(
                 () => new KvScheduler(client, _name).TakeAsync(Long, stop.Token));
         Assert.Equal(1, (await scheduler.TryTakeAsync(Long))?.Attempt);
+    }
+
+    [Fact]
+    public async Task A_wait_that_is_cancelled_while_its_job_is_being_locked_releases_the_lock()
+    {
+        await new KvWorkQueue(Client, _name).EnqueueAsync("job");
+        using var stop = new CancellationTokenSource();
+        await using (var client = Connect(new Before<AcquireLockRequest> { Action = stop.Cancel }, KvTransport.Unary))
+        {
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(
+                () => new KvWorkQueue(client, _name).TakeAsync(Long, stop.Token));
+        }
+        Assert.Equal(1, (await new KvWorkQueue(Client, _name).TryTakeAsync(Long))?.Attempt);
     }
 
     private sealed class Handler : IKvJobHandler
@@ -64,8 +78,8 @@ public sealed class UndeliveredJobTests(SingleNode node) : CrossRangeTest(node)
         public Task HandleAsync(KvWorkItem job, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
-    /// <summary>A worker's first transaction is the one that counts its attempts.</summary>
-    private sealed class BeforeTransaction : Interceptor
+    /// <summary>Runs an action before each request of one type.</summary>
+    private sealed class Before<T> : Interceptor
     {
         public Action Action { get; set; } = () => { };
 
@@ -75,7 +89,7 @@ public sealed class UndeliveredJobTests(SingleNode node) : CrossRangeTest(node)
             ClientInterceptorContext<TRequest, TResponse> context,
             AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
         {
-            if (IsEnabled && request is TransactionRequest) Action();
+            if (IsEnabled && request is T) Action();
             return continuation(request, context);
         }
     }

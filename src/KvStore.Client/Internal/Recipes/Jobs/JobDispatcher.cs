@@ -31,7 +31,7 @@ internal sealed class JobDispatcher<TJob> where TJob : class
     private readonly List<JobRequest<TJob>> _requests = [];
     private TaskCompletionSource? _wake;
 
-    /// <summary>Completes when the jobs that are being started have been delivered or put back.</summary>
+    /// <summary>Completes when the jobs that are being locked and started have been delivered or released.</summary>
     private volatile Task _starting = Task.CompletedTask;
     private NewJobWatcher<TJob>? _arrivals;
     private bool _isServing, _isIdling, _isTicking, _isRemoved;
@@ -72,8 +72,8 @@ internal sealed class JobDispatcher<TJob> where TJob : class
                 feed.Wake();
             });
             await ((Task)request.Task).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            // A cancelled caller may dispose the client next. Wait until any job that was started for this caller has
-            // been put back, because that needs the client.
+            // A cancelled caller may dispose the client next. Wait until any job that was locked for this caller has
+            // been released, because that needs the client.
             if (request.Task.IsCanceled) await feed._starting.ConfigureAwait(false);
             return await request.Task.ConfigureAwait(false);
         }
@@ -167,7 +167,17 @@ internal sealed class JobDispatcher<TJob> where TJob : class
                 foreach (var request in expired) request.TrySetResult(null);
                 return false;
             }
-            await ClaimAsync(candidates).ConfigureAwait(false);
+            var starting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _starting = starting.Task;
+            try
+            {
+                // A caller that was cancelled before the assignment above does not wait, so lock nothing for it.
+                if (Waiting().Count > 0) await ClaimAsync(candidates).ConfigureAwait(false);
+            }
+            finally
+            {
+                starting.SetResult();
+            }
         }
         return true;
     }
@@ -185,8 +195,6 @@ internal sealed class JobDispatcher<TJob> where TJob : class
         if (hasLostRace) _search.LostRace();
         _hesitationMs = hasLostRace ? Math.Clamp(2 * _hesitationMs, HesitationMinMs, HesitationMaxMs)
             : _hesitationMs * HesitationDecay;
-        var starting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _starting = starting.Task;
         var unused = claims.Select(claim => claim.Lock).ToHashSet();
         try
         {
@@ -194,10 +202,7 @@ internal sealed class JobDispatcher<TJob> where TJob : class
         }
         finally
         {
-            var release = Task.WhenAll(unused.Select(held => held.ReleaseAsync(JobReleaseReason.Kept)));
-            await release.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            starting.SetResult();
-            await release.ConfigureAwait(false);
+            await Task.WhenAll(unused.Select(held => held.ReleaseAsync(JobReleaseReason.Kept))).ConfigureAwait(false);
         }
     }
 
