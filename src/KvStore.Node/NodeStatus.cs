@@ -57,7 +57,8 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     internal OwnedRanges? Owned { get; init; }
 
     /// <summary>
-    /// The status of each continuous backup's retention hold, which keeps history from being compacted, in each range.
+    /// The status of the retention holds, one per continuous backup and range. A hold prevents history from being
+    /// compacted.
     /// </summary>
     internal IEnumerable<RetentionHoldStatus> Holds { get; init; } = [];
 

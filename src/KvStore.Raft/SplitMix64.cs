@@ -1,8 +1,8 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// A replica's pseudorandom number generator (Steele, Lea and Flood, 2014). Its state is eight bytes, so the seed
-/// determines the whole sequence.
+/// A replica's pseudorandom number generator (Steele, Lea and Flood, 2014). It has eight bytes of state, and the same
+/// seed always produces the same sequence.
 /// </summary>
 internal sealed class SplitMix64(ulong seed)
 {

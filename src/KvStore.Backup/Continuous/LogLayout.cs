@@ -76,7 +76,8 @@ internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
         };
 
     /// <summary>
-    /// Returns the drops since the previous map, including those of keyspaces that were also created since then.
+    /// Returns the keyspaces that were dropped since the previous cluster map, including any that were both created and
+    /// dropped in that time.
     /// </summary>
     private IEnumerable<StoredKeyspaceDrop> FindDrops(KvClusterMap map, List<StoredKeyspace> live, SegmentManifest last)
     {

@@ -39,7 +39,7 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
 
     public string Make(Caller user) => Prefix + tokens.Make(user.EtcdName, user.Stamp, KeyOf(user.Keyspace!));
 
-    /// <summary>Returns the caller as a user of the keyspace.</summary>
+    /// <summary>Returns a copy of the caller that is authenticated as the named etcd user of the keyspace.</summary>
     public Caller AsUser(Caller caller, string keyspace, string name, ulong stamp)
     {
         var user = caller with

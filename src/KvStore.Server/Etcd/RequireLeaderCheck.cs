@@ -6,8 +6,8 @@ using KvStore.Server.Grpc;
 namespace KvStore.Server.Etcd;
 
 /// <summary>
-/// Implements the metadata <c>hasleader</c>, with which a client asks for an error while the node has no leader. A node
-/// without a replica of the keyspace relays the metadata instead.
+/// Implements etcd's require-leader option (the gRPC metadata <c>hasleader</c>), with which a call fails if the node
+/// knows no leader. A node without a replica of the keyspace forwards that metadata with the call instead.
 /// </summary>
 /// <param name="waitMax">How long a unary call waits for a leader, so that it survives a leader transfer.</param>
 /// <param name="leaderlessMax">How long a stream may be without a leader, so that it survives an election.</param>

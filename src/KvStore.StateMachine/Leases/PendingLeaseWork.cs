@@ -19,5 +19,5 @@ internal sealed record PendingLeaseWork(ulong NextDeadline, bool IsCollecting, I
     public Term ExtendedIn { get; init; } = new(ulong.MaxValue);
 }
 
-/// <summary>Ended leases to which another group may still have keys attached.</summary>
+/// <summary>Expired or revoked leases to which the group <c>User</c> may still have keys attached.</summary>
 internal sealed record LeaseRelease(GroupId User, IReadOnlyList<LeaseId> Leases);

@@ -7,7 +7,7 @@ namespace KvStore.Jepsen.Workloads.AcrossRanges;
 /// A roster workload that detects phantoms. Each roster consists of one prefix in each range. A transaction scans all
 /// these prefixes, and inserts or deletes a key.
 /// </summary>
-internal sealed class PhantomWorkload : MemberSetWorkload
+internal sealed class PhantomWorkload : RosterWorkload
 {
     private int _members;
 

@@ -7,7 +7,7 @@ namespace KvStore.Jepsen.Workloads.AcrossRanges;
 /// A roster workload that detects write skew. Each roster consists of one flag in each range. A transaction reads all
 /// flags, and sets or clears one.
 /// </summary>
-internal sealed class WriteSkewWorkload : MemberSetWorkload
+internal sealed class WriteSkewWorkload : RosterWorkload
 {
     private const string On = "on", Off = "off";
 

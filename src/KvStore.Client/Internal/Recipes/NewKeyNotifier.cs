@@ -19,8 +19,9 @@ internal sealed class NewKeyNotifier : IDisposable
     }
 
     /// <summary>
-    /// Waits until a key has been created since the previous wait, the watch has started or restarted and may have
-    /// missed keys, or the timeout has elapsed. A caller that reads the keys after each wait misses none of them.
+    /// Waits for the first of three events: a key was created since the previous wait; the watch started or restarted,
+    /// and may have missed keys; or the timeout elapsed. A caller that reads the keys after each wait misses none of
+    /// them.
     /// </summary>
     /// <exception cref="KvException">The watch has failed.</exception>
     /// <exception cref="OperationCanceledException">The token was cancelled.</exception>

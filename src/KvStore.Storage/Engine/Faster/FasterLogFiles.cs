@@ -75,7 +75,9 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
         }
     }
 
-    /// <summary>Does the same as <see cref="Walk"/> for a store that cannot open without these records.</summary>
+    /// <summary>
+    /// Calls <see cref="Walk"/> during startup, when a corrupt record means that the store cannot open.
+    /// </summary>
     /// <exception cref="StoreCorruptException">A record is corrupt.</exception>
     public void WalkAtStart(long from, long to, Visitor visit)
     {

@@ -5,7 +5,7 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Workloads.AcrossRanges;
 
 /// <summary>Checks that every snapshot and every committed transaction saw one or two members in a roster.</summary>
-internal static class MemberSetHistory
+internal static class RosterHistory
 {
     public const string Change = "change", Snapshot = "snapshot";
 

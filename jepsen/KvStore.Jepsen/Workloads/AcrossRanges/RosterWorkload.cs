@@ -11,7 +11,7 @@ namespace KvStore.Jepsen.Workloads.AcrossRanges;
 /// different ranges, so only the validation of their reads keeps the count within its bounds. No transaction repairs a
 /// broken roster, so the final reads see it.
 /// </summary>
-internal abstract class MemberSetWorkload : IWorkload
+internal abstract class RosterWorkload : IWorkload
 {
     private const int Rosters = 4;
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15);
@@ -53,11 +53,11 @@ internal abstract class MemberSetWorkload : IWorkload
     protected abstract void Remove(IKvTransactionContext tx, string member);
 
     private Task<bool> ReadAsync(RecordingClient actor, int roster) =>
-        actor.ReadAsync("", MemberSetHistory.Snapshot, roster, async client => Describe(
+        actor.ReadAsync("", RosterHistory.Snapshot, roster, async client => Describe(
             await ReadMembersAsync(await client.SnapshotAsync(), roster)));
 
     private Task<bool> ChangeAsync(RecordingClient actor, int roster) =>
-        actor.WriteAsync("", MemberSetHistory.Change, roster, client => client.RunAsync(async tx =>
+        actor.WriteAsync("", RosterHistory.Change, roster, client => client.RunAsync(async tx =>
         {
             var members = await ReadMembersAsync(tx, roster);
             if (members.Count == 1) Add(tx, roster, members, actor.Random);
