@@ -96,10 +96,7 @@ public sealed class Wal : IDisposable
     /// <exception cref="IOException">The disk failed.</exception>
     public static Wal Open(IFileSystem fileSystem, WalOptions options, ulong walId, ILogger logger)
     {
-        if (options.SegmentBytes < 4 * WalFormat.BlockBytes || options.SegmentBytes % WalFormat.BlockBytes != 0)
-            throw new ArgumentException(
-                $"SegmentBytes is {options.SegmentBytes}; expected a multiple of {WalFormat.BlockBytes}, at least "
-                + $"{4 * WalFormat.BlockBytes}", nameof(options));
+        options.Validate();
         WalRecovery opening = new(fileSystem, options, walId, logger);
         try
         {

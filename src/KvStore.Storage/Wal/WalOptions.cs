@@ -20,4 +20,11 @@ public sealed record WalOptions
     public Action? Quiet { get; init; }
     /// <summary>Called by the WAL writer after each sync, so that other disk writers can yield to the WAL.</summary>
     public Action? Synced { get; init; }
+
+    internal void Validate()
+    {
+        if (SegmentBytes < 4 * WalFormat.BlockBytes || SegmentBytes % WalFormat.BlockBytes != 0)
+            throw new ArgumentException($"SegmentBytes is {SegmentBytes}; expected a multiple of "
+                + $"{WalFormat.BlockBytes}, at least {4 * WalFormat.BlockBytes}");
+    }
 }
