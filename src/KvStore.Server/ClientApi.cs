@@ -49,8 +49,8 @@ internal sealed class ClientApi(
             RequestLimits.MessageBytesMax(options)));
         var served = new InProcessServiceRegistry();
         foreach (var service in services) web.MapGrpcService(_streams.Count(served.Add(service)));
-        var backend =
-            new HttpBackend(served, _counted, _whenFull, access.Gate, ranges, web.Lifetime.ApplicationStopping);
+        var backend = new HttpBackend(served, _counted, _whenFull, access.Gate, access.Running, ranges,
+            web.Lifetime.ApplicationStopping);
         web.Use(new HttpApi(options, access.Callers, backend).Intercept);
         etcd.Gateway.MapTo(web, metrics, access.Metrics);
         web.MapGrpcHealthChecksService();

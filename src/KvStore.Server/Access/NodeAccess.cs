@@ -13,18 +13,17 @@ namespace KvStore.Server.Access;
 internal sealed class NodeAccess : IDisposable
 {
     private readonly RangeResolver _ranges;
-    private readonly RunningCalls _running;
 
     public NodeAccess(KvNode node, RangeResolver ranges, Router router, KvStoreServerOptions options, ITimeSource time,
         UserRateLimiter rateLimiter, AuditLog? audit, TimeProvider wallClock)
     {
         Gate = new AccessGate(node.Users, options, () => node.Map, rateLimiter, audit);
-        (_ranges, _running) = (ranges, new RunningCalls(node.Users));
+        (_ranges, Running) = (ranges, new RunningCalls(node.Users));
         var (tokens, passwords) = (new Tokens(wallClock), new Passwords());
         EtcdTokens = new EtcdTokens(Gate, tokens, options);
         Callers = new CallerAuthenticator(Gate, tokens, EtcdTokens);
         var signIns = new PasswordAuthenticator(Gate, node.Users, passwords);
-        Calls = new GuardedCalls(Gate, Callers, new AccessRequestBuilder(ranges), _running);
+        Calls = new GuardedCalls(Gate, Callers, new AccessRequestBuilder(ranges), Running);
         Leases = new LeaseAccess(node, router, Gate);
         Claims = new LockAccessRules(node, router, Gate, Leases);
         Metrics = new MetricsAccess(Gate, Callers, signIns);
@@ -37,6 +36,7 @@ internal sealed class NodeAccess : IDisposable
     public AccessGate Gate { get; }
     public CallerAuthenticator Callers { get; }
     public GuardedCalls Calls { get; }
+    public RunningCalls Running { get; }
     public LeaseAccess Leases { get; }
     public LockAccessRules Claims { get; }
     public MetricsAccess Metrics { get; }
@@ -49,7 +49,7 @@ internal sealed class NodeAccess : IDisposable
     /// Returns the authorizer for a watch stream, or null if access control and auditing are both disabled.
     /// </summary>
     public WatchAccess? ForWatches(ServerCallContext context) =>
-        Gate.IsOn ? new WatchAccess(Gate, _running, _ranges, Caller.Of(context)) : null;
+        Gate.IsOn ? new WatchAccess(Gate, Running, _ranges, Caller.Of(context)) : null;
 
-    public void Dispose() => _running.Dispose();
+    public void Dispose() => Running.Dispose();
 }

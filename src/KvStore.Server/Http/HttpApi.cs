@@ -1,3 +1,4 @@
+using Grpc.Core;
 using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
@@ -48,7 +49,16 @@ internal sealed class HttpApi(KvStoreServerOptions options, CallerAuthenticator 
             target.ParseQuery(route.Query);
             var bodyBytesMax = route.IsPublic ? EarlyAuthenticator.OpenRequestBytesMax : BodyBytesMax(options);
             using var call = new HttpCall(http, target, backend, bodyBytesMax);
-            await route.Handler(call).ConfigureAwait(false);
+            try
+            {
+                await route.Handler(call).ConfigureAwait(false);
+            }
+            catch (Exception e) when (call.IsTokenRevoked
+                && e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled })
+            {
+                throw new NodeException(
+                    Authorizer.InvalidToken with { OutcomeUnknown = Problem.MayWrite(http.Request) });
+            }
         }
         catch (Exception e) when (!http.RequestAborted.IsCancellationRequested
             && Problem.Of(e, http.Request, backend) is { } problem)

@@ -12,11 +12,12 @@ namespace KvStore.Server.Http;
 /// <param name="Nested">The handlers without the limits that count once per request.</param>
 /// <param name="WhenFull">Limits the requests that use <paramref name="Nested"/> while memory is full.</param>
 /// <param name="Gate">The access control.</param>
+/// <param name="Running">Checks running requests again when users change.</param>
 /// <param name="Ranges">Supplies the cluster map.</param>
 /// <param name="Stopping">Cancelled when the server stops.</param>
 internal sealed record HttpBackend(InProcessServiceRegistry Served, InProcessServiceRegistry Nested,
     LowMemoryCallLimiter WhenFull,
-    AccessGate Gate, RangeResolver Ranges, CancellationToken Stopping)
+    AccessGate Gate, RunningCalls Running, RangeResolver Ranges, CancellationToken Stopping)
 {
     /// <summary>
     /// Returns the error that replaces SESSION_EXPIRED for a write with an idempotency key. A leader of an earlier

@@ -22,14 +22,20 @@ internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBacke
     private ReadOnlyMemory<byte> _body;
     private KvClient? _client;
     private CancellationTokenSource? _ended;
+    // It is not disposed, because the check of the token may still run after the request has finished.
+    private CancellationTokenSource? _tokenRevoked;
+    private IDisposable? _tokenCheck;
 
     public HttpContext Http => http;
 
     public RequestTarget Target => target;
 
-    /// <summary>Cancelled when the client disconnects or the server stops.</summary>
-    public CancellationToken Ended =>
-        (_ended ??= CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, backend.Stopping)).Token;
+    /// <summary>Cancelled when the client disconnects, its token becomes invalid, or the server stops.</summary>
+    public CancellationToken Ended => (_ended ??=
+        CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, backend.Stopping, MonitorToken())).Token;
+
+    /// <summary>Whether a change to the caller's user has invalidated the token and cancelled this request.</summary>
+    public bool IsTokenRevoked => _tokenRevoked is { IsCancellationRequested: true };
 
     /// <summary>Reads the whole body. A large body is counted against the memory budget.</summary>
     public async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync()
@@ -125,7 +131,24 @@ internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBacke
     public void Dispose()
     {
         _client?.Dispose();
+        _tokenCheck?.Dispose();
         _ended?.Dispose();
+    }
+
+    /// <summary>
+    /// Returns a cancellation token that is cancelled when the caller's bearer token becomes invalid. The SDK client
+    /// retries that error, because it expects to sign in again, but only the HTTP client has the password.
+    /// </summary>
+    private CancellationToken MonitorToken()
+    {
+        if (http.Features.Get<Caller>() is not { Kind: CallerKind.Token } caller) return CancellationToken.None;
+        var revoked = _tokenRevoked = new CancellationTokenSource();
+        var access = new AccessRequest(target.Original, Scope.User);
+        _tokenCheck = backend.Running.Register(() =>
+        {
+            if (backend.Gate.Check(caller, access) is { Code: NodeErrorCode.TokenExpired }) _ = revoked.CancelAsync();
+        });
+        return revoked.Token;
     }
 
     private KvClient CreateClient(WriteId? firstWrite, MethodType type, KvClientOptions options) => _client =

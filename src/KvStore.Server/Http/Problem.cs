@@ -24,7 +24,7 @@ internal sealed record Problem(NodeError Error)
     /// <summary>Returns the problem for an exception, or null if the exception is not an expected failure.</summary>
     public static Problem? Of(Exception failure, HttpRequest request, HttpBackend backend)
     {
-        var mayWrite = !HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method);
+        var mayWrite = MayWrite(request);
         return failure switch
         {
             ProblemException own => own.Problem,
@@ -43,6 +43,9 @@ internal sealed record Problem(NodeError Error)
             _ => null,
         };
     }
+
+    public static bool MayWrite(HttpRequest request) =>
+        !HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method);
 
     /// <summary>Writes the problem as the response, or as the last event of a stream that has started.</summary>
     public void Send(HttpResponse response)
@@ -91,6 +94,7 @@ internal sealed record Problem(NodeError Error)
         KvPreconditionFailedException or KvSessionExpiredException => NodeErrorCode.FailedPrecondition,
         KvCompactedException => NodeErrorCode.Compacted,
         KvFutureRevisionException => NodeErrorCode.FutureRevision,
+        KvPermissionDeniedException { Reason: KvErrorReason.UnknownUser } => NodeErrorCode.Unauthenticated,
         KvPermissionDeniedException => NodeErrorCode.PermissionDenied,
         KvQuotaExceededException => NodeErrorCode.QuotaExceeded,
         KvResourceExhaustedException => NodeErrorCode.ResourceExhausted,

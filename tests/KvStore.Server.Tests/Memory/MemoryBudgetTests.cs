@@ -51,7 +51,7 @@ public sealed class MemoryBudgetTests : ITimeSource
         Assert.True(other.Response.TryHold(4 * Mebibyte));
         var http = new DefaultHttpContext();
         http.Features.Set(new CallMemory(_budget, http, isGrpc: false));
-        var backend = new HttpBackend(null!, null!, null!, null!, null!, CancellationToken.None);
+        var backend = new HttpBackend(null!, null!, null!, null!, null!, null!, CancellationToken.None);
         using var call = new HttpCall(http, new RequestTarget(RequestTarget.Root), backend, 0);
         var isSerialized = false;
 
