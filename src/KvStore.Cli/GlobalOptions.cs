@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using KvStore.Cli.Interactive;
 using KvStore.Cli.Output;
 using KvStore.Client;
@@ -102,7 +103,11 @@ internal sealed class GlobalOptions
 
     public CommandContext Read(ParseResult parsed, CliConsole console, SharedConnections? connections = null)
     {
-        var profile = Profile.Read(Of(ProfileFile, ProfileVariable));
+        var profileFile = Of(ProfileFile, ProfileVariable);
+        var profile = Profile.Read(profileFile);
+        // kvctl local selects its cluster with --directory, so the default profile's credentials may not apply to it.
+        if (profileFile is null && parsed.CommandResult.Parent is CommandResult { Command.Name: "local" })
+            profile = new Profile { Endpoints = profile.Endpoints };
         var endpoints = Of(Endpoints, EndpointsVariable) ?? profile.Endpoints ?? DefaultEndpoints;
         // An explicit http:// endpoint refers to a different cluster than the profile does, so ignore the profile.
         if (endpoints.Contains("http://", StringComparison.OrdinalIgnoreCase)) profile = new Profile();
