@@ -12,6 +12,9 @@ internal sealed class TestCluster : IDisposable
 {
     public const int DataGroups = 3;
 
+    /// <summary>Nothing connects to this address. It is on loopback, so that a mistake reaches no other host.</summary>
+    private const string ClientAddress = "127.0.0.1:1";
+
     private static readonly TimeSpan RunMax = (Schedule.Rounds + 1) * Schedule.RoundLength;
 
     private readonly VirtualCluster _world;
@@ -96,7 +99,7 @@ internal sealed class TestCluster : IDisposable
         {
             TimeProvider = Time, BackoffMin = VirtualTime.Tick, BackoffMax = VirtualTime.Tick,
         };
-        return new KvClient([_world.OptionsOf(_machine.Id).Founders[0].ClientAddress], options, _ => OpenChannel());
+        return new KvClient([ClientAddress], options, _ => OpenChannel());
     }
 
     public void ThrowIfFailed()
@@ -115,6 +118,7 @@ internal sealed class TestCluster : IDisposable
     {
         DataGroups = DataGroups, ReplicasPerGroup = 1, Token = $"cluster-{_generation}",
         DataDirectory = $"/data/{_generation}", WatchBookmarkInterval = TimeSpan.FromSeconds(2),
+        Founders = [options.Founders[0] with { ClientAddress = ClientAddress }],
         FirstClusterVersionMax = AwaitsUpgrade ? 4 : options.FirstClusterVersionMax,
     };
 

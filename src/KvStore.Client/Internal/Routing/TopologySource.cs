@@ -14,7 +14,7 @@ namespace KvStore.Client.Internal.Routing;
 /// (<see cref="InitialMapFetcher"/>). A refresh asks several nodes concurrently, so that an unresponsive or partitioned
 /// node cannot keep the client from seeing a newer map.
 /// </summary>
-internal sealed class TopologySource(ConnectionTable connections, string[] seeds, PortDiagnostics advice,
+internal sealed class TopologySource(ConnectionTable connections, string[] seeds, PortDiagnostics? advice,
     InitialMapFetcher firstContact, TimeProvider time, ILogger log)
 {
     private const int AskedAtOnce = 3;
@@ -251,7 +251,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// </summary>
     public async Task<Failure?> WrongPortAsync(Failure failure, string address)
     {
-        if (failure is not { OutcomeUnknown: true, Code: ErrorCode.Unavailable, Cause: not null }) return null;
+        if (advice is null || failure is not { OutcomeUnknown: true, Code: ErrorCode.Unavailable, Cause: not null })
+            return null;
         if (await advice.AskAsync(address).ConfigureAwait(false) is { } told)
             return new Failure(ErrorCode.InvalidArgument, told) { Cause = failure.Cause };
         return await advice.AskForRefusalAsync(address).ConfigureAwait(false) is { } refusal
