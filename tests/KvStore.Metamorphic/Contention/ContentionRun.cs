@@ -6,8 +6,9 @@ using KvStore.Simulation.World;
 namespace KvStore.Metamorphic.Contention;
 
 /// <summary>
-/// Runs concurrent <c>RunAsync</c> calls on a few keys, also during a range move. Every transaction increments one
-/// sequence key, whose values give the only valid serial order. A model repeats the transactions in that order.
+/// Runs concurrent <c>RunAsync</c> calls on a few keys, also during a restart and a range move. Every transaction
+/// increments one sequence key, whose values give the only valid serial order. A model repeats the transactions in that
+/// order.
 /// </summary>
 internal sealed class ContentionRun(ulong seed, TestCluster cluster)
 {
@@ -35,7 +36,7 @@ internal sealed class ContentionRun(ulong seed, TestCluster cluster)
             var (sharing, steps, writers) = (_random.Pick([0, 70, 100]), _random.Pick([0, 1, 3]), _random.Next(2));
             await Task.WhenAll(Enumerable.Range(0, Callers)
                 .Select(caller => CallAsync(clients[caller % clients.Count], sharing, steps))
-                .Concat(Enumerable.Range(0, writers).Select(_ => WriteAsync(writer))).Append(MoveRangeAsync(admin)));
+                .Concat(Enumerable.Range(0, writers).Select(_ => WriteAsync(writer))).Append(DisturbAsync(admin)));
             Check(await BodyStep.DescribeAsync(clients[0].ScanAsync(KvRange.All)));
             cluster.ThrowIfFailed();
             return $"{clients.Count} clients, {sharing}% shared commits, {steps} further steps, {writers} plain "
@@ -78,9 +79,10 @@ internal sealed class ContentionRun(ulong seed, TestCluster cluster)
             Record([(TakeNumber, $"{(await client.IncrementAsync(Sequence)).Value}")]);
     }
 
-    private async Task MoveRangeAsync(KvClient admin)
+    private async Task DisturbAsync(KvClient admin)
     {
         await cluster.Time.PassAsync(_random.Next(20) / 1e3);
+        if (_random.Chance(25)) await cluster.RestartAsync();
         if (_random.Chance(50)) return;
         var ranges = (await admin.Cluster.MapAsync()).Ranges;
         var range = _random.Pick(ranges.Where(each => each.Keyspace == "default").ToList());

@@ -1,3 +1,4 @@
+using Grpc.Core;
 using KvStore.Client.Internal.Operations;
 
 namespace KvStore.Client.Internal.Transport;
@@ -154,7 +155,17 @@ internal sealed class SessionSender : IOperationSender
     {
         if (_stream is { IsClosed: false } open) return open;
         if (_connection.BackoffFailure is not null) return null;
-        var stream = new SessionStream(_connection, _dispatcher, _isBulk);
+        SessionStream stream;
+        try
+        {
+            stream = new SessionStream(_connection, _dispatcher, _isBulk);
+        }
+        // A channel throws here if it has been disposed, for example. The pump must survive to fail its operations.
+        catch (Exception e) when (e is ObjectDisposedException or RpcException)
+        {
+            _connection.Rest(FailureReader.Read(e, _connection.Address), _dispatcher.Now);
+            return null;
+        }
         lock (_gate)
         {
             if (_closed) return null;
