@@ -100,7 +100,8 @@ public sealed class KvKeyspace : IKvKeyspace
         RefuseTtl(options, "A delete does not accept a TTL.");
         var operation = BeginWrite(OperationKind.Delete, _prefix.Add(key), options, cancellationToken);
         var version = Submit(operation, cancellationToken);
-        return new ValueTask<DeleteResult>(operation, version);
+        return SelfConflicts.ReportIf(this, key, new ValueTask<DeleteResult>(operation, version),
+            static result => result.Existed);
     }
 
     /// <summary>
@@ -115,7 +116,8 @@ public sealed class KvKeyspace : IKvKeyspace
         operation.Value = Checked(value, operation, "value");
         _ = Checked(expected.ExpectedValue, operation, "expected value");
         var version = Submit(operation, cancellationToken);
-        return _prefix.Strip(new ValueTask<CompareAndSwapResult>(operation, version));
+        return SelfConflicts.ReportIf(this, key, _prefix.Strip(new ValueTask<CompareAndSwapResult>(operation, version)),
+            static result => result.Swapped);
     }
 
     /// <summary>Deletes a key if it matches the expectation, and otherwise returns its current entry.</summary>
@@ -129,7 +131,8 @@ public sealed class KvKeyspace : IKvKeyspace
         operation.Deletes = true;
         _ = Checked(expected.ExpectedValue, operation, "expected value");
         var version = Submit(operation, cancellationToken);
-        return _prefix.Strip(new ValueTask<CompareAndSwapResult>(operation, version));
+        return SelfConflicts.ReportIf(this, key, _prefix.Strip(new ValueTask<CompareAndSwapResult>(operation, version)),
+            static result => result.Swapped);
     }
 
     /// <summary>
@@ -404,7 +407,7 @@ public sealed class KvKeyspace : IKvKeyspace
         var ttl = options?.TimeToLive is { } timeToLive ? KeyTtl.ToMilliseconds(timeToLive) : 0;
         var fence = options?.Fence is { } given ? Checked(given) : null;
         var operation = Begin(kind, key, options?.Timeout, cancellationToken);
-        if (kind != OperationKind.Transaction) SelfConflicts.Report(this, key);
+        if (kind is OperationKind.Put or OperationKind.Increment) SelfConflicts.Report(this, key);
         if (options is null) return operation;
         operation.Lease = options.Lease.Value;
         operation.KeyVersion = options.Version;

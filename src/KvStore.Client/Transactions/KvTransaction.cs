@@ -129,7 +129,6 @@ public sealed class KvTransaction
         var request = keyspace.Prefix.Add(_request);
         var key = FirstKey(request)
             ?? throw new KvInvalidArgumentException("The transaction must contain at least one key.");
-        SelfConflicts.Report(keyspace, request);
         if (UpdateFallback.IsNeeded(keyspace.Client, request))
             return keyspace.Prefix.Strip(
                 UpdateFallback.CommitAsync(keyspace, request.Clone(), options, cancellationToken));
@@ -138,9 +137,9 @@ public sealed class KvTransaction
             && keyspace.Limits.RequestRefusal("The transaction", bytes.Length) is { } refusal)
             throw new KvInvalidArgumentException(refusal);
         var usesTtl = UsesTtl(_request);
-        return !_request.AcrossRanges && !UsesUnchangedSince(_request)
+        return SelfConflicts.Report(keyspace, request, !_request.AcrossRanges && !UsesUnchangedSince(_request)
             ? keyspace.CommitAsync(key, bytes, usesTtl, options, cancellationToken)
-            : SendIfSupportedAsync(keyspace, (key, bytes, usesTtl), options, cancellationToken);
+            : SendIfSupportedAsync(keyspace, (key, bytes, usesTtl), options, cancellationToken));
     }
 
     private static async ValueTask<KvTransactionResult> SendIfSupportedAsync(KvKeyspace keyspace,

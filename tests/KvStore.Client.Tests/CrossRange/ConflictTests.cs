@@ -87,6 +87,7 @@ public sealed class ConflictTests(SingleNode node) : CrossRangeTest(node)
     [Theory]
     [InlineData("increment", 50, 4)]
     [InlineData("update", 1, 1)]
+    [InlineData("swap", 1, 1)]
     [InlineData("interval", 1, 1)]
     [InlineData("nested", 1, 1)]
     public async Task A_body_that_changes_what_it_has_read_through_a_client_fails_soon(string write, int maxAttempts,
@@ -103,6 +104,7 @@ public sealed class ConflictTests(SingleNode node) : CrossRangeTest(node)
             {
                 "increment" => client.IncrementAsync("n").AsTask(),
                 "update" => Client.UpdateAsync("a/n", KvUpdate.Increment()).AsTask(),
+                "swap" => client.CompareAndSwapAsync("n", KvExpectation.Value("1"), "2").AsTask(),
                 "interval" => client.DeleteAsync(KvRange.All),
                 _ => (Task)client.RunAsync(inner => inner.AddAsync("n"), new() { ShareCommit = true }),
             });
@@ -123,6 +125,27 @@ public sealed class ConflictTests(SingleNode node) : CrossRangeTest(node)
             using (ExecutionContext.SuppressFlow()) otherCaller = Task.Run(() => StoreAsync("0", "a"));
             await otherCaller;
         }, new KvRunOptions { MaxAttempts = 3 }));
+        Assert.Contains("conflicted with other writes", conflict.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Calls_through_a_client_that_change_nothing_that_was_read_are_not_blamed_on_the_body()
+    {
+        await StoreAsync("5", "a/n");
+        var conflict = await Assert.ThrowsAsync<KvConflictException>(() => Client.RunAsync(async tx =>
+        {
+            await tx.GetAsync(["a/n", "a/missing", $"a/entry/{0:D20}", "u"]);
+            await Client.CompareAndSwapAsync("a/n", KvExpectation.Absent, "0");
+            await Client.CompareAndDeleteAsync("a/n", KvExpectation.Absent);
+            await Client.DeleteAsync("a/missing");
+            await Client.UpdateAsync("a/n", KvUpdate.KeepMaximum(1));
+            await Client.UpdateAsync("a/last", KvUpdate.NumberedPut("a/entry/", "1"));
+            await Client.Transaction().When(KvCompare.Exists("a/n")).Then(KvOperation.Delete("a/missing"))
+                .Else(KvOperation.Put("a/n", "0")).CommitAsync();
+            Task otherCaller;
+            using (ExecutionContext.SuppressFlow()) otherCaller = Task.Run(() => StoreAsync("0", "u"));
+            await otherCaller;
+        }, new KvRunOptions { MaxAttempts = 1 }));
         Assert.Contains("conflicted with other writes", conflict.Message, StringComparison.Ordinal);
     }
 

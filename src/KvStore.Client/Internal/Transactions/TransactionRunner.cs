@@ -29,7 +29,7 @@ internal sealed class TransactionRunner(RunSettings run)
         var client = run.Keyspace.Client;
         await client.RequireAsync(ClusterFeature.CrossRange, run.Timeout, run.Cancellation).ConfigureAwait(false);
         Dictionary<KvBytes, ulong>? updated = null;
-        var hadSelfConflict = false;
+        KvBytes? selfConflict = null;
         for (var number = 1; ; number++)
         {
             run.Cancellation.ThrowIfCancellationRequested();
@@ -41,9 +41,11 @@ internal sealed class TransactionRunner(RunSettings run)
             _nextTurn = null;
             var (result, error) = await RunBodyAsync(body, attempt).ConfigureAwait(false);
             if (await CommitAsync(attempt, error).ConfigureAwait(false)) return result!;
-            if (number == run.Options.MaxAttempts || (hadSelfConflict && attempt.SelfConflict is not null))
+            // A body that writes a different key each time may be making progress, so it keeps all of its attempts.
+            if (number == run.Options.MaxAttempts
+                || (selfConflict is not null && attempt.SelfConflict == selfConflict))
                 throw Conflict(attempt);
-            hadSelfConflict = attempt.SelfConflict is not null;
+            selfConflict = attempt.SelfConflict;
             if (_nextTurn is not null) continue;
             updated = attempt.FindUpdatedKeys();
             if (CommitCalls.Reserves(number + 1))
@@ -105,10 +107,10 @@ internal sealed class TransactionRunner(RunSettings run)
         if ((attempt.Turn ?? (writes is null ? null : attempt.TryQueueAdditions())) is { } turn)
         {
             run.Cancellation.ThrowIfCancellationRequested();
-            if (writes is not null) SelfConflicts.Report(run.Keyspace, writes);
             turn.Finish(attempt, writes);
             await turn.WaitAsync(run.Keyspace.Client.HotKeys.Time).ConfigureAwait(false);
             (var outcome, _nextTurn) = await turn.Decided.WaitAsync(run.Cancellation).ConfigureAwait(false);
+            if (outcome == TurnOutcome.Committed && writes is not null) SelfConflicts.Report(run.Keyspace, writes);
             if (outcome != TurnOutcome.Dismissed) return outcome == TurnOutcome.Committed;
             // The attempt has read uncommitted values, which a separate commit cannot validate, so it must be retried.
             if (attempt.HasReadUncommitted) return false;
