@@ -43,13 +43,14 @@ internal sealed class Operator(SimulationRun run)
     }
 
     /// <summary>
-    /// Tries to raise the cluster version, from a random time in the first third of the faults until they are over. It
-    /// may never succeed, because an upgrade needs every node, and a node with corrupted files is not repaired.
+    /// Raises the cluster version, from a random time in the first third of the faults. An upgrade needs every node, so
+    /// it is abandoned after the faults if a node with corrupted files stays down. Otherwise it must complete.
     /// </summary>
     public async Task UpgradeAsync()
     {
         await PauseAsync(Look + (run.Options.Duration / 3));
-        await UntilAsync("the cluster is upgraded", () => run.IsOver || Map.ClusterVersion == ClusterVersions.Newest,
+        await UntilAsync("the cluster is upgraded", () => Map.ClusterVersion == ClusterVersions.Newest
+                || (run.IsOver && run.Cluster.Nodes.Any(run.Machines.IsCorrupt)),
             () => new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.Newest });
         if (!run.IsOver) run.Count("upgrades during faults");
     }
