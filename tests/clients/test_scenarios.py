@@ -5,11 +5,14 @@ import math
 import os
 import socket
 import subprocess
+import threading
 import time
 import uuid
+from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -60,6 +63,12 @@ def wait_until(condition: Callable[[], object]) -> None:
     while not condition():
         assert time.monotonic() < deadline
         time.sleep(0.05)
+
+
+def retry_kvctl(*words: str) -> None:
+    """Repeats a split or a move, which the cluster aborts until a restarted node has caught up."""
+    command = [os.environ["KVCTL"], "--timeout", f"{TIME_LIMIT}s", *words]
+    wait_until(lambda: subprocess.run(command, check=False).returncode == 0)
 
 
 def test_compare_and_swap(kv: Driver, name: str) -> None:
@@ -225,3 +234,95 @@ def test_leases_are_renewed_and_their_loss_is_reported(name: str) -> None:
         kv.close("short")
         kv.close("long")
     assert drivers[0].count(name) == 0
+
+
+def test_clients_sign_in_again_when_their_tokens_expire(drivers: list[Driver], name: str) -> None:
+    for kv in drivers:
+        kv.watch(name)
+    kvctl("user", "password", "app", stdin=PASSWORD + "\n")
+    assert [kv.increment(name) for kv in drivers] == [1, 2, 3]
+    with ThreadPoolExecutor() as pool:
+        seen = pool.map(lambda kv: [kv.next_change(name)[2] for _ in range(3)], drivers)
+        assert list(seen) == [["1", "2", "3"]] * 3
+    for kv in drivers:
+        kv.close(name)
+
+
+def test_nothing_is_lost_while_a_node_is_killed_and_ranges_split_and_move() -> None:
+    """All clients start on the node that is killed."""
+    kvctl("cluster", "balance", "--pause")
+    drivers = [Driver(flavour) for flavour in FLAVOURS]
+    parts = ["xa/", "xm/", "xz/"]
+    accounts = [f"{part}account" for part in parts]
+    counters = {kv: [f"{part}counter/{kv.flavour}" for part in parts] for kv in drivers}
+    ends = [f"{part}end" for part in parts]
+    keys = sorted(accounts + ends + [key for own in counters.values() for key in own])
+    for key in keys:
+        drivers[0].put(key, "0")
+    stale_tokens = {}
+    for kv in drivers:
+        stale_tokens[kv] = kv.lock(kv.flavour)
+        kv.put_fenced("xz/end", kv.flavour, stale_tokens[kv])
+        kv.close(kv.flavour)
+        kv.lock(kv.flavour)
+        kv.watch("x")
+    rounds = dict.fromkeys(drivers, 0)
+    stop = threading.Event()
+
+    def load(kv: Driver) -> None:
+        while not stop.is_set():
+            assert [kv.increment(key) for key in counters[kv]] == [rounds[kv] + 1] * 3
+            kv.transfer(accounts[drivers.index(kv)], accounts[drivers.index(kv) - 1])
+            assert sum(map(int, kv.get_many(accounts))) == 0
+            assert [kv.scan("x"), kv.count("x")] == [keys, len(keys)]
+            assert error_of(kv.put_fenced, "xz/end", kv.flavour, stale_tokens[kv]).code == "FENCED"
+            rounds[kv] += 1
+
+    def observe(kv: Driver) -> dict[str, list[str]]:
+        values = defaultdict[str, list[str]](list)
+        while not all("end" in values[key] for key in ends):
+            _, key, value, _ = kv.next_change("x")
+            values[key].append(value)
+        return values
+
+    def move() -> None:
+        ranges: list[dict[str, Any]] = json.loads(kvctl("range", "list", "-o", "json"))
+        moved = next(each for each in ranges if each["start"] == "xz/")
+        target = next(each["group"] for each in ranges if each["group"] != moved["group"])
+        retry_kvctl("range", "move", str(moved["range"]), str(target))
+
+    def let_load_run() -> None:
+        before = dict(rounds)
+        wait_until(lambda: any(each.done() for each in loads) or all(rounds[kv] > before[kv] + 1 for kv in drivers))
+
+    with ThreadPoolExecutor(2 * len(drivers)) as pool:
+        observers = [pool.submit(observe, kv) for kv in drivers]
+        loads = [pool.submit(load, kv) for kv in drivers]
+        try:
+            let_load_run()
+            kvctl("range", "split", "xz/")
+            let_load_run()
+            kvctl("local", "kill", "1")
+            let_load_run()
+            # A range moves only while all its replicas respond.
+            kvctl("local", "restart", "1")
+            retry_kvctl("range", "split", "xm/")
+            move()
+            let_load_run()
+        finally:
+            stop.set()
+            failures = [each.exception() for each in loads]
+            for key in ends:
+                drivers[0].put(key, "end")
+    assert failures == [None] * 3
+
+    balances = [rounds[drivers[(index + 1) % 3]] - rounds[kv] for index, kv in enumerate(drivers)]
+    assert drivers[0].get_many(accounts) == list(map(str, balances))
+    for observer in observers:
+        for kv in drivers:
+            every_value = [str(value + 1) for value in range(rounds[kv])]
+            assert [observer.result()[key] for key in counters[kv]] == [every_value] * 3
+    for kv in drivers:
+        assert not kv.lost(kv.flavour)
+        kv.close(kv.flavour)
+        kv.close("x")
