@@ -12,7 +12,6 @@ from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -50,6 +49,11 @@ def output_of(*command: str, stdin: str = "") -> str:
 
 def kvctl(*words: str, stdin: str = "") -> str:
     return output_of(os.environ["KVCTL"], "--timeout", f"{TIME_LIMIT}s", *words, stdin=stdin)
+
+
+def sign_in() -> dict[str, str]:
+    token = http.post(f"{NODES[0]}/v1/tokens", json={"name": "app", "password": PASSWORD}).json()["token"]
+    return {"Authorization": f"Bearer {token}"}
 
 
 def error_of(command: Callable[..., object], *args: object) -> KvError:
@@ -221,13 +225,13 @@ def test_errors_tell_whether_the_outcome_is_unknown(flavour: str, name: str) -> 
 def test_leases_are_renewed_and_their_loss_is_reported(name: str) -> None:
     proxy = LossyProxy(losses=0)
     drivers = [Driver(flavour, [proxy.url]) for flavour in FLAVOURS]
-    token = http.post(f"{NODES[0]}/v1/tokens", json={"name": "app", "password": PASSWORD}).json()["token"]
+    authorization = sign_in()
     for kv in drivers:
         kv.put_leased(f"{name}/{kv.flavour}", kv.lease("long", 600))
     assert [kv.lost("long") for kv in drivers] == [False] * 3
     for lease in [kv.lease("short", 9) for kv in drivers]:
         proxy.wait_for(f"/v1/leases/{lease}/renew")
-        http.delete(f"{NODES[0]}/v1/leases/{lease}", headers={"Authorization": f"Bearer {token}"}).raise_for_status()
+        http.delete(f"{NODES[0]}/v1/leases/{lease}", headers=authorization).raise_for_status()
     wait_until(lambda: all(kv.lost("short") for kv in drivers))
     assert drivers[0].count(name) == 3
     for kv in drivers:
@@ -239,7 +243,10 @@ def test_leases_are_renewed_and_their_loss_is_reported(name: str) -> None:
 def test_clients_sign_in_again_when_their_tokens_expire(drivers: list[Driver], name: str) -> None:
     for kv in drivers:
         kv.watch(name)
-    kvctl("user", "password", "app", stdin=PASSWORD + "\n")
+    # The node closes all watches of the user together, so this one shows when that has happened.
+    with http.stream("GET", f"{NODES[0]}/v1/keyspaces/default/watch?key={name}", headers=sign_in()) as watch:
+        kvctl("user", "password", "app", stdin=PASSWORD + "\n")
+        assert b"TOKEN_EXPIRED" in watch.read()
     assert [kv.increment(name) for kv in drivers] == [1, 2, 3]
     with ThreadPoolExecutor() as pool:
         seen = pool.map(lambda kv: [kv.next_change(name)[2] for _ in range(3)], drivers)
@@ -286,7 +293,7 @@ def test_nothing_is_lost_while_a_node_is_killed_and_ranges_split_and_move() -> N
         return values
 
     def move() -> None:
-        ranges: list[dict[str, Any]] = json.loads(kvctl("range", "list", "-o", "json"))
+        ranges = [each for each in json.loads(kvctl("range", "list", "-o", "json")) if each["keyspace"] == "default"]
         moved = next(each for each in ranges if each["start"] == "xz/")
         target = next(each["group"] for each in ranges if each["group"] != moved["group"])
         retry_kvctl("range", "move", str(moved["range"]), str(target))
@@ -304,7 +311,7 @@ def test_nothing_is_lost_while_a_node_is_killed_and_ranges_split_and_move() -> N
             let_load_run()
             kvctl("local", "kill", "1")
             let_load_run()
-            # A range moves only while all its replicas respond.
+            # A range splits or moves only while all replicas of the receiving group respond.
             kvctl("local", "restart", "1")
             retry_kvctl("range", "split", "xm/")
             move()

@@ -33,7 +33,7 @@ export PYTHONPATH=$PWD/site
 # The secure cluster has a user with a certificate and one with a password. The READMEs' first examples use the plain one.
 run_kvctl() { "$kvctl" --timeout 120s "$@" >>kvctl.log 2>&1 || { cat kvctl.log; exit 1; }; }
 run_kvctl local up --secure --base-port "$base_port"
-(cd ../plain && run_kvctl local up --nodes 1 --base-port $plain_port)
+run_kvctl local up --directory ../plain/.kvstore --nodes 1 --base-port $plain_port
 head -c 18 /dev/urandom | base64 >.kvstore/certs/app.password
 run_kvctl user init kvctl
 run_kvctl user add app --role admin --with-password <.kvstore/certs/app.password
