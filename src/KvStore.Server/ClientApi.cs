@@ -53,7 +53,7 @@ internal sealed class ClientApi(
             web.Lifetime.ApplicationStopping);
         web.Use(new HttpApi(options, access.Callers, backend).Intercept);
         etcd.Gateway.MapTo(web, metrics, access.Metrics);
-        web.MapGrpcHealthChecksService();
+        web.MapGrpcHealthChecksService().Add(_streams.Count);
     }
 
     /// <summary>Creates the native and the etcd services, which need no web host. It is called once.</summary>

@@ -1,4 +1,6 @@
 using Grpc.Core;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Grpc;
 
@@ -19,6 +21,17 @@ internal sealed class OpenStreams
         return builder.Build();
     }
 
+    /// <summary>Counts the calls of an endpoint that a library has mapped.</summary>
+    public void Count(EndpointBuilder endpoint)
+    {
+        var handler = endpoint.RequestDelegate!;
+        endpoint.RequestDelegate = http =>
+        {
+            Enter(http);
+            return handler(http);
+        };
+    }
+
     /// <summary>
     /// Completes when no stream is open, or after <paramref name="max"/>. The streams must have been told to close.
     /// </summary>
@@ -33,10 +46,7 @@ internal sealed class OpenStreams
     {
         var http = context.GetHttpContext();
         ConnectionStreamLimiter.Admit(http);
-        Interlocked.Increment(ref _open);
-        // Count the stream as closed only when the response is complete, because its last bytes are still unwritten
-        // when the handler returns.
-        http.Response.OnCompleted(static streams => ((OpenStreams)streams).Leave(), this);
+        Enter(http);
         try
         {
             await handler().ConfigureAwait(false);
@@ -47,6 +57,14 @@ internal sealed class OpenStreams
             // The stream was closed while the handler was using it, which must not be logged as a failure.
             throw new OperationCanceledException("The call was cancelled, or its deadline has passed.", e);
         }
+    }
+
+    private void Enter(HttpContext http)
+    {
+        Interlocked.Increment(ref _open);
+        // Count the stream as closed only when the response is complete, because its last bytes are still unwritten
+        // when the handler returns.
+        http.Response.OnCompleted(static streams => ((OpenStreams)streams).Leave(), this);
     }
 
     private Task Leave()
