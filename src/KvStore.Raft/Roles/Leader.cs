@@ -102,7 +102,7 @@ internal sealed class Leader(Replica replica) : Role(replica)
         var bytes = payload.Length + Entry.OverheadBytes;
         if (Log.UncommittedBytes > 0 && Log.UncommittedBytes + bytes > Replica.Options.UncommittedBytesMax)
             return new ProposeResult(ProposeStatus.Overloaded, LogIndex.None, Replica.Term,
-                "too many bytes wait to be committed");
+                "too many bytes are waiting to be committed");
         var entry = Append(EntryKind.Normal, payload);
         return new ProposeResult(ProposeStatus.Accepted, entry.Index, entry.Term);
     }
@@ -115,7 +115,7 @@ internal sealed class Leader(Replica replica) : Role(replica)
         string? reason;
         Configuration? next = null;
         if (!HasCommittedInTerm) reason = "no entry of this term is committed yet";
-        else if (Replica.Configurations.LatestIndex > Log.Commit) reason = "the change before it is not committed yet";
+        else if (Replica.Configurations.LatestIndex > Log.Commit) reason = "the previous change is not committed yet";
         else Replica.Configuration.TryApply(change, out next, out reason);
         if (next is null)
             return new ProposeResult(ProposeStatus.ConfigurationChangeRefused, LogIndex.None, Replica.Term, reason);
