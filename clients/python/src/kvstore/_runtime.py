@@ -5,6 +5,7 @@ block instead of suspending, so `run` can execute the same coroutines in the cal
 """
 
 import asyncio
+import os
 import ssl
 import threading
 import time
@@ -81,8 +82,17 @@ class AsyncioRuntime:
 
 class BlockingRuntime:
     def __init__(self, tls: ssl.SSLContext | bool) -> None:
-        self._http = httpx.Client(verify=tls, limits=_LIMITS, trust_env=False)
+        self._tls = tls
+        self._clients: dict[int, httpx.Client] = {}
         self._mutex = threading.Lock()
+
+    @property
+    def _http(self) -> httpx.Client:
+        """The connections of this process. On an inherited connection, it could read another process's response."""
+        pid = os.getpid()
+        if pid not in self._clients:
+            self._clients.setdefault(pid, httpx.Client(verify=self._tls, limits=_LIMITS, trust_env=False))
+        return self._clients[pid]
 
     async def send(self, request: httpx.Request) -> httpx.Response:
         return self._http.send(request, stream=True)

@@ -83,8 +83,8 @@ class Transport:
         self._is_closed = False
         self._node = 0
         """Counts the failovers. The current node is this number modulo the number of endpoints."""
-        self._idle_keys: list[tuple[str, int]] = []
-        """Idempotency keys that no request is using, with the last sequence number of each."""
+        self._idle_keys: dict[int, list[tuple[str, int]]] = {}
+        """For each process id, the idempotency keys that no request is using, with their last sequence numbers."""
 
     async def close(self) -> None:
         self._is_closed = True
@@ -98,19 +98,20 @@ class Transport:
     async def send(self, call: Call) -> httpx.Response:
         if not call.is_write:
             return await self._retry(call, self.timeout)
+        # A forked process inherits the keys, and must not get the results of another process's requests.
+        idle_keys = self._idle_keys.setdefault(os.getpid(), [])
         try:
-            key, sequence = self._idle_keys.pop()
+            key, sequence = idle_keys.pop()
         except IndexError:
             key, sequence = uuid.uuid4().hex, 0
         sequence += 1
-        # A forked process inherits the keys, and must not get the results of its parent's requests.
-        headers = {"Idempotency-Key": f"{key}-{os.getpid()}", "Idempotency-Sequence": str(sequence)}
+        headers = {"Idempotency-Key": key, "Idempotency-Sequence": str(sequence)}
         try:
             numbered = replace(call, headers=call.headers | headers)
             return await self._retry(numbered, min(self.timeout, _WRITE_TIMEOUT_MAX))
         finally:
             if sequence < _SEQUENCE_MAX:
-                self._idle_keys.append((key, sequence))
+                idle_keys.append((key, sequence))
 
     async def _retry(self, call: Call, limit: float) -> httpx.Response:
         body = to_json(call.body) if isinstance(call.body, dict) else call.body
