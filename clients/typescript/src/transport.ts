@@ -97,6 +97,11 @@ export class Transport {
       try {
         const bearer = token && await abortable(token, call.signal);
         node = this.#node;
+        // A pause or a slow sign-in can outlast the time for which the nodes remember an earlier attempt.
+        if (mayHaveApplied && performance.now() >= deadline) {
+          const detail = "The request's time limit passed before it could be retried.";
+          throw new KvError({ code: "DEADLINE_EXCEEDED", detail });
+        }
         const limitMs = Math.min(waitMs + attemptMs, deadline - performance.now());
         return await this.#attempt(call, body, bearer, limitMs, read);
       } catch (error) {

@@ -124,6 +124,9 @@ class Transport:
             try:
                 token = None if call.path == "tokens" else await self._sign_in()
                 node = self._node
+                # A pause or a slow sign-in can outlast the time for which the nodes remember an earlier attempt.
+                if may_have_applied and time.monotonic() >= deadline:
+                    raise KvError("DEADLINE_EXCEEDED", "The request's time limit passed before it could be retried.")
                 left = max(deadline - time.monotonic(), 0.001)
                 return await self._attempt(call, body, token, min(call.wait + attempt_timeout, left))
             except KvError as error:
