@@ -107,10 +107,7 @@ class Watch(_Wrapper[aio.Watch]):
         return self
 
     def __next__(self) -> Change:
-        try:
-            return run(anext(self._inner))
-        except StopAsyncIteration:
-            raise StopIteration from None
+        return run(anext(self._inner))
 
 
 class Leadership(Lock):

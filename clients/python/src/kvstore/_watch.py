@@ -2,6 +2,7 @@ from collections import deque
 from collections.abc import AsyncIterator
 from typing import Self
 
+from ._errors import KvError
 from ._events import Event
 from ._types import Change
 from ._wire import read_entry
@@ -10,7 +11,8 @@ from ._wire import read_entry
 class Watch:
     """Iterates over the changes of some keys, without gaps or duplicates across failovers.
 
-    The iteration raises COMPACTED if it falls behind the history that the cluster keeps.
+    The iteration raises COMPACTED if it falls behind the history that the cluster keeps. Cancelling a wait for the
+    next change, as a timeout does, closes the watch, and the next iteration raises CLOSED.
     """
 
     def __init__(self, first: Event, events: AsyncIterator[Event], after: str | None) -> None:
@@ -29,7 +31,11 @@ class Watch:
     async def __anext__(self) -> Change:
         while not self._pending:
             self._resume_token = self._received_token
-            self._accept(await anext(self._events))
+            try:
+                self._accept(await anext(self._events))
+            except StopAsyncIteration:
+                detail = "The watch was closed, cancelled or has failed. Start another one after its resume_token."
+                raise KvError("CLOSED", detail) from None
         change = self._pending.popleft()
         previous = read_entry(change["previous"]) if "previous" in change else None
         return Change(change["type"], read_entry(change["entry"]), previous)
