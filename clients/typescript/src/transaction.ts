@@ -60,8 +60,9 @@ export class Transaction {
     const id = toBinary(key);
     const write = this.#writes.get(id);
     if (write) return entryAfter(write);
-    const read = this.#reads.get(id) ?? getEntry(this.#transport, key, { signal: this.#signal }).then(entry => {
-      this.#conditions.push({ key, modRevision: entry?.modRevision ?? 0 });
+    const ownKey = copy(key);
+    const read = this.#reads.get(id) ?? getEntry(this.#transport, ownKey, { signal: this.#signal }).then(entry => {
+      this.#conditions.push({ key: copy(ownKey), modRevision: entry?.modRevision ?? 0 });
       return entry;
     });
     this.#reads.set(id, read);
@@ -90,7 +91,7 @@ export class Transaction {
   }
 
   put(key: Bytes, value: Bytes, expiry: Expiry = {}): void {
-    this.#write(key, { put: { key, value, ...expiry } });
+    this.#write(key, { put: { key: copy(key), value: copy(value), ...expiry } });
   }
 
   putJson(key: Bytes, value: unknown, expiry: Expiry = {}): void {
@@ -98,12 +99,12 @@ export class Transaction {
   }
 
   delete(key: Bytes): void {
-    this.#write(key, { delete: { key } });
+    this.#write(key, { delete: { key: copy(key) } });
   }
 
   /** Applies an atomic update at the commit. It must be the key's only write, and the key cannot be read after it. */
   update(key: Bytes, update: Update, expiry: Expiry = {}): void {
-    this.#write(key, { update: { key, ...update, ...expiry } });
+    this.#write(key, { update: { key: copy(key), ...update, ...expiry } });
   }
 
   #write(key: Bytes, write: Operation): void {
@@ -114,6 +115,11 @@ export class Transaction {
       throw new TypeError("An atomic update must be the only write of its key in a transaction. Use get and put.");
     this.#writes.set(id, write);
   }
+}
+
+/** Copies bytes that are kept until the commit, because the caller may reuse its buffer before then. */
+function copy(data: Bytes): Bytes {
+  return data instanceof Uint8Array ? new Uint8Array(data) : data;
 }
 
 function entryAfter(write: Operation): Entry | undefined {
