@@ -122,7 +122,7 @@ class Transport:
         while True:
             node, token = self._node, None
             try:
-                token = None if call.path == "tokens" else await self._sign_in()
+                token = None if call.path == "tokens" else await self._sign_in(deadline)
                 node = self._node
                 # A pause or a slow sign-in can outlast the time for which the nodes remember an earlier attempt.
                 if may_have_applied and time.monotonic() >= deadline:
@@ -192,12 +192,13 @@ class Transport:
             outcome_unknown=may_write,
         )
 
-    async def _sign_in(self) -> str | None:
-        """Returns the bearer token. Concurrent requests share one sign-in."""
+    async def _sign_in(self, deadline: float) -> str | None:
+        """Returns the bearer token. Concurrent requests share one sign-in, and their wait counts toward `deadline`."""
         token = self._token
         if token is None and self._credentials:
             name, password = self._credentials
             async with self.runtime.exclusively():
                 call = Call("POST", "tokens", {"name": name, "password": password})
-                token = self._token = self._token or (await self.json(call))["token"]
+                left = deadline - time.monotonic()
+                token = self._token = self._token or (await self._retry(call, left)).json()["token"]
         return token
