@@ -84,7 +84,7 @@ class BlockingRuntime:
     def __init__(self, tls: ssl.SSLContext | bool) -> None:
         self._tls = tls
         self._clients: dict[int, httpx.Client] = {}
-        self._mutex = threading.Lock()
+        self._mutexes: dict[int, threading.Lock] = {}
 
     @property
     def _http(self) -> httpx.Client:
@@ -112,7 +112,8 @@ class BlockingRuntime:
 
     @asynccontextmanager
     async def exclusively(self) -> AsyncIterator[None]:
-        with self._mutex:
+        # An inherited mutex can be held by a thread that does not exist in the forked process.
+        with self._mutexes.setdefault(os.getpid(), threading.Lock()):
             yield
 
     def repeat(self, step: Step, delay: float) -> Callable[[], object]:
