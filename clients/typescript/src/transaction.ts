@@ -104,7 +104,9 @@ export class Transaction {
 
   /** Applies an atomic update at the commit. It must be the key's only write, and the key cannot be read after it. */
   update(key: Bytes, update: Update, expiry: Expiry = {}): void {
-    this.#write(key, { update: { key: copy(key), ...update, ...expiry } });
+    const ownUpdate = "append" in update
+      ? { ...update, append: { prefix: copy(update.append.prefix), value: copy(update.append.value) } } : update;
+    this.#write(key, { update: { key: copy(key), ...ownUpdate, ...expiry } });
   }
 
   #write(key: Bytes, write: Operation): void {
