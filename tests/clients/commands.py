@@ -3,11 +3,12 @@
 import asyncio
 import inspect
 import threading
-from collections.abc import Callable, Coroutine
-from contextlib import AsyncExitStack
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import AsyncExitStack, contextmanager, suppress
 from datetime import date, datetime
 from decimal import Decimal
 from typing import Any
+from unittest import mock
 from uuid import UUID
 
 import kvstore
@@ -41,6 +42,23 @@ def run_blocking(coroutine: Coroutine[Any, Any, Any]) -> Any:
     except StopIteration as finished:
         return finished.value
     raise AssertionError("The blocking client has suspended.")
+
+
+@contextmanager
+def fake_clock(oversleep: float = 0) -> Iterator[Callable[[], float]]:
+    """Gives the SDK's retries a clock that advances only when they sleep, and yields the function that reads it."""
+    now = 0.0
+
+    async def sleep(_: object, seconds: float) -> None:
+        nonlocal now
+        now += seconds + oversleep
+
+    with (
+        mock.patch("kvstore._transport.time", mock.Mock(monotonic=lambda: now)),
+        mock.patch("kvstore._runtime.BlockingRuntime.sleep", sleep),
+        mock.patch("kvstore._runtime.AsyncioRuntime.sleep", sleep),
+    ):
+        yield lambda: now
 
 
 class Commands:
@@ -82,6 +100,10 @@ class Commands:
 
     async def increment(self, key: str) -> Any:
         return await done(self.kv.increment(key))
+
+    async def increment_across_pause(self, key: str) -> None:
+        with fake_clock(oversleep=TTL):
+            await self.increment(key)
 
     async def reserve(self, key: str, maximum: int) -> Any:
         return (await done(self.kv.update(key, update.increment(maximum=maximum)))).text
@@ -152,6 +174,11 @@ class Commands:
     async def next_change(self, prefix: str) -> Any:
         change = await first(self.held[prefix])
         return [change.type, change.entry.key.decode(), change.entry.text, change.previous and change.previous.text]
+
+    async def cancel_next_change(self, prefix: str) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(0):
+                await self.next_change(prefix)
 
     async def resume_token(self, prefix: str) -> Any:
         return self.held[prefix].resume_token

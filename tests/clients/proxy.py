@@ -3,7 +3,7 @@ import threading
 from collections import Counter
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from drivers import NODES, TIME_LIMIT, http
+from drivers import NODES, http
 
 
 class LossyProxy(ThreadingHTTPServer):
@@ -18,12 +18,8 @@ class LossyProxy(ThreadingHTTPServer):
         self.losses = losses
         self.attempts = Counter[tuple[str, str]]()
         self.paths: set[str] = set()
-        self.forwarded = threading.Condition()
+        self.mutex = threading.Lock()
         threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def wait_for(self, path: str) -> None:
-        with self.forwarded:
-            assert self.forwarded.wait_for(lambda: path in self.paths, TIME_LIMIT), f"{path} was never requested"
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -33,9 +29,8 @@ class _Handler(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         response = http.request(self.command, NODES[1] + self.path, headers=dict(self.headers), content=body)
         write = (self.headers.get("Idempotency-Key", ""), self.headers.get("Idempotency-Sequence", ""))
-        with self.server.forwarded:
+        with self.server.mutex:
             self.server.paths.add(self.path)
-            self.server.forwarded.notify_all()
             if write[0]:
                 self.server.attempts[write] += 1
                 if self.server.attempts[write] <= self.server.losses:

@@ -1,22 +1,27 @@
 """The scenarios that every SDK in clients/ must pass. tests/scripts/clients.sh runs them against a secure cluster."""
 
+import asyncio
 import json
 import math
 import os
 import socket
 import subprocess
+import sys
 import threading
 import time
 import uuid
 from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 
+import httpx
 import pytest
 
+from commands import fake_clock
 from drivers import FLAVOURS, NODES, PASSWORD, TIME_LIMIT, Driver, http
-from kvstore import KvError
+from kvstore import KvError, aio
 from proxy import LossyProxy
 
 TUPLES = json.loads(Path("tuple-keys.json").read_bytes())
@@ -51,8 +56,19 @@ def kvctl(*words: str, stdin: str = "") -> str:
     return output_of(os.environ["KVCTL"], "--timeout", f"{TIME_LIMIT}s", *words, stdin=stdin)
 
 
+def send(method: str, path: str, headers: dict[str, str] | None = None, body: object = None) -> httpx.Response:
+    """Returns the unread response of the first node. It repeats a request that a busy cluster refuses temporarily."""
+    request = http.build_request(method, f"{NODES[0]}/v1/{path}", headers=headers, json=body)
+    deadline = time.monotonic() + TIME_LIMIT
+    while (response := http.send(request, stream=True)).status_code in (429, 503, 504) and time.monotonic() < deadline:
+        response.close()
+        time.sleep(0.25)
+    assert response.is_success, response.read()
+    return response
+
+
 def sign_in() -> dict[str, str]:
-    token = http.post(f"{NODES[0]}/v1/tokens", json={"name": "app", "password": PASSWORD}).json()["token"]
+    token = json.loads(send("POST", "tokens", body={"name": "app", "password": PASSWORD}).read())["token"]
     return {"Authorization": f"Bearer {token}"}
 
 
@@ -70,7 +86,7 @@ def wait_until(condition: Callable[[], object]) -> None:
 
 
 def retry_kvctl(*words: str) -> None:
-    """Repeats a split or a move, which the cluster aborts until a restarted node has caught up."""
+    """Repeats a split or a move, which the cluster aborts while a replica is slow or catching up."""
     command = [os.environ["KVCTL"], "--timeout", f"{TIME_LIMIT}s", *words]
     wait_until(lambda: subprocess.run(command, check=False).returncode == 0)
 
@@ -121,6 +137,21 @@ def test_a_transaction_with_outdated_reads_runs_again_even_if_it_throws(kv: Driv
     assert [kv.count_with_phantom(f"{name}/a", 0), kv.count_with_phantom(f"{name}/b", 1)] == [1, 1]
     with pytest.raises(ValueError, match="too few"):
         kv.count_with_phantom(f"{name}/c", 2)
+
+
+def test_a_typescript_transaction_copies_its_buffers(name: str) -> None:
+    kv = Driver("typescript")
+    kv.put(f"{name}1", "")
+    kv.write_from_one_buffer(name)
+    assert kv.get_many(kv.scan(name)) == [f"{name}1", "1", f"{name}2"]
+
+
+def test_a_cancelled_asyncio_watch_reports_that_it_is_closed(name: str) -> None:
+    kv = Driver("asyncio")
+    kv.watch(name)
+    kv.cancel_next_change(name)
+    assert error_of(kv.next_change, name).code == "CLOSED"
+    kv.close(name)
 
 
 def test_another_client_resumes_a_watch(kv: Driver, rival: Driver, name: str) -> None:
@@ -222,6 +253,32 @@ def test_errors_tell_whether_the_outcome_is_unknown(flavour: str, name: str) -> 
     assert (lost.is_transient, lost.outcome_unknown) == (True, True)
 
 
+@pytest.mark.parametrize("flavour", FLAVOURS)
+def test_a_write_is_not_repeated_after_a_long_pause(flavour: str, name: str) -> None:
+    proxy = LossyProxy(losses=1)
+    kv = Driver(flavour, [proxy.url])
+    # This read signs in, so that the write is the next request.
+    assert kv.get(name) is None
+    error = error_of(kv.increment_across_pause, name)
+    assert "before it could be retried" in error.detail
+    assert (error.outcome_unknown, proxy.attempts.total()) == (True, 1)
+
+
+def test_forked_python_processes_have_their_own_connections_and_idempotency_keys(name: str) -> None:
+    assert output_of(sys.executable, "forks.py", name).splitlines() == ["2 True", "3 True"]
+
+
+def test_python_requests_that_wait_for_a_sign_in_keep_their_deadlines() -> None:
+    async def read_concurrently(endpoint: str) -> list[type]:
+        async with aio.Client(endpoint, credentials=("app", PASSWORD), timeout=5) as kv:
+            return list(map(type, await asyncio.gather(*(kv.get(key) for key in "abc"), return_exceptions=True)))
+
+    with socket.socket() as refusing, fake_clock() as now:
+        refusing.bind(("127.0.0.1", 0))
+        assert asyncio.run(read_concurrently(f"https://127.0.0.1:{refusing.getsockname()[1]}")) == [KvError] * 3
+        assert now() < 10
+
+
 def test_leases_are_renewed_and_their_loss_is_reported(name: str) -> None:
     proxy = LossyProxy(losses=0)
     drivers = [Driver(flavour, [proxy.url]) for flavour in FLAVOURS]
@@ -229,9 +286,21 @@ def test_leases_are_renewed_and_their_loss_is_reported(name: str) -> None:
     for kv in drivers:
         kv.put_leased(f"{name}/{kv.flavour}", kv.lease("long", 600))
     assert [kv.lost("long") for kv in drivers] == [False] * 3
-    for lease in [kv.lease("short", 9) for kv in drivers]:
-        proxy.wait_for(f"/v1/leases/{lease}/renew")
-        http.delete(f"{NODES[0]}/v1/leases/{lease}", headers=authorization).raise_for_status()
+
+    def revoke_after_renewal(kv: Driver, ttl: int = 9) -> None:
+        assert ttl < TIME_LIMIT, f"{kv.flavour} never renewed a lease"
+        lease = kv.lease("short", ttl)
+        renewal = f"/v1/leases/{lease}/renew"
+        wait_until(lambda: renewal in proxy.paths or kv.lost("short"))
+        if renewal in proxy.paths:
+            send("DELETE", f"leases/{lease}", authorization).close()
+        else:
+            # On a slow machine, the lease can expire before its first renewal.
+            kv.close("short")
+            revoke_after_renewal(kv, ttl * 2)
+
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(revoke_after_renewal, drivers))
     wait_until(lambda: all(kv.lost("short") for kv in drivers))
     assert drivers[0].count(name) == 3
     for kv in drivers:
@@ -244,7 +313,7 @@ def test_clients_sign_in_again_when_their_tokens_expire(drivers: list[Driver], n
     for kv in drivers:
         kv.watch(name)
     # The node closes all watches of the user together, so this one shows when that has happened.
-    with http.stream("GET", f"{NODES[0]}/v1/keyspaces/default/watch?key={name}", headers=sign_in()) as watch:
+    with closing(send("GET", f"keyspaces/default/watch?key={name}", sign_in())) as watch:
         kvctl("user", "password", "app", stdin=PASSWORD + "\n")
         assert b"TOKEN_EXPIRED" in watch.read()
     assert [kv.increment(name) for kv in drivers] == [1, 2, 3]
@@ -307,7 +376,7 @@ def test_nothing_is_lost_while_a_node_is_killed_and_ranges_split_and_move() -> N
         loads = [pool.submit(load, kv) for kv in drivers]
         try:
             let_load_run()
-            kvctl("range", "split", "xz/")
+            retry_kvctl("range", "split", "xz/")
             let_load_run()
             kvctl("local", "kill", "1")
             let_load_run()

@@ -50,6 +50,17 @@ function connect(endpoints: string[], password: string, timeout: number) {
       const [entry, [listed]] = [await kv.get(key), await collect(kv.scan({ prefix: key }, { limit: 1 }))];
       return [hex(entry?.value), hex(listed?.key), hex((await kv.getMany([key]))[0]?.value), Boolean(entry?.ttlMs)];
     },
+    async increment_across_pause(key: string) {
+      const [send, now] = [fetch, performance.now];
+      const pause = (): void => void (performance.now = () => now.call(performance) + ttlMs);
+      // This timer fires during the backoff that follows the first attempt.
+      globalThis.fetch = (url, init) => send(url, init).finally(() => setTimeout(pause));
+      try {
+        await kv.increment(key);
+      } finally {
+        [globalThis.fetch, performance.now] = [send, now];
+      }
+    },
     async patch(key: string, document: object, mergePatch: object) {
       await kv.putJson(key, document);
       await kv.update(key, { mergePatch });
@@ -66,6 +77,14 @@ function connect(endpoints: string[], password: string, timeout: number) {
     transfer: (source: string, target: string) => kv.transaction(async tx => {
       tx.putJson(source, (await tx.getJson<number>(source) ?? 0) - 1);
       tx.putJson(target, (await tx.getJson<number>(target) ?? 0) + 1);
+    }),
+    write_from_one_buffer: (prefix: string) => kv.transaction(async tx => {
+      const buffer = Buffer.from(`${prefix}1`);
+      await tx.get(buffer);
+      tx.put(buffer, buffer);
+      buffer.write("2", prefix.length);
+      tx.update(buffer, { append: { prefix: buffer, value: buffer } });
+      buffer.write("3", prefix.length);
     }),
     empty_transaction: () => kv.transaction(() => "result"),
     scan_own_writes: (prefix: string, reverse: boolean) => kv.transaction(async tx => {
