@@ -38,6 +38,10 @@ export HOME=$home PATH=$home/bin:$PATH:$root/artifacts/monitoring/bin
 
 fail() { echo "$page: $1"; cat "$home/out" "$home/err"; exit 1; }
 
+# The examples use the SDK's default timeout. Like the nodes, they run in a session of their own, which the scheduler
+# gives its own share of CPU time, so that the tests beside them cannot starve them.
+run_snippets() { setsid --wait "$snippets" "$@"; }
+
 # What runs elsewhere: the command, and where.
 elsewhere() {
   case $1 in
@@ -106,7 +110,7 @@ run_command() {
   esac
   # The page's C# signs in as the user who was just made.
   if [[ $command == *"user add app --role app --with-password"* && -x $snippets ]]; then
-    "$snippets" as-user >"$home/out" 2>"$home/err" && grep -q 'user app may not read' "$home/out" || fail "the C# of a user"
+    run_snippets as-user >"$home/out" 2>"$home/err" && grep -q 'user app may not read' "$home/out" || fail "the C# of a user"
   fi
   commands=$((commands + 1))
 }
@@ -147,5 +151,5 @@ echo "= $commands commands"
 [ $commands -ge 40 ] || { echo "so few commands were found"; exit 1; }
 page="the pieces of C#"
 tools/up >"$home/out" 2>"$home/err"
-"$snippets" >"$home/out" 2>"$home/err" || fail "exit code $?"
+run_snippets >"$home/out" 2>"$home/err" || fail "exit code $?"
 echo "= $(tail -n 1 "$home/out")"
