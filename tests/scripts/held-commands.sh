@@ -43,7 +43,7 @@ ended() {
 }
 nobody_left() {
   while read -r process; do
-    if kill -0 "$process" 2>/dev/null && ! grep -q '^State:.Z' "/proc/$process/status"; then fail "$1: process $process runs on: $(tr '\0' ' ' <"/proc/$process/cmdline")"; fi
+    if grep -qs '^State:.[^ZX]' "/proc/$process/status"; then fail "$1: process $process runs on: $(tr '\0' ' ' <"/proc/$process/cmdline")"; fi
   done <"$directory/pids"
 }
 lease() { kvctl lock describe "$1" -o json | grep -oE '"holder": *"[0-9a-f]+"' | grep -oE '[0-9a-f]+"$' | tr -d '"'; }
