@@ -148,7 +148,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     /// <summary>
     /// Sets <c>across_ranges</c> on the batch's transactions that may span ranges. If this node's cluster map does not
     /// contain the batch's range yet, the method cannot decide that, so it refuses the batch and returns false. If the
-    /// batch were passed on unmarked, the map could catch up before the proposal, and the transaction would then fail
+    /// batch were forwarded unmarked, the map could catch up before the proposal, and the transaction would then fail
     /// when it is applied.
     /// </summary>
     private bool TryMarkCrossings(ref ReadOnlyMemory<byte> batch, in BatchHeader header, SessionTraces? traces,

@@ -10,7 +10,7 @@ namespace KvStore.Simulation.Updates;
 /// <summary>
 /// Clients sell and restock with atomic updates, beside others that use compare-and-swap on the same keys. No stock may
 /// be oversold, and the sold items must be numbered without a gap or a duplicate. Unless ranges move, a continuous
-/// backup runs too, and a restore to any second must satisfy the same invariants.
+/// backup runs too, and a restore to any recovery point must satisfy the same invariants.
 /// </summary>
 internal sealed class UpdateWorkload(SimulationRun run) : IWorkload
 {
