@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 
 namespace KvStore.Server.Configuration;
 
@@ -18,4 +20,16 @@ internal static class AddressText
         PortOf(address) != ":0"
             && !(IPAddress.TryParse(HostOf(address), out var ip)
                 && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)));
+
+    /// <summary>
+    /// Returns the endpoint to bind for an address. For a host name, it binds all interfaces, because the IP address
+    /// behind the name may change.
+    /// </summary>
+    public static IPEndPoint EndPointOf(string address)
+    {
+        var host = HostOf(address);
+        var ip = host is "localhost" ? IPAddress.Loopback : IPAddress.TryParse(host, out var known) ? known
+            : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+        return new IPEndPoint(ip, int.Parse(PortOf(address).AsSpan(1), CultureInfo.InvariantCulture));
+    }
 }

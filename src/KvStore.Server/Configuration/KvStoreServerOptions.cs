@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using KvStore.Node;
 using KvStore.StateMachine.Placement;
 
@@ -424,11 +423,13 @@ public sealed record KvStoreServerOptions
             System.Globalization.CultureInfo.InvariantCulture);
 
     /// <summary>The endpoint that the node binds for clients.</summary>
-    public IPEndPoint ClientEndPoint => Parse(ClientListenAddress.Length > 0 ? ClientListenAddress : ClientAddress);
+    public IPEndPoint ClientEndPoint =>
+        AddressText.EndPointOf(ClientListenAddress.Length > 0 ? ClientListenAddress : ClientAddress);
     /// <summary>The endpoint that the node binds for other nodes.</summary>
-    public IPEndPoint PeerEndPoint => Parse(PeerListenAddress.Length > 0 ? PeerListenAddress : PeerAddress);
+    public IPEndPoint PeerEndPoint =>
+        AddressText.EndPointOf(PeerListenAddress.Length > 0 ? PeerListenAddress : PeerAddress);
     /// <summary>The endpoint that the node binds for health checks and metrics.</summary>
-    public IPEndPoint HttpEndPoint => Parse(HttpAddress);
+    public IPEndPoint HttpEndPoint => AddressText.EndPointOf(HttpAddress);
 
     /// <summary>The name of the setting that determines where the node listens for clients.</summary>
     internal string ClientListenSetting =>
@@ -436,64 +437,8 @@ public sealed record KvStoreServerOptions
     internal string PeerListenSetting => PeerListenAddress.Length > 0 ? nameof(PeerListenAddress) : nameof(PeerAddress);
 
     /// <summary>Converts these settings to the options of the node runtime, without validating them.</summary>
-    public NodeOptions ToNodeOptions() => new()
-    {
-        Id = new Raft.NodeId(Founders.Count > 0 ? NodeId : _nodeId.GetValueOrDefault()),
-        DataDirectory = DataDirectory,
-        Token = Token,
-        SeparateFromCluster = SeparateFromCluster,
-        Founders = Founders.Count == 0
-            ? [new(new Raft.NodeId(_nodeId.GetValueOrDefault()), ClientAddress, PeerAddress, Zone) { Region = Region }]
-            : [.. Founders.Select(ToFounder)],
-        DataGroups = DataGroups,
-        ReplicasPerGroup = ReplicasPerGroup,
-        BalanceNewCluster = BalanceNewCluster,
-        SurveysWhileOff = true,
-        ReplaceSilentAfter = TimeSpan.FromSeconds(SilentNodeSecondsMax),
-        CopyBytesPerSecondMax = (long)CopyRateMebibytesMax << 20,
-        Scrub = new(TimeSpan.FromSeconds(ScrubIntervalSeconds), (long)ScrubRateMebibytesMax << 20),
-        ReplicaLoops = ReplicaLoops,
-        ApplyWorkers = ApplyWorkers,
-        HeartbeatInterval = TimeSpan.FromMilliseconds(HeartbeatMilliseconds),
-        ElectionTimeoutMin = TimeSpan.FromMilliseconds(ElectionTimeoutMinMilliseconds),
-        ElectionTimeoutMax = TimeSpan.FromMilliseconds(ElectionTimeoutMaxMilliseconds),
-        ClockDriftMax = ClockDriftMaxFraction,
-        LeaseReads = LeaseReads,
-        CheckpointLogBytes = (long)CheckpointLogMebibytes << 20,
-        WalTargetBytes = (long)WalTargetMebibytes << 20,
-        WalSegmentBytes = WalSegmentMebibytes << 20,
-        DiskReserveBytes = (long)DiskReserveMebibytes << 20,
-        QueueBytesMax = (long)QueueMebibytesMax << 20,
-        SessionTimeToLive = TimeSpan.FromSeconds(SessionTimeToLiveSeconds),
-        SessionBytesMax = (long)SessionMebibytesMax << 20,
-        EtcdPorts = EtcdPorts,
-        ValueBytesMax = ValueBytesMax,
-        WatchesMax = WatchesMax,
-        HistoryKept = TimeSpan.FromSeconds(HistorySecondsKept),
-        HistoryRevisionsKept = (ulong)HistoryRevisionsKept,
-        BackupHistoryBytesMax = (long)BackupHistoryMebibytesMax << 20,
-    };
-
-    private InitialNode ToFounder(FounderOptions entry) => new(new Raft.NodeId(entry.NodeId), entry.ClientAddress,
-        entry.PeerAddress, entry.NodeId == NodeId && Zone.Length > 0 ? Zone : entry.Zone)
-    {
-        Region = entry.NodeId == NodeId && Region.Length > 0 ? Region : entry.Region,
-    };
+    public NodeOptions ToNodeOptions() => NodeOptionsMapping.From(this, new Raft.NodeId(_nodeId.GetValueOrDefault()));
 
     internal IEnumerable<IPEndPoint> EtcdEndPoints =>
         EtcdPortList.Parse(EtcdPorts)!.Ports.Select(port => new IPEndPoint(ClientEndPoint.Address, port));
-
-    /// <summary>
-    /// Returns the endpoint to bind for an address. For a host name, it binds all interfaces, because the IP address
-    /// behind the name may change.
-    /// </summary>
-    private static IPEndPoint Parse(string address)
-    {
-        var colon = address.LastIndexOf(':');
-        var host = address[..colon];
-        var ip = host is "localhost" ? IPAddress.Loopback : IPAddress.TryParse(host, out var known) ? known
-            : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
-        return new IPEndPoint(ip,
-            int.Parse(address[(colon + 1)..], System.Globalization.CultureInfo.InvariantCulture));
-    }
 }
