@@ -38,6 +38,8 @@ internal sealed class OpenStreams
     public async Task EndedAsync(TimeSpan max)
     {
         _ending = true;
+        // Without the barrier, this thread and the last stream could each miss the other's write.
+        Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _open) == 0) return;
         await Task.WhenAny(_none.Task, Task.Delay(max)).ConfigureAwait(false);
     }
