@@ -21,10 +21,12 @@ internal sealed class RetryingCalls(KvClient client)
     /// <param name="send">Makes one attempt.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <param name="unknown">Is called when an attempt fails with an unknown outcome.</param>
+    /// <param name="attemptMax">The timeout of one attempt, or null for 3 s.</param>
     public Task<T> CallAsync<T>(string operation, string what, ulong group, TimeSpan limit,
-        Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, Action? unknown = null) =>
+        Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, Action? unknown = null,
+        TimeSpan? attemptMax = null) =>
         CallTelemetry.TellAsync(operation, "",
-            telemetry => RepeatAsync(telemetry, what, group, limit, send, cancellationToken, unknown));
+            telemetry => RepeatAsync(telemetry, what, group, limit, send, cancellationToken, unknown, attemptMax));
 
     /// <summary>Makes a call that changes no data, and asks the leader of a key's group first.</summary>
     public Task<T> CallForKeyAsync<T>(string operation, string keyspace, KvBytes key, TimeSpan limit,

@@ -10,10 +10,18 @@ internal sealed class UserCalls(KvClient client)
 {
     private readonly RetryingCalls _calls = new(client);
 
+    /// <summary>
+    /// Returns the timeout of an attempt in which a node may hash a password. It grows with the client's timeout,
+    /// because a busy node can need many seconds, and every retry starts the hash again.
+    /// </summary>
+    public static TimeSpan HashingTimeout(KvClientOptions options) =>
+        TimeSpan.FromSeconds(Math.Max(5, options.Timeout.TotalSeconds / 2));
+
     public Task<T> CallAsync<T>(string operation, Func<UsersClient, CallOptions, AsyncUnaryCall<T>> send,
-        CancellationToken cancellationToken) =>
+        CancellationToken cancellationToken, TimeSpan? attemptMax = null) =>
         _calls.CallAsync(operation, NameOf(operation), 0, client.Options.Timeout,
-            (invoker, options) => send(new UsersClient(invoker), options).ResponseAsync, cancellationToken);
+            (invoker, options) => send(new UsersClient(invoker), options).ResponseAsync, cancellationToken,
+            attemptMax: attemptMax);
 
     public Task<ListUsersResponse> ListAsync(string operation, CancellationToken cancellationToken) =>
         CallAsync(operation, (users, options) => users.ListAsync(new ListUsersRequest(), options), cancellationToken);
@@ -31,7 +39,8 @@ internal sealed class UserCalls(KvClient client)
         var id = new Metadata.Entry("kvstore-change-id",
             Random.Shared.NextInt64(1, long.MaxValue).ToString(CultureInfo.InvariantCulture));
         return CallAsync(operation,
-            (users, options) => send(users, options.WithHeaders([.. options.Headers ?? [], id])), cancellationToken);
+            (users, options) => send(users, options.WithHeaders([.. options.Headers ?? [], id])), cancellationToken,
+            HashingTimeout(client.Options));
     }
 
     public Task ImportAsync(ExportedUsers request, CancellationToken cancellationToken)

@@ -1,7 +1,9 @@
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using KvStore.Client;
+using KvStore.Client.Internal.Transport;
 using KvStore.Client.Users;
 using KvStore.Protocol.V1;
 using KvStore.Server.Tests.EndToEnd;
@@ -145,6 +147,21 @@ public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluste
     }
 
     [Fact]
+    public async Task A_client_with_a_long_timeout_gives_a_node_time_to_hash_a_password()
+    {
+        var (root, deadlines) = (cluster.Authority.MakeClient("root"), new AddUserDeadlines());
+        var (options, invoker) = (cluster.Authority.ClientOptions(root), cluster.Dial(root).Intercept(deadlines));
+        options.Timeout = TimeSpan.FromHours(1);
+        await using var client =
+            new KvClient([cluster.Homes[0].Options.ClientAddress], options, _ => new InProcessChannel(invoker));
+        var began = DateTime.UtcNow;
+
+        await client.Users.AddAsync("patient", Password);
+
+        Assert.InRange(deadlines.Last - began, TimeSpan.FromMinutes(30), TimeSpan.FromHours(1));
+    }
+
+    [Fact]
     public void A_password_goes_out_over_TLS_only()
     {
         var options = new KvClientOptions { User = "ann", Password = Password };
@@ -154,4 +171,17 @@ public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluste
 
     internal static async Task RefusedAsync<T>(Task call, string why) where T : KvException =>
         Assert.Contains(why, (await Assert.ThrowsAsync<T>(() => call)).Message, StringComparison.Ordinal);
+
+    private sealed class AddUserDeadlines : Interceptor
+    {
+        public DateTime Last { get; private set; }
+
+        public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
+            ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        {
+            if (request is AddUserRequest) Last = context.Options.Deadline!.Value;
+            return continuation(request, context);
+        }
+    }
 }

@@ -9,10 +9,12 @@ namespace KvStore.Client.Internal.Transport;
 /// </summary>
 /// <param name="account">The account, which is shared by the handlers of all nodes.</param>
 /// <param name="invoker">Returns an invoker for the same node, whose calls pass through this handler.</param>
-internal sealed class SignInHandler(SignInCredentials account, Func<CallInvoker> invoker) : DelegatingHandler
+/// <param name="timeout">The timeout of one sign-in call.</param>
+internal sealed class SignInHandler(SignInCredentials account, Func<CallInvoker> invoker, TimeSpan timeout)
+    : DelegatingHandler
 {
     private const string SignInPath = "/kvstore.v1.Users/SignIn";
-    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SourceTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
     private Task<string>? _signingIn;
@@ -48,7 +50,7 @@ internal sealed class SignInHandler(SignInCredentials account, Func<CallInvoker>
         var request = await RequestAsync().ConfigureAwait(false);
         return account.Keep(
             await new Protocol.V1.Users.UsersClient(invoker())
-                .SignInAsync(request, deadline: DateTime.UtcNow + TimeLimit).ResponseAsync.ConfigureAwait(false));
+                .SignInAsync(request, deadline: DateTime.UtcNow + timeout).ResponseAsync.ConfigureAwait(false));
     }
 
     /// <summary>
@@ -57,7 +59,7 @@ internal sealed class SignInHandler(SignInCredentials account, Func<CallInvoker>
     /// </summary>
     private async Task<SignInRequest> RequestAsync()
     {
-        using var timeLimit = new CancellationTokenSource(TimeLimit);
+        using var timeLimit = new CancellationTokenSource(SourceTimeout);
         var token = timeLimit.Token;
         try
         {
@@ -66,7 +68,8 @@ internal sealed class SignInHandler(SignInCredentials account, Func<CallInvoker>
         }
         catch (Exception e)
         {
-            var reason = token.IsCancellationRequested ? $"it took more than {TimeLimit.TotalSeconds} s" : e.Message;
+            var reason =
+                token.IsCancellationRequested ? $"it took more than {SourceTimeout.TotalSeconds} s" : e.Message;
             throw new RpcException(new Status(StatusCode.Unavailable, $"obtaining the password failed: {reason}"));
         }
     }
