@@ -34,6 +34,8 @@ public sealed class UserCluster : IAsyncLifetime
     {
         await StartAsync(TlsMode.Required);
         await Root.Users.InitializeAsync("root");
+        // A node requires a client certificate until it has learned of the first user.
+        await Patiently.UntilAsync(() => Servers.All(server => !server.Node!.Users.Last.IsEmpty), "all know the user");
     }
 
     /// <summary>Without users.</summary>
