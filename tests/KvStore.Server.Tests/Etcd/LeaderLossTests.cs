@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Etcd.V3;
+using KvStore.Raft;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Tests.Etcd.Data;
 using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;
@@ -28,6 +29,10 @@ public sealed class LeaderLossTests
         Assert.True(await renewals.ResponseStream.MoveNext());
 
         await nodes.EndAsync(leader);
+        // The leadership may have moved to the survivor, which accepts writes until it notices the lost quorum.
+        var survivor = nodes.Server(3 - leader).Node!;
+        var group = survivor.Map!.Ranges.Single(range => range.IsEtcd).Group;
+        await Patiently.UntilAsync(() => survivor.LeaderOf(group) == NodeId.None, "the survivor knows no leader");
 
         await NoLeaderAsync(etcd.PutAsync("a"));
         await NoLeaderAsync(etcd.Kv.PutAsync(new() { Key = Bytes("a") }, HasLeader).ResponseAsync);
