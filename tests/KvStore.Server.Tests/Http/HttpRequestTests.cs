@@ -7,7 +7,8 @@ namespace KvStore.Server.Tests.Http;
 /// <summary>The document, the refusal of bad requests, and nodes that stop.</summary>
 public sealed class HttpRequestTests(SingleNode node) : IClassFixture<SingleNode>
 {
-    private static readonly HttpClient Plain = new(new SocketsHttpHandler { UseProxy = false });
+    private static readonly HttpClient Plain =
+        new(new SocketsHttpHandler { UseProxy = false, Expect100ContinueTimeout = Patiently.Limit });
 
     private readonly ApiClient _api = new(Plain, node.Endpoint);
 

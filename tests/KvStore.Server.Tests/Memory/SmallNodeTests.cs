@@ -23,6 +23,7 @@ public sealed class SmallNodeTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
+        _home.Options = EtcdNode.WithLongTimeouts(_home.Options);
         _server = new KvStoreServer(_home.Options, NullLoggerFactory.Instance) { OwnProcess = _gauge };
         await _server.StartAsync(CancellationToken.None);
         await Patiently.UntilAsync(() => _server.NotReadyReason is null, "the node is ready");

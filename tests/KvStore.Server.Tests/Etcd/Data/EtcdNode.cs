@@ -1,4 +1,5 @@
 using Grpc.Net.Client;
+using KvStore.Server.Configuration;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Etcd.Data;
@@ -15,14 +16,18 @@ public sealed class EtcdNode : IAsyncLifetime
     public static GrpcChannel Dial(string endpoint) =>
         GrpcChannel.ForAddress(endpoint, new GrpcChannelOptions { MaxReceiveMessageSize = null });
 
+    /// <summary>
+    /// A leader steps down when its disk stalls. With these timeouts, a call that its client does not retry waits for
+    /// the next election instead of failing.
+    /// </summary>
+    public static KvStoreServerOptions WithLongTimeouts(KvStoreServerOptions options) => options with
+    {
+        HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 4000, ElectionTimeoutMaxMilliseconds = 4500,
+    };
+
     public async Task InitializeAsync()
     {
-        // A busy machine must not make the leader give up on its disk.
-        Node.Options = Node.Options with
-        {
-            HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 4000, ElectionTimeoutMaxMilliseconds = 4500,
-            LeaseMebibytesMax = 1,
-        };
+        Node.Options = WithLongTimeouts(Node.Options) with { LeaseMebibytesMax = 1 };
         await Node.InitializeAsync();
         _channel = Dial(Node.Endpoint);
     }
