@@ -306,7 +306,8 @@ def test_leases_are_renewed_and_their_loss_is_reported(name: str) -> None:
     for kv in drivers:
         kv.close("short")
         kv.close("long")
-    assert drivers[0].count(name) == 0
+    # A revocation returns before the lease's keys in other groups have been deleted.
+    wait_until(lambda: drivers[0].count(name) == 0)
 
 
 def test_clients_sign_in_again_when_their_tokens_expire(drivers: list[Driver], name: str) -> None:
