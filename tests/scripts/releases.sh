@@ -24,6 +24,17 @@ quietly() { "$@" >"$directory/log" 2>&1 {data_claim}>&- || { echo "$release: fai
 # run NAME COMMAND...: runs a check whose last line is "N passed, N failed".
 run() { quietly "${@:2}"; echo "= $release: $1: $(tail -n 1 "$directory/log")"; }
 
+# Runs the release's script "open", and prints all of kvctl's errors if it fails. That script prints only the last line
+# of its kvctl.log and then deletes its temporary directory, so the log is made a link to a file outside that directory.
+open_data() {
+  export KVCOMPAT_ERRORS=$work/kvctl.errors
+  (
+    mktemp() { local made; made=$(command mktemp "$@") && ln -s "$KVCOMPAT_ERRORS" "$made/kvctl.log" && echo "$made"; }
+    export -f mktemp
+    run data bash "$folder/open" "$root"
+  ) || { echo "The errors of kvctl, including the expected ones:"; cat "$KVCOMPAT_ERRORS"; exit 1; }
+}
+
 start_new_cluster() {
   export KVCTL_ENDPOINTS=$own_endpoints
   quietly "$kvctl" local up --directory "$directory/cluster" --base-port "$base_port"
@@ -75,7 +86,7 @@ for release in ${*:-$(cd "$root/tests/releases" && basename -a ./*/)}; do
   mkdir "$work"
   build_copy programs -p:KvRoot="$root" -p:KvServer=true
   export KVCOMPAT_PROGRAM=$work/programs/bin/$configuration/net10.0/compat.dll
-  if [ -f "$folder/open" ]; then run data bash "$folder/open" "$root"; else open_first_release; fi
+  if [ -f "$folder/open" ]; then open_data; else open_first_release; fi
   run kvctl bash "$folder/programs/kvctl.sh"
   [ ${#pids[@]} -gt 0 ] || start_new_cluster
   run SDK dotnet "$KVCOMPAT_PROGRAM"
