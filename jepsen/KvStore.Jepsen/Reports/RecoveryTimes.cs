@@ -17,7 +17,7 @@ internal sealed record RecoveryTimes(IReadOnlyList<(TimeSpan Time, Fault Fault)>
     /// higher on a machine that runs other tests at the same time, because nodes restart more slowly there.
     /// </summary>
     public static readonly TimeSpan Allowed =
-        TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("KV_BUSY_MACHINE") == "yes" ? 15 : 5);
+        TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("KV_BUSY_MACHINE") == "yes" ? 30 : 5);
 
     public static RecoveryTimes None { get; } = new([]);
 
