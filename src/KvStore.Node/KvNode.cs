@@ -191,6 +191,9 @@ public sealed class KvNode : IDisposable
     /// <summary>Whether the node is joining, a member, or removed.</summary>
     public NodeMembership Membership => _runtime.Membership;
 
+    /// <summary>The size of the complete log files that wait for compression.</summary>
+    internal long CompressionPendingBytes => _runtime.Compression?.PendingBytes ?? 0;
+
     internal WritePath Writes => _runtime.Writes;
 
     internal ReadPath Reads => _runtime.Reads;

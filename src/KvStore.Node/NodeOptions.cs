@@ -99,6 +99,8 @@ public sealed record NodeOptions
     /// operators how much data a quorum-loss recovery may lose. If null, a replica confirms only once after its start.
     /// </summary>
     internal TimeSpan? RecoveryPointInterval { get; init; } = TimeSpan.FromSeconds(2);
+    /// <summary>Whether finished log files are compressed. Compressed files are readable in either case.</summary>
+    public bool CompressesLogFiles { get; init; }
     public long FollowerLagBytesMax { get; init; } = 256L << 20;
     public int EntryBytesMax { get; init; } = 1 << 20;
     /// <summary>The size limit of one group's proposal queue. Further proposals are rejected immediately.</summary>

@@ -62,10 +62,18 @@ internal sealed class NodeRuntime
         _background = new BackgroundWorker(time, failure);
         var maintenance = new MaintenanceQueue(_background,
             () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>(),
-            () => services.FileSystem.AvailableBytes(options.DataDirectory) / 2 < options.DiskReserveBytes)
+            IsDiskScarce)
         {
             Measures = services.Measures,
         };
+        if (options.CompressesLogFiles)
+        {
+            Compression = new LogCompressionWorker(() => View, maintenance, IsDiskScarce, Admission, time, failure)
+            {
+                Measures = services.Measures,
+            };
+            maintenance.IsCompressing = () => Compression.IsBusy;
+        }
         var checkpoints = new ReplicaCheckpoints(Registry, maintenance, _background, directory, logger);
         WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest);
 
@@ -139,6 +147,8 @@ internal sealed class NodeRuntime
         _frames = new FrameRouter(
             Peers, Membership, Registry, Workers, corrupt, Calls, sender, _receiver, _background, meter, time);
 
+        bool IsDiskScarce() => services.FileSystem.AvailableBytes(options.DataDirectory) / 2 < options.DiskReserveBytes;
+
         BackgroundWorker StartLoader()
         {
             var loader = new BackgroundWorker(time, failure, "snapshot loader");
@@ -176,6 +186,8 @@ internal sealed class NodeRuntime
     public MemoryPressure Memory { get; }
     public MemoryMonitor? MemoryMonitor { get; }
     public BackgroundAdmission Admission { get; } = new();
+    /// <summary>Null if the node does not compress log files.</summary>
+    public LogCompressionWorker? Compression { get; }
     public ReplicaFactory Factory { get; }
     public ReplicaWorkers Workers { get; }
     public NodeMembership Membership { get; }
@@ -218,6 +230,7 @@ internal sealed class NodeRuntime
         foreach (var worker in Workers.ApplyWorkers) worker.StartOn(_services.Workers);
         foreach (var loop in Workers.Loops) loop.StartOn(_services.Workers);
         Watches.StartOn(_services.Workers);
+        Compression?.StartOn(_services.Workers);
         Membership.Start();
         if (View.Map is { } map) MapApplied(map);
     }

@@ -62,6 +62,8 @@ internal static class WorkloadList
             CallsWaitForOthers = true,
         },
         new("set", "keys that are only added, and scans that must see them", () => new SetWorkload(), SetHistory.Judge),
+        new("compression", "register, while large values fill log files that the nodes must compress",
+            () => new CompressionWorkload(), HistoryCheckResult.ByChecker),
         new("watch", "puts, deletes, and resumed watches that must report all of them",
             () => new WatchWorkload(), WatchHistory.Judge),
         new("etcd", "gets, puts, compare-and-swaps and resumed watches through the etcd API, at any node",

@@ -63,6 +63,12 @@ internal sealed class MaintenanceQueue
 
     public NodeWorkerMetrics? Measures { get; init; }
 
+    /// <summary>
+    /// Whether log files are being compressed. On a nearly full disk, log compaction waits for that, because its copies
+    /// of compressed records take more space than it frees until they are compressed too.
+    /// </summary>
+    public Func<bool> IsCompressing { get; set; } = static () => false;
+
     private sealed record Job(ReplicaApplier Applier, JobKind Kind, Action Start);
 
     private enum JobKind { Checkpoint, SweepStep, Install }
@@ -75,6 +81,13 @@ internal sealed class MaintenanceQueue
     /// <see cref="Finished"/> when it is done.
     /// </summary>
     public void Install(ReplicaApplier applier, Action start) => _waiting.Add(new Job(applier, JobKind.Install, start));
+
+    /// <summary>Queues the log compaction steps that have waited for compression. Thread-safe.</summary>
+    public void ResumeSweeps() => _background.Post(() =>
+    {
+        if (!_isDiskScarce()) return;
+        foreach (var applier in _appliers().Where(NeedsSweep)) EnqueueSweepStep(applier);
+    });
 
     /// <summary>Completes the replica's running job. Thread-safe.</summary>
     public void Finished(ReplicaApplier applier) => _background.Post(() => End(applier));
@@ -156,6 +169,7 @@ internal sealed class MaintenanceQueue
         try
         {
             var (sweep, isScarce) = (applier.Store.LogSweep, _isDiskScarce());
+            if (isScarce && IsCompressing()) return;
             var outcome = isScarce ? sweep.StepOnScarceDisk() : sweep.Step();
             if (outcome == SweepOutcome.Blocked) return;
             if (isScarce) _emptying = applier;

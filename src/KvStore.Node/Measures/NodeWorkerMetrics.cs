@@ -3,7 +3,7 @@ namespace KvStore.Node.Measures;
 /// <summary>The metrics that the workers of a node record.</summary>
 internal sealed class NodeWorkerMetrics
 {
-    private long _checkpointWaits, _reclamations;
+    private long _checkpointWaits, _reclamations, _compressionSavedBytes;
 
     /// <summary>The time to write and sync each WAL batch.</summary>
     public DurationHistogram LogSyncs { get; } = new();
@@ -18,6 +18,11 @@ internal sealed class NodeWorkerMetrics
 
     /// <summary>The number of completed compactions of record logs, which reclaim disk space.</summary>
     public long Reclamations => Volatile.Read(ref _reclamations);
+
+    /// <summary>The disk space that the compression of log files has freed.</summary>
+    public long CompressionSavedBytes => Volatile.Read(ref _compressionSavedBytes);
+
+    public void CountCompressionSavings(long bytes) => Interlocked.Add(ref _compressionSavedBytes, bytes);
 
     public void CountCheckpointWait() => Interlocked.Increment(ref _checkpointWaits);
 

@@ -281,6 +281,11 @@ public sealed record KvStoreServerOptions
     [Setting("The size of one WAL segment file.", Max = 1024)]
     public int WalSegmentMebibytes { get; init; } = 64;
 
+    /// <summary>Whether finished files of the record log are compressed in the background.</summary>
+    [Setting("Compresses finished files of the record log in the background, from cluster version 5 on. Files that are "
+        + "already compressed stay readable if it is false.")]
+    public bool CompressLogFiles { get; init; } = true;
+
     /// <summary>The free disk space in MiB below which writes are refused.</summary>
     [Setting("The minimum free disk space. Writes to a group fail with `RESOURCE_EXHAUSTED` while one of its voting "
         + "nodes has less. Reads continue.", Max = 1 << 20)]

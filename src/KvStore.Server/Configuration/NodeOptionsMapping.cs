@@ -29,6 +29,7 @@ internal static class NodeOptionsMapping
         CopyBytesPerSecondMax = (long)settings.CopyRateMebibytesMax << 20,
         Scrub = new(TimeSpan.FromSeconds(settings.ScrubIntervalSeconds),
             (long)settings.ScrubRateMebibytesMax << 20),
+        CompressesLogFiles = settings.CompressLogFiles,
         ReplicaLoops = settings.ReplicaLoops,
         ApplyWorkers = settings.ApplyWorkers,
         HeartbeatInterval = TimeSpan.FromMilliseconds(settings.HeartbeatMilliseconds),

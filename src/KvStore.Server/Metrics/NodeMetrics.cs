@@ -49,6 +49,11 @@ internal sealed class NodeMetrics : IDisposable
             + "increases.");
         Counters("kvstore_reclamations_total", () => [new(measures.Reclamations)],
             "Completed passes that reclaimed the disk space of a replica's overwritten and deleted records.");
+        Gauge("kvstore_log_compression_pending_bytes", () => node.CompressionPendingBytes,
+            "Size of the complete record log files that wait for compression. Investigate if it stays above 0 on an "
+            + "idle node; the node's log gives the reason.");
+        Counters("kvstore_log_compression_saved_bytes_total", () => [new(measures.CompressionSavedBytes)],
+            "Disk space that the compression of record log files has freed.");
         Gauge("kvstore_disk_free_bytes", disk.Free,
             "Free space on the file system of the data directory. Investigate if it approaches "
             + "`kvstore_disk_reserve_bytes`.");

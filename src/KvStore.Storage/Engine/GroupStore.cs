@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.Storage.Engine.Index;
+using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Engine.Pieces;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
@@ -45,6 +46,9 @@ public sealed class GroupStore : IDisposable
     /// Compacts the record log to free the disk space of dead records. The background worker runs it.
     /// </summary>
     public LogSweep LogSweep { get; }
+
+    /// <inheritdoc cref="IRecordStore.Compressor"/>
+    public LogCompressor? Compressor => _records.Compressor;
 
     /// <summary>Verifies the file CURRENT, which selects this store at startup.</summary>
     public IScrubTarget CurrentScrub { get; }

@@ -1,3 +1,4 @@
+using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Scrubbing;
 using Microsoft.Extensions.Logging;
 
@@ -113,6 +114,9 @@ public interface IRecordStore : IDisposable
     /// <exception cref="RecordCorruptException">The log could not be read. The message gives the file, the offset and
     /// the error.</exception>
     ReclaimStep? Reclaim(long until, IsLive isLive);
+
+    /// <summary>Compresses the finished files of the log. Null if the store has no such files.</summary>
+    LogCompressor? Compressor => null;
 
     /// <summary>The least amount of garbage that is worth reclaiming, in bytes.</summary>
     long ReclaimBytesMin => 4 << 20;

@@ -5,7 +5,7 @@ namespace KvStore.Storage.Engine;
 /// <summary>
 /// Compacts a store's record log in short steps. One pass (a sweep) runs from the oldest record to where the log ended
 /// when the pass began (docs/internals/decisions/record-store.md). Only the background worker may use the public
-/// members.
+/// members, unless they are marked as thread-safe.
 /// </summary>
 public sealed class LogSweep
 {
@@ -38,8 +38,8 @@ public sealed class LogSweep
         _copies.Add(records.LogEnd, ranges().Values.Select(range => (range, Revision.Zero)));
     }
 
-    /// <summary>Whether a compaction pass over the log has begun and is not complete.</summary>
-    public bool IsActive => _records.LogStart < _end;
+    /// <summary>Whether a compaction pass over the log has begun and is not complete. Thread-safe.</summary>
+    public bool IsActive => _records.LogStart < Volatile.Read(ref _end);
 
     /// <summary>Whether garbage has made the log at least twice as large as its live records.</summary>
     public bool IsDue => 2 * SlackBytes >= _records.LogBytes && WouldFree(_records.LogBytes / 4);

@@ -32,4 +32,8 @@ internal static partial class StoreLogMessages
 
     [LoggerMessage(9, LogLevel.Warning, "Unused index pages were not removed: {Problem}.")]
     public static partial void PagesNotRemoved(ILogger logger, string problem);
+
+    [LoggerMessage(10, LogLevel.Warning,
+        "{Path} was not compressed ({Reason}). No data is lost, and the node retries.")]
+    public static partial void CompressionPostponed(ILogger logger, string path, string reason);
 }

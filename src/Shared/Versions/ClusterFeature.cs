@@ -55,6 +55,7 @@ internal sealed class ClusterFeature(uint version, string name)
     public static readonly ClusterFeature Turns = new(4, "a turn on a contended key");
 
     public static readonly ClusterFeature BoundedRetries = new(5, "limiting the stored results that an entry returns");
+    public static readonly ClusterFeature CompressedLogFiles = new(5, "compressing log files");
     public static readonly ClusterFeature IdempotencyKeys = new(5, "an idempotency key");
     public static readonly ClusterFeature MovingLargeRevisions = new(5, "moving a revision of more than 64 MiB");
     public static readonly ClusterFeature LockSurvival = new(5, "giving locks the strongest survival goal");

@@ -1,4 +1,5 @@
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.LogFiles;
 
 namespace KvStore.Node.Tests.Cluster;
 
@@ -6,6 +7,7 @@ namespace KvStore.Node.Tests.Cluster;
 internal abstract class ForwardingRecordStore(IRecordStore inner) : IRecordStore
 {
     public byte[]? RecoveredState => inner.RecoveredState;
+    public LogCompressor? Compressor => inner.Compressor;
     public long LogStart => inner.LogStart;
     public long LogEnd => inner.LogEnd;
     public virtual long LogBytes => inner.LogBytes;

@@ -5,6 +5,7 @@ using KvStore.Raft;
 using KvStore.Storage;
 using KvStore.Storage.Engine;
 using KvStore.Storage.Engine.Index.Stored;
+using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 using Microsoft.Extensions.Logging;
@@ -15,7 +16,8 @@ namespace KvStore.Simulation.MemoryStorage;
 /// Records in memory; a checkpoint appends what came since the last one to the file DATA-n and seals n, length and
 /// checksum together with the state in MANIFEST. Bytes beyond that length are of an unfinished checkpoint and are cut
 /// off. After reclaim a checkpoint begins DATA-(n+1), and the old one is deleted behind it. The stored index
-/// is the product's own, with a fixed number of records as a page and a generation as a file.
+/// is the product's own, with a fixed number of records as a page and a generation as a file. With compression,
+/// <see cref="CompressibleDataFiles"/> replace the file DATA-n.
 /// </summary>
 internal sealed class MemoryRecordStore : IRecordStore
 {
@@ -26,6 +28,10 @@ internal sealed class MemoryRecordStore : IRecordStore
     private readonly StoredIndex _index;
     private readonly IFileSystem _fileSystem;
     private readonly string _directory;
+    private readonly ILogger _logger;
+    private readonly CompressionCounts? _compression;
+    /// <summary>The current generation. Null without compression, and before the first checkpoint.</summary>
+    private CompressibleDataFiles? _dataFiles;
     /// <summary>Guards the records, and keeps a checkpoint and a reclaim step apart.</summary>
     private readonly Lock _lock = new();
     /// <summary>In log order.</summary>
@@ -42,9 +48,9 @@ internal sealed class MemoryRecordStore : IRecordStore
     private Exception? _failure;
     private bool _disposed;
 
-    public MemoryRecordStore(IFileSystem fileSystem, string directory, ILogger logger)
+    public MemoryRecordStore(IFileSystem fileSystem, string directory, ILogger logger, CompressionCounts? compression)
     {
-        (_fileSystem, _directory) = (fileSystem, directory);
+        (_fileSystem, _directory, _logger, _compression) = (fileSystem, directory, logger, compression);
         _index = new StoredIndex(fileSystem, directory, PagesPerGeneration, reserveBytes: 0, logger);
         fileSystem.CreateDirectory(directory);
         if (ChecksummedFile.Read(fileSystem, directory, ManifestFile) is { } manifest) Load(manifest);
@@ -65,6 +71,8 @@ internal sealed class MemoryRecordStore : IRecordStore
     public long LogEnd { get; private set; }
 
     public long LogBytes => LogEnd - LogStart;
+
+    public LogCompressor? Compressor => _dataFiles?.Compressor;
 
     public bool HasRebuiltIndex => _index.HasRebuiltBlocks;
 
@@ -169,7 +177,11 @@ internal sealed class MemoryRecordStore : IRecordStore
     /// <summary>The space that FASTER would need, from which the product estimates the garbage.</summary>
     private static int SpaceOf(int recordBytes) => recordBytes + 40;
 
-    public void Dispose() => _disposed = true;
+    public void Dispose()
+    {
+        _disposed = true;
+        _dataFiles?.Dispose();
+    }
 
     // The lock keeps checkpoints out, so the files are never seen while they change.
     public IScrubTarget ScrubCheckpoint() => new CheckpointScrub(Verify, () => this, () => _disposed);
@@ -180,7 +192,7 @@ internal sealed class MemoryRecordStore : IRecordStore
         {
             if (!_fileSystem.FileExists($"{_directory}/{ManifestFile}") && _dataBytes == 0) return 0;
             var manifest = ChecksummedFile.Verify(_fileSystem, $"{_directory}/{ManifestFile}");
-            var data = UncachedReads.ReadAll(_fileSystem, PathOf(_generation));
+            var data = _dataFiles?.Read(_dataBytes) ?? UncachedReads.ReadAll(_fileSystem, PathOf(_generation));
             if (data.Length < _dataBytes || Crc32C.Of(data.AsSpan(0, (int)_dataBytes)) != _dataChecksum)
                 throw new CorruptFileException(PathOf(_generation), "the checksum does not match");
             return manifest.Length + data.Length;
@@ -194,6 +206,8 @@ internal sealed class MemoryRecordStore : IRecordStore
         var isAnew = _stored < 0;
         var (generation, from, bytes, checksum) = isAnew
             ? (_generation + 1, 0, 0L, 0u) : (_generation, _stored, _dataBytes, _dataChecksum);
+        var files = _compression is null ? null : (isAnew ? null : _dataFiles) ?? OpenDataFiles(generation);
+        byte[] written = [];
         var length = BytesFrom(from);
         // Used again: the garbage collector takes its time over arrays of that size.
         var buffer = ArrayPool<byte>.Shared.Rent(length);
@@ -201,8 +215,13 @@ internal sealed class MemoryRecordStore : IRecordStore
         {
             var content = buffer.AsSpan(0, length);
             CopyFrom(from, content);
-            using (var file = _fileSystem.Open(PathOf(generation), FileOpen.OpenOrCreate))
+            if (files is not null)
             {
+                files.Write(written = content.ToArray());
+            }
+            else
+            {
+                using var file = _fileSystem.Open(PathOf(generation), FileOpen.OpenOrCreate);
                 file.Truncate(bytes);
                 file.WriteAt(content, bytes);
                 file.Sync();
@@ -228,8 +247,13 @@ internal sealed class MemoryRecordStore : IRecordStore
         if (hasChanged) _index.Commit(name, PageOf(generation, 0), PageOf(generation, _records.Count));
         WriteManifest(generation, bytes, checksum, state);
         (_generation, _stored, _dataBytes, _dataChecksum) = (generation, _records.Count, bytes, checksum);
+        if (files != _dataFiles) _dataFiles?.Dispose();
+        (_dataFiles = files)?.Commit(written);
         if (hasChanged) DeleteOutdated();
     }
+
+    private CompressibleDataFiles OpenDataFiles(ulong generation) =>
+        new(_fileSystem, _directory, Path.GetFileName(PathOf(generation)), _logger);
 
     /// <summary>Identifies the records of the last checkpoint.</summary>
     private string Name => NameOf(_generation, _dataBytes, _dataChecksum);
@@ -280,7 +304,8 @@ internal sealed class MemoryRecordStore : IRecordStore
     {
         _index.DeleteOutdated(Name, PageOf(_generation, 0));
         foreach (var name in _fileSystem.List(_directory))
-            if (name.StartsWith(DataPrefix, StringComparison.Ordinal) && $"{_directory}/{name}" != PathOf(_generation))
+            if (name.StartsWith(DataPrefix, StringComparison.Ordinal)
+                && $"{_directory}/{name.Split('.')[0]}" != PathOf(_generation))
                 _fileSystem.DeleteFile($"{_directory}/{name}");
     }
 
@@ -301,14 +326,23 @@ internal sealed class MemoryRecordStore : IRecordStore
         _dataChecksum = BinaryPrimitives.ReadUInt32LittleEndian(manifest.AsSpan(16));
         RecoveredState = manifest[ManifestHeaderBytes..];
         var path = PathOf(_generation);
-        if (!_fileSystem.FileExists(path)) throw new StoreCorruptException(path, "the file is missing");
+        if (_compression is null && !_fileSystem.FileExists(path))
+            throw new StoreCorruptException(path, "the file is missing");
         var buffer = ArrayPool<byte>.Shared.Rent(checked((int)_dataBytes));
         try
         {
             var data = buffer.AsSpan(0, (int)_dataBytes);
-            using (var file = _fileSystem.Open(path, FileOpen.ReadOnly))
+            if (_compression is not null)
+            {
+                ReadDataFiles(data, _compression);
+            }
+            else
+            {
+                using var file = _fileSystem.Open(path, FileOpen.ReadOnly);
                 if (file.ReadAt(data, 0) != data.Length)
                     throw new StoreCorruptException(path, $"the file is shorter than {data.Length} bytes");
+            }
+
             if (Crc32C.Of(data) != _dataChecksum) throw new StoreCorruptException(path, "the checksum does not match");
             Load(data);
         }
@@ -319,6 +353,22 @@ internal sealed class MemoryRecordStore : IRecordStore
 
         _stored = _records.Count;
         _index.Load(Name);
+    }
+
+    private void ReadDataFiles(Span<byte> data, CompressionCounts counts)
+    {
+        _dataFiles = OpenDataFiles(_generation);
+        try
+        {
+            _dataFiles.Read(data.Length).CopyTo(data);
+        }
+        catch (CorruptFileException corruption)
+        {
+            throw new StoreCorruptException(corruption.Path, corruption.Problem);
+        }
+
+        _dataFiles.Commit(data);
+        counts.RecoveredFiles += _dataFiles.CompressedFiles;
     }
 
     private void Load(ReadOnlySpan<byte> data)

@@ -16,8 +16,11 @@ public sealed class MemoryRecordStoreFactory(IFileSystem fileSystem, IndexBudget
     /// <inheritdoc cref="MemoryRecordStore.SweepsSlowly"/>
     public bool SweepsSlowly { get; init; }
 
+    /// <summary>If it is set, stores keep their data in log files that can be compressed.</summary>
+    public CompressionCounts? Compression { get; init; }
+
     public IRecordStore Open(string directory) => Open(directory, NullLogger.Instance);
 
     public IRecordStore Open(string directory, ILogger logger) =>
-        new MemoryRecordStore(fileSystem, directory, logger) { SweepsSlowly = SweepsSlowly };
+        new MemoryRecordStore(fileSystem, directory, logger, Compression) { SweepsSlowly = SweepsSlowly };
 }

@@ -39,13 +39,14 @@ internal sealed class SimulationRun : IDisposable
         CrossesGroups = WorkloadList.CrossesGroups(options.Workload);
         if (CrossesGroups || options.MovesRanges) Shape = Shape.WithSeveralGroups(seed);
         var reclaims = WorkloadList.Reclaims(options.Workload);
-        if (reclaims) Shape = Shape.ForReclamation();
+        var compresses = WorkloadList.Compresses(options.Workload);
+        if (reclaims || compresses) Shape = Shape.ForReclamation();
         if (options.Upgrades) Shape = Shape.AtPreviousVersion();
         Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace)
         {
             Configure = options.OnOneMachine
                 ? node => VirtualCluster.OnOneMachine(Shape.Configure(node)) : Shape.Configure,
-            PagesIndex = options.PagesIndex, SweepsSlowly = reclaims,
+            PagesIndex = options.PagesIndex, SweepsSlowly = reclaims, Compression = compresses ? new() : null,
         };
         if (options.HasRegions) Cluster.Network.Regions = RegionLayout.Of(seed);
         if (options.ChangesPolicies) _policies = new RandomPolicies(this);
@@ -183,6 +184,7 @@ internal sealed class SimulationRun : IDisposable
         if (Findings.First is null && CrossesGroups) CrossGroup.Finish();
         if (Findings.First is null)
             foreach (var workload in _workloads) workload.Finish();
+        if (Cluster.Compression is { } counts) Count("compressed log files recovered", counts.RecoveredFiles);
         return Outcome();
     }
 

@@ -13,6 +13,9 @@ internal static class WorkloadList
     /// <summary>The name that selects all workloads across groups.</summary>
     private const string AllAcrossGroups = "cross";
 
+    /// <summary>The workload that makes the nodes compress their log files.</summary>
+    private const string WithCompression = "compression";
+
     /// <summary>
     /// Of so many seeds one has transactions, one elections, and the others the rest: with all of them in every run
     /// each would have a client or two. No planted bug is pinned at such a seed.
@@ -38,6 +41,7 @@ internal static class WorkloadList
         ("keyspaces", run => new KeyspaceWorkload(run), Runs.WhenNamed),
         ("load", run => new LoadWorkload(run), Runs.WhenNamed),
         (ReclaimWorkload.WorkloadName, run => new ReclaimWorkload(run), Runs.WhenNamed),
+        (WithCompression, run => new ReclaimWorkload(run), Runs.WhenNamed),
         ("etcd", run => new EtcdWorkload(run), Runs.WhenNamed),
         ("cross-bank", run => new TransferWorkload(run, "cross-bank"), Runs.AcrossGroups),
         ("cross-fence", run => new FencedTransferWorkload(run, "cross-fence"), Runs.AcrossGroups),
@@ -59,6 +63,9 @@ internal static class WorkloadList
 
     public static bool Reclaims(string? names) =>
         names is not null && IsNamed(ReclaimWorkload.WorkloadName, Runs.WhenNamed, names);
+
+    public static bool Compresses(string? names) =>
+        names is not null && IsNamed(WithCompression, Runs.WhenNamed, names);
 
     /// <summary>Some workloads by name, or those of the seed, which the clients share.</summary>
     public static IReadOnlyList<IWorkload> Make(SimulationRun run, string? names)

@@ -101,6 +101,9 @@ internal sealed class VirtualCluster : IDisposable
     /// <inheritdoc cref="MemoryStorage.MemoryRecordStore.SweepsSlowly"/>
     public bool SweepsSlowly { get; init; }
 
+    /// <summary>If it is set, the nodes compress their log files.</summary>
+    public MemoryStorage.CompressionCounts? Compression { get; init; }
+
     /// <summary>Called after each turn of a worker.</summary>
     public Action<VirtualNode, VirtualWorker>? TurnEnded { get; set; }
 

@@ -71,12 +71,12 @@ internal sealed class VirtualNode
     {
         Workers = new VirtualWorkerHost(Clock);
         Life = new NodeLife(this);
-        var options = _cluster.OptionsOf(Id);
+        var options = _cluster.OptionsOf(Id) with { CompressesLogFiles = _cluster.Compression is not null };
         options = Configure?.Invoke(options) ?? options;
         var disk = Files(new LifeDisk(Disk, Life));
         var stores = new MemoryRecordStoreFactory(disk, _cluster.PagesIndex ? TinyIndexBudget.Create() : null)
         {
-            SweepsSlowly = _cluster.SweepsSlowly,
+            SweepsSlowly = _cluster.SweepsSlowly, Compression = _cluster.Compression,
         };
         var services =
             new NodeServices(disk, RecordStores(stores), Life, _cluster.Network.Join(Life),

@@ -29,6 +29,10 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
     /// <summary>A thread of the runtime's pool waited for the disk of the record log.</summary>
     public volatile bool PoolThreadWaited;
     public Action? BeforeDirectorySync { get; set; }
+    /// <summary>Runs before each rename, deletion and directory sync, and each write and sync of the log.</summary>
+    public Action? BeforeChange { get; set; }
+    /// <summary>Runs before each read of the record log that the disk is asked for.</summary>
+    public Action? BeforeLogRead { get; set; }
     /// <summary>The files of the record log that are open, with their paths.</summary>
     public ConcurrentDictionary<IFile, string> OpenLogFiles { get; } = new();
 
@@ -44,14 +48,25 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
     public bool DirectoryExists(string path) => inner.DirectoryExists(path);
     public void CreateDirectory(string path) => inner.CreateDirectory(path);
     public IReadOnlyList<string> List(string path) => inner.List(path);
-    public void DeleteFile(string path) => inner.DeleteFile(path);
     public void DeleteDirectory(string path) => inner.DeleteDirectory(path);
-    public void Rename(string from, string to) => inner.Rename(from, to);
     public long AvailableBytes(string path) => FreeBytes ?? inner.AvailableBytes(path);
     public IDisposable? TryLock(string path) => inner.TryLock(path);
 
+    public void DeleteFile(string path)
+    {
+        BeforeChange?.Invoke();
+        inner.DeleteFile(path);
+    }
+
+    public void Rename(string from, string to)
+    {
+        BeforeChange?.Invoke();
+        inner.Rename(from, to);
+    }
+
     public void SyncDirectory(string path)
     {
+        BeforeChange?.Invoke();
         BeforeDirectorySync?.Invoke();
         if (FailSyncs) throw new IOException($"fsync of '{path}' failed: injected");
         inner.SyncDirectory(path);
@@ -82,6 +97,7 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
             faults.PoolThreadWaited |= Thread.CurrentThread.IsThreadPoolThread;
             Interlocked.Increment(ref faults.LogReads);
             Interlocked.Add(ref faults.LogBytesRead, buffer.Length);
+            faults.BeforeLogRead?.Invoke();
             faults.LogReadsMayEnd.Wait();
             if (Interlocked.Decrement(ref faults.FailingLogReads) >= 0)
                 throw new IOException($"pread of '{Path}' failed: injected (errno 5)");
@@ -91,11 +107,13 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
         public void WriteAt(ReadOnlySpan<byte> data, long offset)
         {
             faults.PoolThreadWaited |= Thread.CurrentThread.IsThreadPoolThread;
+            faults.BeforeChange?.Invoke();
             inner.WriteAt(data, offset);
         }
 
         public void Sync()
         {
+            faults.BeforeChange?.Invoke();
             faults.LogSyncsMayEnd.Wait();
             if (faults.FailLogSyncs) throw new IOException($"fdatasync of '{Path}' failed: injected");
             inner.Sync();

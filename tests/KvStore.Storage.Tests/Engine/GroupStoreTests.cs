@@ -160,8 +160,8 @@ public sealed class GroupStoreTests
         }
 
         Assert.Equal(("0007 0008 0009", true), await PageAsync("key-0007", "", ScanOrder.Ascending, 3, 1 << 20));
-        // A record's length is not known before a part of it was read.
-        if (kind == "faster") Assert.InRange(twins.LogReads, 3, 6);
+        // The three records lie in two sectors of the log.
+        if (kind == "faster") Assert.Equal(2, twins.LogReads);
         Assert.Equal(("0007 0008 0009", false),
             await PageAsync("key-0007", "key-0010", ScanOrder.Ascending, 3, 1 << 20));
         Assert.Equal(("0009 0008", true), await PageAsync("", "key-0010", ScanOrder.Descending, 2, 1 << 20));

@@ -1,5 +1,5 @@
 using KvStore.Simulation.MemoryStorage;
-using KvStore.Storage.Engine.Faster;
+using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 
@@ -25,7 +25,7 @@ public sealed class PageWriteThrottleTests : TimeProvider
     [Fact]
     public void A_page_is_written_in_short_steps_only_while_the_log_is_in_use()
     {
-        using var segment = new LogSegment(new MemoryFileSystem().Open("/log", FileOpen.CreateNew));
+        using var segment = new PlainLogFile(new MemoryFileSystem().Open("/log", FileOpen.CreateNew));
         var page = new byte[8 * BlockBytes];
         segment.Write(page, 0, _pace);
         Assert.Equal(TimeSpan.Zero, _now);

@@ -66,6 +66,12 @@ internal sealed class StoreTwins : IDisposable
 
     public Action BeforeDirectorySync { set => _faulty!.BeforeDirectorySync = value; }
 
+    /// <inheritdoc cref="FaultyFileSystem.BeforeChange"/>
+    public Action? BeforeChange { set => _faulty!.BeforeChange = value; }
+
+    /// <inheritdoc cref="FaultyFileSystem.BeforeLogRead"/>
+    public Action? BeforeLogRead { set => _faulty!.BeforeLogRead = value; }
+
     public IEnumerable<string> OpenLogFiles => _faulty!.OpenLogFiles.Values;
 
     /// <summary>Syncs of FASTER's log wait for it.</summary>

@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using FASTER.core;
 using KvStore.Raft;
+using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Engine.Pages;
 
 namespace KvStore.Storage.Engine.Faster;
@@ -10,7 +11,7 @@ namespace KvStore.Storage.Engine.Faster;
 /// (the cut) to the commit (docs/internals/decisions/record-store.md).
 /// </summary>
 internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store, FasterCheckpoints checkpoints,
-    FasterDevice device, PageWriteScheduler pages, FasterLogFiles files, string directory, TimeSpan timeout)
+    FasterDevice device, PageWriteScheduler pages, LogFileSet files, string directory, TimeSpan timeout)
 {
     private volatile Exception? _failure;
     private volatile bool _isRunning;
@@ -66,9 +67,7 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
 
         if (Failure is { } failure) ExceptionDispatchInfo.Throw(failure);
         pages.IsDeferralDisabled = false;
-        var begin = checkpoints.Commit();
-        device.CloseBelow(begin);
-        files.DeleteBelow(begin);
+        files.DeleteBelow(checkpoints.Commit());
     }
 
     private async Task FinishAsync(Action<Exception?> completed)

@@ -19,6 +19,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
 
     private (Guid Token, byte[] Metadata)? _reported;
     private volatile bool _isCommitting;
+    private long _durableCut;
     /// <summary>Set only during <see cref="Recover"/>.</summary>
     private FasterHashImage? _image;
 
@@ -40,6 +41,12 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     public long Records { get; set; }
 
     public FasterManifest? Current { get; private set; } = current;
+
+    /// <summary>
+    /// The end of the log when the newest durable checkpoint began. FASTER never writes before this address again: it
+    /// continues at the checkpoint's end, and its recovery changes only later records. Thread-safe.
+    /// </summary>
+    public long DurableCut => Volatile.Read(ref _durableCut);
 
     public override void CommitLogCheckpoint(Guid logToken, byte[] commitMetadata) =>
         _reported = (logToken, commitMetadata);
@@ -70,6 +77,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
         manifest.Write(fileSystem, directory);
         VerifyRead(manifest);
         (Current, State) = (manifest, default);
+        Volatile.Write(ref _durableCut, extent.Cut);
         DeleteOutdated(extent.Begin);
         _isCommitting = false;
         return extent.Begin;
@@ -87,6 +95,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
         {
             // The hash table is rebuilt with a size that suits the current number of records.
             var extent = FasterMetadata.ExtentOf(base.GetLogCheckpointMetadata(manifest.Log, null, false, -1));
+            _durableCut = extent.Cut;
             _image = index.Recover(manifest.Log, extent, store.IndexSize);
             store.Recover(_image is null ? Guid.Empty : manifest.Log, manifest.Log);
         }

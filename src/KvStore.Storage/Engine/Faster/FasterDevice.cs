@@ -1,27 +1,22 @@
 using FASTER.core;
+using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Engine.Pages;
-using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>
-/// Stores FASTER's log in the node's file system, with segment n in the file <c>path.n</c>. A write completes only when
+/// Stores FASTER's log in the node's file system, with one file per segment. A write completes only when
 /// it is durable. It replaces FASTER's built-in device, which goes through the page cache and .NET file streams
 /// (docs/internals/decisions/record-store.md).
 /// </summary>
-/// <param name="cachedBytesMax">The log size up to which a record read also loads the surrounding block into the page
-/// cache. A larger log is unlikely to fit into the cache, so loading whole blocks would only waste disk
-/// bandwidth.</param>
-internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWriteScheduler pages, long cachedBytesMax)
-    : StorageDeviceBase(path, SectorBytes, Devices.CAPACITY_UNSPECIFIED)
+internal sealed class FasterDevice(LogFileSet files, PageWriteScheduler pages, LogBlockCache blocks)
+    : StorageDeviceBase($"{files.Directory}/{FasterLogFiles.LogName}", PlainLogFile.SectorBytes,
+        Devices.CAPACITY_UNSPECIFIED)
 {
     /// <summary>
-    /// FASTER aligns the buffer, offset and length of its writes to this size, as direct I/O requires.
-    /// </summary>
-    private const uint SectorBytes = 4096;
-    /// <summary>
     /// The maximum size of a record read. Anything longer is a scan's read of a whole page, which always runs on a disk
-    /// thread.
+    /// thread and bypasses the block cache.
     /// </summary>
     private const int RecordBytesMax = 128 << 10;
     private const uint Failed = uint.MaxValue;
@@ -38,18 +33,8 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWrit
 
     private volatile Exception? _failure;
     private volatile string? _readFailure;
-
-    /// <summary>
-    /// The open segments: those that were written or read since startup and not removed. The dictionary is also the
-    /// lock that guards it.
-    /// </summary>
-    private readonly Dictionary<int, LogSegment> _segments = [];
-
-    /// <summary>The first segment that is not reclaimed. Written under the lock of <see cref="_segments"/>.</summary>
-    private volatile int _firstSegment;
-
-    /// <summary>The last segment that was written.</summary>
-    private volatile int _lastSegment;
+    private volatile CorruptFileException? _lastCorruption;
+    private volatile bool _isCorruptionFatal = true;
 
     /// <summary>
     /// The first write failure, or null if all writes succeeded. It is never cleared, because FASTER waits forever for
@@ -64,20 +49,38 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWrit
     public string? ReadFailure => _readFailure;
 
     /// <summary>
+    /// The latest corruption that a read has found in a compressed file. FASTER has received zeros for that read, so a
+    /// lookup or a scan is incomplete if this property has changed while it ran.
+    /// </summary>
+    public CorruptFileException? LastCorruption => _lastCorruption;
+
+    /// <summary>
+    /// Whether such corruption also counts as a <see cref="ReadFailure"/>. It must be set during recovery and log
+    /// compaction, when FASTER would permanently drop the records that it receives as zeros.
+    /// </summary>
+    public bool IsCorruptionFatal { get => _isCorruptionFatal; set => _isCorruptionFatal = value; }
+
+    /// <summary>
     /// Called after each write with the log address and the memory pointer at which the write ends, before FASTER is
     /// notified and may reuse the page. An exception fails the write.
     /// </summary>
     public Action<long, IntPtr>? Written { get; set; }
 
+    /// <summary>Throws if <see cref="LastCorruption"/> has changed. Only the records of that frame are lost.</summary>
+    public void RequireNoCorruptionSince(CorruptFileException? known)
+    {
+        if (_lastCorruption is { } found && found != known)
+            throw new RecordCorruptException(found.Message, found) { IsConfined = true };
+    }
+
     public override void WriteAsync(IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite,
         DeviceIOCompletionCallback callback, object context)
     {
-        _lastSegment = segmentId;
         pages.Pace.Filled((int)numBytesToWrite);
         pages.Add(segmentId * SegmentSize + (long)destinationAddress,
             () => Run(() => Write(sourceAddress, segmentId, (long)destinationAddress, (int)numBytesToWrite), callback,
                 context), () => callback(Failed, 0, context),
-            mayWait: fileSystem.AvailableBytes(Path.GetDirectoryName(FileName)!) >= DeferralFreeBytesMin);
+            mayWait: files.FileSystem.AvailableBytes(files.Directory) >= DeferralFreeBytesMin);
     }
 
     /// <summary>
@@ -105,25 +108,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWrit
     public override void RemoveSegmentAsync(int segment, AsyncCallback callback, IAsyncResult result) =>
         callback(result);
 
-    /// <summary>Permanently closes the segments before this address, so that deleting them frees space.</summary>
-    public void CloseBelow(long address)
-    {
-        lock (_segments)
-        {
-            _firstSegment = (int)(address / SegmentSize);
-            foreach (var (segment, log) in _segments)
-                if (segment < _firstSegment && _segments.Remove(segment)) log.Dispose();
-        }
-    }
-
-    public override void Dispose()
-    {
-        lock (_segments)
-        {
-            foreach (var log in _segments.Values) log.Dispose();
-            _segments.Clear();
-        }
-    }
+    public override void Dispose() => files.Dispose();
 
     private static void Run(Func<int> transfer, DeviceIOCompletionCallback callback, object context)
     {
@@ -146,7 +131,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWrit
         var data = new ReadOnlySpan<byte>((void*)source, length);
         try
         {
-            Open(segment, FileOpen.OpenOrCreate).Write(data, at, pages.Pace);
+            files.Write(segment, data, at, pages.Pace);
             Written?.Invoke(segment * SegmentSize + at + length, source + length);
         }
         catch (Exception e)
@@ -165,19 +150,21 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWrit
         {
             try
             {
-                var log = Open(segment, FileOpen.OpenExisting);
-                if ((_lastSegment - _firstSegment) * SegmentSize <= cachedBytesMax) log.CacheBlocks(at, length);
-                return log.Read(buffer, at);
+                var file = files.Open(segment);
+                if (length <= RecordBytesMax) blocks.TryRead(file, buffer, at, ReadMode.Blocking);
+                else file.TryRead(buffer, at, ReadMode.Blocking);
+                return length;
             }
             catch (Exception e) when (e is IOException or ObjectDisposedException)
             {
                 // If the segment was reclaimed during the read, the caller repeats its lookup (rule 3 of
                 // docs/internals/decisions/record-store.md).
-                var isReclaimed = segment < _firstSegment;
-                if (!isReclaimed && attempt < ReadAttempts) continue;
-                if (!isReclaimed)
-                    _readFailure ??=
-                        $"{e.Message}, at offset {at}, after {ReadAttempts} attempts; the replica must be rebuilt";
+                if (!files.IsReclaimed(segment))
+                {
+                    if (attempt < ReadAttempts) continue;
+                    NoteFailedRead(e, at);
+                }
+
                 // Return zeros, in which FASTER finds no record.
                 buffer.Clear();
                 return length;
@@ -185,12 +172,19 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWrit
         }
     }
 
+    private void NoteFailedRead(Exception failure, long at)
+    {
+        if (failure is CorruptFileException corruption && !IsCorruptionFatal) _lastCorruption = corruption;
+        else
+            _readFailure ??=
+                $"{failure.Message}, at offset {at}, after {ReadAttempts} attempts; the replica must be rebuilt";
+    }
+
     private unsafe bool TryReadWithoutWaiting(int segment, long at, IntPtr target, int length)
     {
         try
         {
-            return Open(segment, FileOpen.OpenExisting).TryReadWithoutWaiting(new Span<byte>((void*)target, length),
-                at);
+            return blocks.TryRead(files.Open(segment), new Span<byte>((void*)target, length), at, ReadMode.NonBlocking);
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
@@ -198,17 +192,4 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, PageWrit
             return false;
         }
     }
-
-    private LogSegment Open(int segment, FileOpen mode)
-    {
-        lock (_segments)
-        {
-            if (segment < _firstSegment) throw new IOException($"{PathOf(segment)} has been reclaimed");
-            if (!_segments.TryGetValue(segment, out var log))
-                _segments.Add(segment, log = new LogSegment(fileSystem.Open(PathOf(segment), mode)));
-            return log;
-        }
-    }
-
-    private string PathOf(int segment) => GetSegmentFilename(FileName, segment);
 }

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
-using System.Globalization;
-using KvStore.Storage.FileSystem;
+using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Scrubbing;
 using KvStore.Storage.Wal;
 
@@ -11,10 +10,9 @@ namespace KvStore.Storage.Engine.Faster;
 /// serves pages from memory and skips data that it cannot parse. The layout is documented in
 /// docs/internals/formats/engine.md.
 /// </summary>
-internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, FasterOptions options)
+internal sealed class FasterLogFiles(LogFileSet files, FasterOptions options)
 {
     public const string LogName = "hlog.log";
-    private const string SegmentPrefix = LogName + ".";
     private const int FirstAddress = 64;
     private const int WordBytes = 8, IncarnationAt = 8, RevisionAt = 16, SubAt = 24, LengthAt = 32, ValueAt = 36;
     private const ulong PreviousAddressMask = (1UL << 48) - 1;
@@ -29,7 +27,7 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
     public bool IsPageStart(long address) => address == FirstAddress || address % options.PageBytes == 0;
 
     public CorruptFileException Corrupt(long address, string problem) =>
-        new(PathOf(address), $"at offset {address % options.SegmentBytes}, {problem}");
+        new(files.PathOf(files.Sizes.FileOf(address)), $"at offset {address % options.SegmentBytes}, {problem}");
 
     /// <summary>Checks the records between two record boundaries, and visits those with a correct checksum.</summary>
     /// <returns>False if the span holds only zeros.</returns>
@@ -41,13 +39,19 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
         for (; from < to; from = PageEnd(from))
         {
             var bytes = buffer.Take(Math.Min(to, PageEnd(from)) - from);
-            using (var file = UncachedReads.Open(fileSystem, PathOf(from)))
-                UncachedReads.Fill(file, bytes, from % options.SegmentBytes);
+            files.ReadUncached(from, bytes);
             hasData |= bytes.ContainsAnyExcept((byte)0);
             for (var at = 0; at < bytes.Length;) at += Check(from + at, bytes[at..], Source.Disk, visit);
         }
 
         return hasData;
+    }
+
+    /// <summary>Checks the records in a part of a page that was read from the disk.</summary>
+    /// <exception cref="CorruptFileException">A record is corrupt.</exception>
+    public void Verify(long from, ReadOnlySpan<byte> bytes)
+    {
+        for (var at = 0; at < bytes.Length;) at += Check(from + at, bytes[at..], Source.Disk, visit: null);
     }
 
     /// <summary>Visits the records in a part of a page in memory, without reading their values.</summary>
@@ -64,26 +68,23 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
 
     /// <summary>Checks that the files of this span exist and are long enough, without reading them.</summary>
     /// <exception cref="StoreCorruptException">A file is missing or truncated.</exception>
-    public void RequireFiles(long from, long to)
+    public void RequireFiles(long from, long to) => AtStart(() =>
     {
         for (var start = from - from % options.SegmentBytes; start < to; start += options.SegmentBytes)
-        {
-            var (path, length) = (PathOf(start), Math.Min(options.SegmentBytes, to - start));
-            if (!fileSystem.FileExists(path)) throw new StoreCorruptException(path, "the file is missing");
-            using var file = fileSystem.Open(path, FileOpen.ReadOnly);
-            if (file.Length < length) throw new StoreCorruptException(path, $"the file ends before offset {length}");
-        }
-    }
+            files.RequireLength(files.Sizes.FileOf(start), Math.Min(options.SegmentBytes, to - start));
+    });
 
     /// <summary>
     /// Calls <see cref="Walk"/> during startup, when a corrupt record means that the store cannot open.
     /// </summary>
     /// <exception cref="StoreCorruptException">A record is corrupt.</exception>
-    public void WalkAtStart(long from, long to, Visitor visit)
+    public void WalkAtStart(long from, long to, Visitor visit) => AtStart(() => Walk(from, to, visit));
+
+    private static void AtStart(Action check)
     {
         try
         {
-            Walk(from, to, visit);
+            check();
         }
         catch (CorruptFileException corruption)
         {
@@ -91,21 +92,8 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
         }
     }
 
-    /// <summary>Deletes the segments before the begin address of a durable checkpoint.</summary>
-    public void DeleteBelow(long begin)
-    {
-        foreach (var name in fileSystem.List(directory))
-        {
-            if (!name.StartsWith(SegmentPrefix, StringComparison.Ordinal)
-                || !long.TryParse(name.AsSpan(SegmentPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture,
-                    out var number))
-                continue;
-            if ((number + 1) * options.SegmentBytes <= begin) fileSystem.DeleteFile($"{directory}/{name}");
-        }
-    }
-
     /// <returns>The distance to the next record.</returns>
-    private int Check(long address, ReadOnlySpan<byte> bytes, Source source, Visitor visit)
+    private int Check(long address, ReadOnlySpan<byte> bytes, Source source, Visitor? visit)
     {
         // Zeros fill the end of a page, and any space that a writer allocated but did not use.
         var header = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
@@ -127,7 +115,7 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
         // abandoned may be incomplete.
         if (StoredRecord.TryView(value, out var record)
             && ((source == Source.Memory && !isSkipped) || IsIntact(value, id)))
-            visit(address, id, record, mark);
+            visit?.Invoke(address, id, record, mark);
         else if (!isSkipped) throw Corrupt(address, $"the record of revision {id.Revision} fails its checksum");
         return (ValueAt + length + WordBytes - 1) & -WordBytes;
     }
@@ -144,7 +132,4 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
             return false;
         }
     }
-
-    private string PathOf(long address) =>
-        string.Create(CultureInfo.InvariantCulture, $"{directory}/{SegmentPrefix}{address / options.SegmentBytes}");
 }

@@ -1,3 +1,5 @@
+using KvStore.Storage.Engine.LogFiles;
+
 namespace KvStore.Storage.Engine.Faster;
 
 /// <summary>The settings of one group's FASTER store. FASTER's own defaults would use gigabytes of memory.</summary>
@@ -28,4 +30,6 @@ public sealed record FasterOptions
     public TimeSpan CheckpointTimeout { get; init; } = TimeSpan.FromMinutes(2);
     /// <summary>Pauses a step of log compaction between two batches of records. The default sleeps for 1 ms.</summary>
     internal Action Rest { get; init; } = static () => Thread.Sleep(1);
+    /// <summary>Copies of these options share the cache, so a node has only one.</summary>
+    internal LogBlockCache Blocks { get; } = new();
 }

@@ -7,7 +7,7 @@ namespace KvStore.Storage.Engine.Faster;
 /// <summary>Runs the steps of <see cref="IRecordStore.Reclaim"/> on a FASTER log, one at a time.</summary>
 /// <param name="appendedRecords">Returns the number of records that the writer has appended.</param>
 /// <param name="requireUsable">Throws if the store is closing, or if a read of the log has failed.</param>
-internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWriteScheduler pages,
+internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, FasterDevice device, PageWriteScheduler pages,
     IFileSystem fileSystem, string directory, FasterOptions options, Func<long> appendedRecords, Action requireUsable)
 {
     /// <summary>
@@ -35,7 +35,9 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
     public ReclaimStep? Step(long until, IsLive isLive)
     {
         var fileEnd = (store.Log.BeginAddress / options.SegmentBytes + 1) * options.SegmentBytes;
+        var knownCorruption = device.LastCorruption;
         if (FindEnd(Math.Min(until, fileEnd), isLive) is not { } end) return null;
+        device.RequireNoCorruptionSince(knownCorruption);
         var droppedBytes = Compact(end, isLive);
         // Move the log's start to the end of the step explicitly, because FASTER's compaction stops after the last
         // record, which may lie before the end of its page.
@@ -72,7 +74,16 @@ internal sealed class FasterReclaimer(FasterKV<RecordId, SpanByte> store, PageWr
     {
         var (visited, dropped, droppedBytes, copiedBytes, appendedBefore) = (0L, 0L, 0L, 0, appendedRecords());
         using var session = store.For(new FasterFunctions()).NewSession<FasterFunctions>();
-        session.Compact(until, CompactionType.Lookup, new FasterFunctions.Liveness(Keeps));
+        device.IsCorruptionFatal = true;
+        try
+        {
+            session.Compact(until, CompactionType.Lookup, new FasterFunctions.Liveness(Keeps));
+        }
+        finally
+        {
+            device.IsCorruptionFatal = false;
+        }
+
         requireUsable();
         Interlocked.Add(ref _droppedRecords, dropped);
         return droppedBytes;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Numerics;
 using FASTER.core;
 using KvStore.Raft;
+using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
@@ -56,9 +57,9 @@ internal sealed class FasterRecordStore : IRecordStore
                 ?? throw new StoreCorruptException($"{directory}/{manifest.StateFile}", "the file is missing");
         // Recovery waits for its own page writes, so they must not be deferred.
         _pages = new PageWriteScheduler(pages, FasterSizes.HeldPagesMax(options)) { IsDeferralDisabled = true };
-        _device = new FasterDevice(fileSystem, $"{directory}/{FasterLogFiles.LogName}", _pages,
-            FasterSizes.CachedLogBytesMax(options));
-        _files = new FasterLogFiles(fileSystem, directory, options);
+        var files = new LogFileSet(fileSystem, directory, FasterLogFiles.LogName, FasterSizes.LogFilesOf(options));
+        _device = new FasterDevice(files, _pages, options.Blocks);
+        _files = new FasterLogFiles(files, options);
         _index = new FasterStoredIndex(fileSystem, directory, options, _files, logger);
         _checkpoints = new FasterCheckpoints(fileSystem, Path.GetFullPath(directory), manifest, _index);
         _store = new FasterKV<RecordId, SpanByte>(FasterSizes.BucketsFor(options, manifest),
@@ -77,18 +78,19 @@ internal sealed class FasterRecordStore : IRecordStore
             },
             new CheckpointSettings { CheckpointManager = _checkpoints, RemoveOutdated = false },
             comparer: new FasterFunctions.Comparer(), concurrencyControlMode: ConcurrencyControlMode.None);
-        _checkpointRunner = new FasterCheckpointRunner(_store, _checkpoints, _device, _pages, _files, directory,
+        _checkpointRunner = new FasterCheckpointRunner(_store, _checkpoints, _device, _pages, files, directory,
             options.CheckpointTimeout);
-        _reclaimer = new FasterReclaimer(_store, _pages, fileSystem, directory, options,
+        _reclaimer = new FasterReclaimer(_store, _device, _pages, fileSystem, directory, options,
             () => Volatile.Read(ref _recordCount), RequireUsable);
+        Compressor = new LogCompressor(files, new FasterCompressibleLog(_store.Log, _checkpoints, _files),
+            FasterSizes.CompressionReserveOf(options), logger);
         try
         {
             if (manifest is not null) _checkpoints.Recover(_store, manifest);
             _device.Written = (address, memory) => _index.AddWritten(address, memory, _store.Log.SafeReadOnlyAddress);
             _memory = FasterLogMemory.Take(_store, options);
             _checkpoints.DeleteOutdated(_store.Log.BeginAddress);
-            _device.CloseBelow(_store.Log.BeginAddress);
-            _files.DeleteBelow(_store.Log.BeginAddress);
+            files.DeleteBelow(_store.Log.BeginAddress);
             _writer = NewSession();
             _pages.IsDeferralDisabled = false;
         }
@@ -103,6 +105,7 @@ internal sealed class FasterRecordStore : IRecordStore
         PageWriteQueue pages, ILogger logger) => new(fileSystem, directory, options, pages, logger);
 
     public byte[]? RecoveredState { get; private set; }
+    public LogCompressor Compressor { get; }
     public long FileBytes => _options.SegmentBytes;
     public long LogStart => _store.Log.BeginAddress;
     public long LogEnd => _store.Log.TailAddress;
@@ -178,7 +181,7 @@ internal sealed class FasterRecordStore : IRecordStore
 
     public void CompleteRecovery()
     {
-        RecoveredState = null;
+        (RecoveredState, _device.IsCorruptionFatal) = (null, false);
         _index.CompleteRecovery();
     }
 
@@ -373,6 +376,7 @@ internal sealed class FasterRecordStore : IRecordStore
             _disposed = true;
         }
 
+        Compressor.Dispose();
         _checkpointRunner.WaitUntilIdle();
         SpinWait.SpinUntil(() => Interlocked.CompareExchange(ref _reclaiming, 0, 0) == 0);
         _writer.Dispose();
@@ -411,7 +415,7 @@ internal sealed class FasterRecordStore : IRecordStore
     {
         while (true)
         {
-            var begin = _store.Log.BeginAddress;
+            var (begin, knownCorruption) = (_store.Log.BeginAddress, _device.LastCorruption);
             var found = FasterLookups.Read(session, id, out address);
             record = found ?? [];
             if (found is not null) return true;
@@ -419,6 +423,7 @@ internal sealed class FasterRecordStore : IRecordStore
             // record during the read.
             if (begin != _store.Log.BeginAddress) continue;
             RequireRead();
+            _device.RequireNoCorruptionSince(knownCorruption);
             return false;
         }
     }

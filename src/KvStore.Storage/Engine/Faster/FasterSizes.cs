@@ -1,4 +1,5 @@
 using System.Numerics;
+using KvStore.Storage.Engine.LogFiles;
 
 namespace KvStore.Storage.Engine.Faster;
 
@@ -23,6 +24,8 @@ internal static class FasterSizes
     /// <summary>The number of pages reserved for appends while the deferred pages are being written.</summary>
     private const int PagesLeft = 8;
     private const long HeldBytesMax = 32 << 20;
+    /// <summary>The unit of compression, which is part of the file format.</summary>
+    private const int FrameBytes = 16 << 10;
 
     /// <summary>
     /// Returns the number of hash buckets with which to open a store. It is never lower than when the records were
@@ -45,11 +48,11 @@ internal static class FasterSizes
         Math.Min(1L << BitOperations.Log2((ulong)(indexBytes / 16 / stores / FasterHashImage.BucketBytes)),
             SparseBucketsMax);
 
-    /// <summary>
-    /// Returns the largest log size that is likely to fit into the operating system's page cache. By default, the index
-    /// budget is half of the memory, and the logs of four stores share the other half.
-    /// </summary>
-    public static long CachedLogBytesMax(FasterOptions options) => (options.Index?.LimitBytes ?? long.MaxValue) / 4;
+    public static LogFileSizes LogFilesOf(FasterOptions options) =>
+        new(options.SegmentBytes, options.PageBytes, Math.Min(FrameBytes, options.PageBytes));
+
+    /// <summary>Returns the disk space that compression leaves free, so that checkpoints are not refused.</summary>
+    public static long CompressionReserveOf(FasterOptions options) => options.ReserveBytes + 2L * options.PageBytes;
 
     /// <summary>Returns the maximum number of pages whose writes may be deferred at the same time.</summary>
     public static int HeldPagesMax(FasterOptions options) =>

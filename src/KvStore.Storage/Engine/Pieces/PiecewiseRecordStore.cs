@@ -1,3 +1,4 @@
+using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Engine.Pieces;
@@ -19,6 +20,7 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
 
     public byte[]? RecoveredState => log.RecoveredState;
     public long ReclaimBytesMin => log.ReclaimBytesMin;
+    public LogCompressor? Compressor => log.Compressor;
     public long FileBytes => log.FileBytes;
     public long LogStart => log.LogStart;
     public long LogEnd => log.LogEnd;

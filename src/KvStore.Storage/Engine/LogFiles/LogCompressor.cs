@@ -1,0 +1,161 @@
+using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Storage.Engine.LogFiles;
+
+/// <summary>
+/// Compresses the finished files of one record log, in short steps (docs/internals/decisions/log-compression.md). The
+/// newest file goes first, because it will be reclaimed last. Thread-safe.
+/// </summary>
+public sealed class LogCompressor : IDisposable
+{
+    private readonly LogFileSet _files;
+    private readonly ICompressibleLog _log;
+    private readonly long _reserveBytes;
+    private readonly ILogger _logger;
+    /// <summary>
+    /// The complete files below <see cref="_nextFile"/> that may still be compressed. The set is also the lock that
+    /// guards both fields.
+    /// </summary>
+    private readonly SortedSet<int> _pending = [];
+    private int _nextFile;
+    /// <summary>Held during a step. It guards the next two fields.</summary>
+    private readonly Lock _stepping = new();
+    private FileCompression? _compression;
+    private bool _isDisposed;
+
+    /// <param name="files">The files of the log.</param>
+    /// <param name="log">The addresses and the record format of the log.</param>
+    /// <param name="reserveBytes">The disk space that compression must leave free.</param>
+    /// <param name="logger">Receives the reason why a file was postponed.</param>
+    internal LogCompressor(LogFileSet files, ICompressibleLog log, long reserveBytes, ILogger logger) =>
+        (_files, _log, _reserveBytes, _logger) = (files, log, reserveBytes, logger);
+
+    /// <summary>
+    /// The size of the complete files that wait for compression, including those that need a checkpoint first.
+    /// </summary>
+    public long PendingBytes => (long)PendingFiles().Length * _files.Sizes.FileBytes;
+
+    /// <summary>Whether a complete file can be compressed only after the next checkpoint.</summary>
+    public bool NeedsCheckpoint => _files.Sizes.FileOf(_log.FinishedEnd) < _files.Sizes.FileOf(_log.LogEnd);
+
+    /// <summary>Whether a file can be compressed now.</summary>
+    /// <param name="skippedFiles">The number of files at the start of the log to leave alone.</param>
+    public bool HasWork(int skippedFiles = 0) => NextFile(skippedFiles) is not null;
+
+    /// <summary>Takes the next step with the current file, or the first step with another file.</summary>
+    /// <param name="skippedFiles">The number of files at the start of the log to leave alone.</param>
+    /// <exception cref="RecordCorruptException">The plain file is corrupt. It is not tried again.</exception>
+    /// <exception cref="IOException">The store's directory could not be changed or synced, which is fatal.</exception>
+    public CompressionStep Step(int skippedFiles = 0)
+    {
+        lock (_stepping)
+        {
+            if (_compression is null && !_isDisposed && NextFile(skippedFiles) is { } number)
+                _compression = new FileCompression(_files, number, _log, _reserveBytes);
+            return _compression is null ? new(CompressionOutcome.Ended) : Advance(_compression);
+        }
+    }
+
+    /// <summary>Waits for the running step, and abandons its file.</summary>
+    public void Dispose()
+    {
+        lock (_stepping)
+        {
+            _isDisposed = true;
+            if (_compression is not null) Abandon(_compression);
+        }
+    }
+
+    private CompressionStep Advance(FileCompression compression)
+    {
+        int processed;
+        try
+        {
+            processed = compression.Step();
+        }
+        catch (IOException failure)
+        {
+            Abandon(compression);
+            if (IsReclaimed(compression.Number)) return new(CompressionOutcome.Ended);
+            if (failure is not CorruptFileException || compression.Current == FileCompression.Stage.Verifying)
+                return Postpone(compression, failure);
+            Forget(compression.Number);
+            throw new RecordCorruptException(failure.Message, failure) { IsConfined = true };
+        }
+
+        if (compression.Current == FileCompression.Stage.Verified) return Switch(compression, processed);
+        if (compression.Current != FileCompression.Stage.NotWorthwhile && !IsReclaimed(compression.Number))
+            return new(CompressionOutcome.Advanced, processed);
+        Abandon(compression);
+        Forget(compression.Number);
+        return new(CompressionOutcome.Ended, processed);
+    }
+
+    private CompressionStep Switch(FileCompression compression, int processed)
+    {
+        compression.Dispose();
+        try
+        {
+            _files.SwitchToCompressed(compression.Number);
+        }
+        catch (DiskFullException full)
+        {
+            Abandon(compression);
+            return Postpone(compression, full);
+        }
+
+        _compression = null;
+        Forget(compression.Number);
+        return new(CompressionOutcome.Ended, processed, Math.Max(0, _files.Sizes.FileBytes - compression.StoredBytes));
+    }
+
+    private CompressionStep Postpone(FileCompression compression, IOException failure)
+    {
+        StoreLogMessages.CompressionPostponed(_logger, _files.PathOf(compression.Number), failure.Message);
+        return new(CompressionOutcome.Postponed);
+    }
+
+    private void Abandon(FileCompression compression)
+    {
+        _compression = null;
+        compression.Dispose();
+        var path = _files.TemporaryPathOf(compression.Number);
+        try
+        {
+            if (_files.FileSystem.FileExists(path)) _files.FileSystem.DeleteFile(path);
+        }
+        catch (IOException failure)
+        {
+            // The next attempt or the next start deletes the file.
+            StoreLogMessages.CompressionPostponed(_logger, path, failure.Message);
+        }
+    }
+
+    private bool IsReclaimed(int number) => number < _files.Sizes.FileOf(_log.LogStart);
+
+    private int? NextFile(int skippedFiles)
+    {
+        var finished = _files.Sizes.FileOf(_log.FinishedEnd);
+        var first = _files.Sizes.FileOf(_log.LogStart) + skippedFiles;
+        return PendingFiles().Where(number => number >= first && number < finished).Max(number => (int?)number);
+    }
+
+    private int[] PendingFiles()
+    {
+        lock (_pending)
+        {
+            var (first, end) = (_files.Sizes.FileOf(_log.LogStart), _files.Sizes.FileOf(_log.LogEnd));
+            for (_nextFile = Math.Max(_nextFile, first); _nextFile < end; _nextFile++)
+                if (!_files.IsCompressed(_nextFile)) _pending.Add(_nextFile);
+            while (_pending.Count > 0 && _pending.Min < first) _pending.Remove(_pending.Min);
+            return [.. _pending];
+        }
+    }
+
+    private void Forget(int number)
+    {
+        lock (_pending) _pending.Remove(number);
+    }
+}

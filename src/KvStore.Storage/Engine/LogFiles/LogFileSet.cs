@@ -1,0 +1,177 @@
+using System.Globalization;
+using KvStore.Raft;
+using KvStore.Storage.Engine.Pages;
+using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
+
+namespace KvStore.Storage.Engine.LogFiles;
+
+/// <summary>
+/// The numbered files of one record log. File n is either plain (<c>name.n</c>) or compressed (<c>name.n.z</c>). A
+/// compressed file receives its name only when it is durable and verified, so it takes precedence if a crash has left
+/// both. Thread-safe.
+/// </summary>
+internal sealed class LogFileSet : IDisposable
+{
+    private const string CompressedSuffix = ".z", TemporarySuffix = ".z.new";
+
+    private readonly string _prefix;
+    /// <summary>Guards the next three fields.</summary>
+    private readonly Lock _lock = new();
+    private readonly Dictionary<int, LogFile> _open = [];
+    private readonly HashSet<int> _compressed;
+    /// <summary>The first file that is not reclaimed.</summary>
+    private volatile int _first;
+    /// <summary>Keeps a checkpoint and a compression from deleting the same file.</summary>
+    private readonly Lock _deleting = new();
+
+    /// <summary>Finds the compressed files, and deletes what an interrupted compression has left behind.</summary>
+    public LogFileSet(IFileSystem fileSystem, string directory, string name, LogFileSizes sizes)
+    {
+        (FileSystem, Directory, _prefix, Sizes) = (fileSystem, directory, name + ".", sizes);
+        fileSystem.CreateDirectory(directory);
+        foreach (var number in List(TemporarySuffix)) fileSystem.DeleteFile(TemporaryPathOf(number));
+        _compressed = [.. List(CompressedSuffix)];
+        if (!_compressed.Overlaps(List(suffix: ""))) return;
+        // The previous process may have stopped before the compressed file's name was durable.
+        fileSystem.SyncDirectory(directory);
+        DeleteUnused();
+    }
+
+    public IFileSystem FileSystem { get; }
+    public string Directory { get; }
+    public LogFileSizes Sizes { get; }
+
+    public bool IsReclaimed(int number) => number < _first;
+
+    public bool IsCompressed(int number)
+    {
+        lock (_lock) return _compressed.Contains(number);
+    }
+
+    public string PathOf(int number) => PathOf(number, IsCompressed(number) ? CompressedSuffix : "");
+
+    /// <summary>Returns the path under which a file is written while it is being compressed.</summary>
+    public string TemporaryPathOf(int number) => PathOf(number, TemporarySuffix);
+
+    /// <inheritdoc cref="PlainLogFile.Write"/>
+    public void Write(int number, ReadOnlySpan<byte> data, long at, PageWriteThrottle? pace)
+    {
+        var file = Open(number, FileOpen.OpenOrCreate) as PlainLogFile;
+        Invariant.That(file is not null, "a compressed log file is never written");
+        file.Write(data, at, pace);
+    }
+
+    /// <summary>
+    /// Returns the open file, which all readers share. It is closed when it is compressed or reclaimed, so a reader
+    /// that gets an <see cref="ObjectDisposedException"/> must call this method again.
+    /// </summary>
+    public LogFile Open(int number, FileOpen mode = FileOpen.OpenExisting)
+    {
+        lock (_lock)
+        {
+            if (_open.TryGetValue(number, out var file)) return file;
+            if (IsReclaimed(number)) throw new IOException($"{PathOf(number)} has been reclaimed");
+            return _open[number] = _compressed.Contains(number)
+                ? new CompressedLogFile(FileSystem.Open(PathOf(number), FileOpen.ReadOnly), number, Sizes)
+                : new PlainLogFile(FileSystem.Open(PathOf(number), mode));
+        }
+    }
+
+    /// <summary>Reads a part of one file from the disk, bypassing all caches.</summary>
+    /// <exception cref="CorruptFileException">The file is missing, unreadable or corrupt.</exception>
+    public void ReadUncached(long address, Span<byte> buffer)
+    {
+        var number = Sizes.FileOf(address);
+        var isCompressed = IsCompressed(number);
+        try
+        {
+            var stored = UncachedReads.Open(FileSystem, PathOf(number, isCompressed ? CompressedSuffix : ""));
+            using LogFile file = isCompressed ? new CompressedLogFile(stored, number, Sizes) : new PlainLogFile(stored);
+            file.TryRead(buffer, address % Sizes.FileBytes, ReadMode.Uncached);
+        }
+        catch (IOException) when (!isCompressed && IsCompressed(number))
+        {
+            // A compression has just deleted the plain file.
+            ReadUncached(address, buffer);
+        }
+    }
+
+    /// <summary>Checks that a file exists and is long enough, without reading its records.</summary>
+    /// <exception cref="CorruptFileException">The file is missing or truncated, or has a corrupt table.</exception>
+    public void RequireLength(int number, long length)
+    {
+        using var file = UncachedReads.Open(FileSystem, PathOf(number));
+        if (IsCompressed(number))
+        {
+            using var compressed = new CompressedLogFile(file, number, Sizes);
+            compressed.LoadTable(ReadMode.Blocking);
+        }
+        else if (file.Length < length)
+        {
+            throw new CorruptFileException(file.Path, $"the file ends before offset {length}");
+        }
+    }
+
+    /// <summary>Replaces a plain file with its temporary compressed file, which must be synced and verified.</summary>
+    public void SwitchToCompressed(int number)
+    {
+        FileSystem.Rename(TemporaryPathOf(number), PathOf(number, CompressedSuffix));
+        FileSystem.SyncDirectory(Directory);
+        lock (_lock)
+        {
+            _compressed.Add(number);
+            if (_open.Remove(number, out var plain)) plain.Dispose();
+        }
+
+        DeleteUnused();
+    }
+
+    /// <summary>Closes and deletes the files before the begin address of a durable checkpoint.</summary>
+    public void DeleteBelow(long address)
+    {
+        lock (_lock)
+        {
+            _first = Sizes.FileOf(address);
+            _compressed.RemoveWhere(IsReclaimed);
+            foreach (var (number, file) in _open)
+                if (IsReclaimed(number) && _open.Remove(number)) file.Dispose();
+        }
+
+        DeleteUnused();
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            foreach (var file in _open.Values) file.Dispose();
+            _open.Clear();
+        }
+    }
+
+    private void DeleteUnused()
+    {
+        lock (_deleting)
+        {
+            foreach (var number in List(suffix: ""))
+                if (IsReclaimed(number) || IsCompressed(number)) FileSystem.DeleteFile(PathOf(number, suffix: ""));
+            foreach (var number in List(CompressedSuffix))
+                if (IsReclaimed(number)) FileSystem.DeleteFile(PathOf(number, CompressedSuffix));
+        }
+    }
+
+    /// <summary>Returns the numbers of the files whose names end with the number and this suffix.</summary>
+    private IEnumerable<int> List(string suffix)
+    {
+        foreach (var name in FileSystem.List(Directory))
+            if (name.StartsWith(_prefix, StringComparison.Ordinal) && name[_prefix.Length..] is var rest
+                && rest.EndsWith(suffix, StringComparison.Ordinal)
+                && int.TryParse(rest[..^suffix.Length], NumberStyles.None, CultureInfo.InvariantCulture,
+                    out var number))
+                yield return number;
+    }
+
+    private string PathOf(int number, string suffix) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Directory}/{_prefix}{number}{suffix}");
+}

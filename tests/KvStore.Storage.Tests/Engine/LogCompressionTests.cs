@@ -1,0 +1,303 @@
+using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.LogFiles;
+using KvStore.Storage.Scrubbing;
+using static KvStore.Storage.Tests.Engine.GroupStoreTests;
+
+namespace KvStore.Storage.Tests.Engine;
+
+/// <summary>The compression of FASTER's log files, which have 1 MiB here.</summary>
+public sealed class LogCompressionTests : IDisposable
+{
+    /// <summary>The keys fill two files and a part of the third.</summary>
+    private const int Keys = 2400, FileBytes = 1 << 20;
+    /// <summary>An offset in the frame table, and one in the frames.</summary>
+    private const int InTable = 40, InFrames = 100_000;
+
+    private readonly StoreTwins _twins = new("faster", memoryBytes: 256 << 10);
+
+    private string Store => $"{_twins.Directory}/store-1";
+
+    public void Dispose() => _twins.Dispose();
+
+    [Fact]
+    public void Only_files_that_a_checkpoint_has_finished_are_compressed_and_they_stay_readable()
+    {
+        using (var store = _twins.Open())
+        {
+            Fill(store);
+            Assert.Equal((2L * FileBytes, true), (store.Compressor!.PendingBytes, store.Compressor.NeedsCheckpoint));
+            Assert.False(store.Compressor.HasWork());
+            Checkpoint(store, "");
+            var savedBytes = CompressAll(store);
+            Assert.Equal(["hlog.log.0.z", "hlog.log.1.z", "hlog.log.2"], LogFiles());
+            Assert.Equal(2 * FileBytes - Directory.GetFiles(Store, "*.z").Sum(path => new FileInfo(path).Length),
+                savedBytes);
+            Assert.True(savedBytes > FileBytes);
+            Assert.Equal((0L, false), (store.Compressor.PendingBytes, store.Compressor.NeedsCheckpoint));
+            AssertComplete(store);
+        }
+
+        // The second start has no stored index, so it reads every compressed file.
+        for (var start = 0; start < 2; start++)
+        {
+            using (var store = _twins.Open())
+            {
+                AssertComplete(store);
+                Assert.Equal(0, store.Compressor!.PendingBytes);
+            }
+
+            foreach (var path in Directory.GetFiles(Store, "index*")) File.Delete(path);
+        }
+    }
+
+    [Fact]
+    public void A_file_that_does_not_compress_costs_one_sample_and_stays_plain()
+    {
+        using var store = _twins.Open();
+        var (range, random, value) = (store.CreateRange(new RangeIncarnation(1)), new Random(1), new byte[4000]);
+        for (ulong revision = 1; revision <= 300; revision++)
+        {
+            random.NextBytes(value);
+            range.Put("key"u8, value, new Revision(revision), 0, 0);
+            range.Publish(new Revision(revision));
+        }
+
+        Checkpoint(store, "");
+        Assert.Equal(new CompressionStep(CompressionOutcome.Ended, 32 * (16 << 10)), store.Compressor!.Step());
+        Assert.Equal(0, store.Compressor.PendingBytes);
+        Assert.Equal(["hlog.log.0", "hlog.log.1"], LogFiles());
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Reading_in_log_order_reads_each_byte_of_the_files_once(bool isCompressed)
+    {
+        using var store = OpenFilled();
+        if (isCompressed) CompressAll(store);
+        var before = _twins.LogBytesRead;
+        for (var key = 0; key < Keys; key++) Assert.Equal(ValueOf(key), Get(store.Ranges.Single(), $"key-{key}"));
+        var storedBytes = LogFiles().Sum(name => new FileInfo($"{Store}/{name}").Length);
+        Assert.InRange(_twins.LogBytesRead - before, storedBytes / 4, storedBytes * 3 / 2);
+    }
+
+    [Fact]
+    public void A_process_that_stops_at_any_file_operation_of_a_compression_loses_nothing()
+    {
+        using var store = OpenFilled();
+        List<StoreTwins> copies = [];
+        _twins.BeforeChange = () =>
+        {
+            copies.Add(new StoreTwins("faster", memoryBytes: 256 << 10));
+            foreach (var path in Directory.GetFiles(_twins.Directory, "*", SearchOption.AllDirectories))
+            {
+                var copy = copies[^1].Directory + path[_twins.Directory.Length..];
+                Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+                File.Copy(path, copy);
+            }
+        };
+        CompressOne(store);
+        _twins.BeforeChange = null;
+        // There are 16 pages to write and to sync, a table, a rename, a sync of the directory and a deletion.
+        Assert.Equal(2 * 16 + 4, copies.Count);
+        foreach (var copy in copies)
+        {
+            using (copy)
+            using (var recovered = copy.Open())
+            {
+                Assert.Single(Directory.GetFiles($"{copy.Directory}/store-1", "hlog.log.1*"));
+                AssertComplete(recovered, keyStep: 97);
+            }
+        }
+    }
+
+    [Theory, InlineData(0), InlineData(5)]
+    public void Compression_gives_up_before_it_uses_the_space_of_checkpoints(int stepsWithSpace)
+    {
+        using var store = OpenFilled();
+        for (var i = 0; i < stepsWithSpace; i++) store.Compressor!.Step();
+        _twins.FillDisk(freeBytes: 2 * (64 << 10));
+        Assert.Equal(CompressionOutcome.Postponed, store.Compressor!.Step().Outcome);
+        Assert.Equal(["hlog.log.0", "hlog.log.1", "hlog.log.2"], LogFiles());
+        Checkpoint(store, "");
+        _twins.EmptyDisk();
+        CompressAll(store);
+        Assert.Equal(["hlog.log.0.z", "hlog.log.1.z", "hlog.log.2"], LogFiles());
+    }
+
+    [Fact]
+    public void A_corrupt_record_is_reported_instead_of_compressed()
+    {
+        using var store = OpenFilled();
+        _twins.FileSystem.Flip($"{Store}/hlog.log.1", 500);
+        Assert.True(Assert.Throws<RecordCorruptException>(() => CompressAll(store)).IsConfined);
+        CompressAll(store);
+        Assert.Equal(["hlog.log.0.z", "hlog.log.1", "hlog.log.2"], LogFiles());
+    }
+
+    [Fact]
+    public void A_copy_that_was_written_wrongly_does_not_replace_the_original()
+    {
+        using var store = OpenFilled();
+        for (var i = 0; i < 3; i++) store.Compressor!.Step();
+        _twins.FileSystem.Flip($"{Store}/hlog.log.1.z.new", 1000);
+        Assert.Equal(CompressionOutcome.Postponed, CompressOne(store).Outcome);
+        Assert.Equal(["hlog.log.0", "hlog.log.1", "hlog.log.2"], LogFiles());
+        CompressAll(store);
+        AssertComplete(store);
+    }
+
+    [Theory, InlineData(InTable), InlineData(InFrames)]
+    public void A_flipped_bit_fails_the_scrub_the_affected_reads_and_reclamation_but_nothing_else(int offset)
+    {
+        using var store = OpenFilled();
+        CompressAll(store);
+        var (path, range) = ($"{Store}/hlog.log.0.z", store.Ranges.Single());
+        _twins.FileSystem.Flip(path, offset);
+
+        Assert.Equal(path, Assert.Throws<CorruptFileException>(() => store.RecordScrub!.VerifyAll()).Path);
+        var failures = Enumerable.Range(0, Keys)
+            .Select(key => Record.Exception(() => Assert.Equal(ValueOf(key), Get(range, $"key-{key}"))))
+            .OfType<Exception>().ToList();
+        Assert.InRange(failures.Count, 1, offset == InTable ? Keys / 2 : 40);
+        Assert.All(failures, failure => Assert.True(Assert.IsType<RecordCorruptException>(failure).IsConfined));
+        Assert.Contains(path, failures[0].Message, StringComparison.Ordinal);
+        Assert.True(Assert.Throws<RecordCorruptException>(() => store.Reclaim()).IsConfined);
+        Checkpoint(store, "");
+        Assert.Contains("hlog.log.0.z", LogFiles());
+    }
+
+    [Fact]
+    public void A_frame_that_becomes_corrupt_during_a_reclaim_step_prevents_further_checkpoints()
+    {
+        using (var filled = OpenFilled()) CompressAll(filled);
+        using var records = _twins.Factory.Open(Store);
+        records.ScanRecovered(static (in _, in _) => { });
+        records.CompleteRecovery();
+        // The step has read the whole file once before it asks about the first record.
+        var hasFlipped = false;
+        Assert.Throws<RecordCorruptException>(() => records.Reclaim(records.LogEnd, (in _, _) =>
+        {
+            if (hasFlipped) return true;
+            var path = $"{Store}/hlog.log.0.z";
+            var content = File.ReadAllBytes(path);
+            content.AsSpan(content.Length / 2).Clear();
+            _twins.FileSystem.Overwrite(path, content);
+            return hasFlipped = true;
+        }));
+        Exception? refusal = null;
+        records.BeginCheckpoint(default, failure => refusal = failure);
+        Assert.IsType<RecordCorruptException>(refusal);
+    }
+
+    [Theory, InlineData(0), InlineData(1)]
+    public void A_store_with_a_truncated_compressed_file_does_not_open(int number)
+    {
+        using (var store = OpenFilled()) CompressAll(store);
+        var path = $"{Store}/hlog.log.{number}.z";
+        _twins.FileSystem.Overwrite(path, File.ReadAllBytes(path)[..^1]);
+        Assert.Contains(path, Assert.ThrowsAny<IOException>(() => _twins.Open().Dispose()).Message,
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Reclamation_deletes_compressed_files_and_ends_the_compression_of_a_file_that_it_has_passed()
+    {
+        using var store = OpenFilled();
+        CompressOne(store);
+        for (var i = 0; i < 3; i++) store.Compressor!.Step();
+        Assert.Equal(["hlog.log.0", "hlog.log.0.z.new", "hlog.log.1.z", "hlog.log.2"], LogFiles());
+        var range = store.Ranges.Single();
+        for (var key = 0; key < Keys; key++) Put(range, $"key-{key}", ValueOf(key), (ulong)(Keys + key + 1));
+        range.Compact(range.Revision);
+        while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
+        Checkpoint(store, "");
+        Assert.True(store.Reclaim());
+        Checkpoint(store, "");
+        CompressAll(store);
+        Assert.DoesNotContain(LogFiles(), name => name.Split('.')[2] is "0" or "1");
+        AssertComplete(store);
+    }
+
+    [Fact]
+    public async Task A_read_that_waits_for_the_plain_file_during_the_switch_continues_with_the_compressed_file()
+    {
+        using var store = OpenFilled();
+        using var isReading = new ManualResetEventSlim();
+        using var isSwitched = new ManualResetEventSlim();
+        _twins.NothingIsCached = true;
+        _twins.BeforeLogRead = () =>
+        {
+            _twins.BeforeLogRead = null;
+            isReading.Set();
+            isSwitched.Wait();
+        };
+        var read = Task.Run(() => Get(store.Ranges.Single(), "key-0"));
+        isReading.Wait();
+        CompressAll(store);
+        isSwitched.Set();
+        Assert.Equal(ValueOf(0), await read);
+    }
+
+    [Fact]
+    public void Closing_the_store_abandons_the_compression()
+    {
+        var store = OpenFilled();
+        for (var i = 0; i < 3; i++) store.Compressor!.Step();
+        store.Dispose();
+        Assert.Equal(new CompressionStep(CompressionOutcome.Ended), store.Compressor!.Step());
+        Assert.Equal(["hlog.log.0", "hlog.log.1", "hlog.log.2"], LogFiles());
+        Assert.Empty(_twins.OpenLogFiles);
+    }
+
+    /// <summary>Returns 900 bytes that compress to about a third.</summary>
+    private static string ValueOf(int key)
+    {
+        var bytes = new byte[225];
+        new Random(key).NextBytes(bytes);
+        return Convert.ToHexString(bytes).PadRight(900, '.');
+    }
+
+    private static void Fill(GroupStore store)
+    {
+        var range = store.CreateRange(new RangeIncarnation(1));
+        for (var key = 0; key < Keys; key++) Put(range, $"key-{key}", ValueOf(key), (ulong)key + 1);
+    }
+
+    private static void AssertComplete(GroupStore store, int keyStep = 1)
+    {
+        for (var key = 0; key < Keys; key += keyStep)
+            Assert.Equal(ValueOf(key), Get(store.Ranges.Single(), $"key-{key}"));
+        Assert.True(store.RecordScrub!.VerifyAll() > 2 * FileBytes);
+    }
+
+    /// <returns>The last step.</returns>
+    private static CompressionStep CompressOne(GroupStore store)
+    {
+        while (true)
+            if (store.Compressor!.Step() is { Outcome: not CompressionOutcome.Advanced } last) return last;
+    }
+
+    /// <returns>The space that was saved.</returns>
+    private static long CompressAll(GroupStore store)
+    {
+        var savedBytes = 0L;
+        while (store.Compressor!.HasWork())
+        {
+            var last = CompressOne(store);
+            Assert.Equal(CompressionOutcome.Ended, last.Outcome);
+            savedBytes += last.SavedBytes;
+        }
+
+        return savedBytes;
+    }
+
+    private GroupStore OpenFilled()
+    {
+        var store = _twins.Open();
+        Fill(store);
+        Checkpoint(store, "");
+        return store;
+    }
+
+    private string[] LogFiles() =>
+        [.. _twins.FileSystem.List(Store).Where(name => name.StartsWith("hlog.", StringComparison.Ordinal))];
+}
