@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using KvStore.Bench.Data;
 
 namespace KvStore.Bench;
 
@@ -9,12 +10,16 @@ namespace KvStore.Bench;
 /// </summary>
 internal sealed class BenchKeys
 {
-    private readonly byte[] _bytes;
-    private readonly int _keyBytes;
+    /// <summary>Enough random bytes that values seldom repeat within a compressed frame of the log.</summary>
+    private const int ValuePoolBytes = 256 << 10;
+
+    private readonly byte[] _bytes, _values;
+    private readonly int _keyBytes, _valueBytes;
 
     public BenchKeys(BenchOptions options)
     {
-        _keyBytes = options.KeyBytes;
+        (_keyBytes, _valueBytes) = (options.KeyBytes, options.ValueBytes);
+        _values = RandomValues.Create(ValuePoolBytes + _valueBytes);
         _bytes = new byte[options.Keys * (long)_keyBytes];
         for (var i = 0; i < options.Keys; i++)
             Encoding.ASCII.GetBytes(
@@ -26,10 +31,6 @@ internal sealed class BenchKeys
 
     public ReadOnlyMemory<byte> this[int index] => _bytes.AsMemory(index * _keyBytes, _keyBytes);
 
-    public static byte[] Value(BenchOptions options)
-    {
-        var value = new byte[options.ValueBytes];
-        new Random(1).NextBytes(value);
-        return value;
-    }
+    public ReadOnlyMemory<byte> ValueOf(int index) =>
+        _values.AsMemory((int)((long)index * _valueBytes % ValuePoolBytes), _valueBytes);
 }

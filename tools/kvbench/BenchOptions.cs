@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Globalization;
 
 namespace KvStore.Bench;
 
@@ -41,11 +43,13 @@ internal sealed record BenchOptions
           --value-bytes N        (default 100)
           --seconds N            measured time (default 5)
           --warm-up-seconds N    before it (default 2)
+          --server-pids N,N      also reports the CPU time per operation of these processes
 
         kvbench suite --help     starts clusters and compares them (tools/bench)
         kvbench watch --help     measures watches
         kvbench leases --help    measures what the end of many leases at once does to writes
         kvbench connect --help   measures many clients that connect at once
+        kvbench train --help     runs the loads for the native compiler's profile
 
         Exit codes: 0 measured, 1 failed or more than 1 % errors, 2 wrong usage.
         """;
@@ -76,6 +80,9 @@ internal sealed record BenchOptions
 
     public double WarmUpSeconds { get; init; }
 
+    /// <summary>The processes whose CPU time is reported.</summary>
+    public Process[] Servers { get; init; } = [];
+
     /// <exception cref="UsageException">An argument is unknown, missing or out of its limits.</exception>
     public static BenchOptions Parse(string[] args)
     {
@@ -95,6 +102,7 @@ internal sealed record BenchOptions
             ValueBytes = arguments.Integer("value-bytes", 100, 0, 1 << 20),
             Seconds = arguments.Real("seconds", 5, 0.1, 3600),
             WarmUpSeconds = arguments.Real("warm-up-seconds", 2, 0, 3600),
+            Servers = [.. arguments.Text("server-pids")?.Split(',').Select(ProcessOf) ?? []],
         };
         arguments.RejectUnread("kvbench --help");
         if ((long)options.Keys * options.KeyBytes > Array.MaxLength)
@@ -108,4 +116,9 @@ internal sealed record BenchOptions
         return options.Load == LoadKind.Txn64 && options.Target != TargetKind.Etcd
             ? throw new UsageException("--op txn64 is for --target etcd only") : options;
     }
+
+    private static Process ProcessOf(string id) =>
+        int.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+        && Directory.Exists($"/proc/{number}") ? Process.GetProcessById(number)
+            : throw new UsageException($"--server-pids contains '{id}'; expected the ids of running processes");
 }

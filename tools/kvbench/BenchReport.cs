@@ -5,8 +5,10 @@ namespace KvStore.Bench;
 
 /// <summary>What one run measured.</summary>
 internal sealed record BenchReport(BenchOptions Options, long Operations, double Seconds, double? SlowestSecond,
-    double P50Microseconds, double P99Microseconds, long Errors, string? FirstError)
+    double P50Microseconds, double P99Microseconds, long Errors, string? FirstError, TimeSpan ServerCpuTime)
 {
+    public const string ServerCpuField = "server_cpu_us";
+
     public string ToJson()
     {
         using var buffer = new MemoryStream();
@@ -24,6 +26,9 @@ internal sealed record BenchReport(BenchOptions Options, long Operations, double
             if (SlowestSecond is { } slowest) json.WriteNumber("slowest_second", Math.Round(slowest));
             json.WriteNumber("p50_us", P50Microseconds);
             json.WriteNumber("p99_us", P99Microseconds);
+            if (Options.Servers.Length > 0)
+                json.WriteNumber(ServerCpuField,
+                    Math.Round(ServerCpuTime.TotalMicroseconds / Math.Max(1, Operations), 2));
             json.WriteNumber("errors", Errors);
             if (FirstError is not null) json.WriteString("first_error", FirstError);
             json.WriteEndObject();

@@ -10,7 +10,7 @@ namespace KvStore.Bench;
 internal sealed class BenchTable
 {
     private sealed record Run(string Target, string Op, int Callers, string Phase, double OpsPerSecond, double P50,
-        double P99);
+        double P99, double? ServerMicroseconds);
 
     public const string SecurePhase = "secure";
     private readonly List<Run> _runs = [];
@@ -42,10 +42,9 @@ internal sealed class BenchTable
         _runs.Add(new Run(Text(run, "target"), Text(run, "op"), run.GetProperty("callers").GetInt32(),
             run.TryGetProperty("phase", out var phase) ? phase.GetString()! : "",
             run.GetProperty("ops_per_second").GetDouble(), run.GetProperty("p50_us").GetDouble(),
-            run.GetProperty("p99_us").GetDouble()));
+            run.GetProperty("p99_us").GetDouble(),
+            run.TryGetProperty(BenchReport.ServerCpuField, out var cpu) ? cpu.GetDouble() : null));
     }
-
-    public bool HasEtcd => _runs.Exists(r => r.Target == "etcd");
 
     /// <summary>The median ratio to etcd's unary calls, or null if either side was not measured.</summary>
     public double? ThroughputRatio(string target, string op, int callers) =>
@@ -58,6 +57,10 @@ internal sealed class BenchTable
     /// <summary>The median ratio to etcd's transactions with equally many puts in flight, or null.</summary>
     public double? Txn64Ratio(string target, int callers) =>
         MedianRatio(Of(target, "put", callers, ""), EtcdTxn64(callers), r => r.OpsPerSecond);
+
+    /// <summary>The median CPU time of the servers per put, or null if it was not measured.</summary>
+    public double? ServerMicrosecondsPerPut(string target, int callers) =>
+        ServerMicroseconds(Of(target, "put", callers, ""));
 
     public void Write(TextWriter output)
     {
@@ -84,8 +87,8 @@ internal sealed class BenchTable
     {
         var hasPeer = _runs.Any(r => r.Target == "dotnext");
         output.WriteLine(
-            $"| load | callers | ops/s | p50 µs | p99 µs | × etcd unary | × etcd txn of 64, as many puts at once | × etcd's best txn of 64 |{(hasPeer ? " × DotNext |" : "")}");
-        output.WriteLine($"|---|---|---|---|---|---|---|---|{(hasPeer ? "---|" : "")}");
+            $"| load | callers | ops/s | p50 µs | p99 µs | server CPU µs per operation | × etcd unary | × etcd txn of 64, as many puts at once | × etcd's best txn of 64 |{(hasPeer ? " × DotNext |" : "")}");
+        output.WriteLine($"|---|---|---|---|---|---|---|---|---|{(hasPeer ? "---|" : "")}");
         foreach (var group in _runs.GroupBy(r => (r.Target, r.Op, r.Callers, r.Phase)).OrderBy(g => g.Key.Op == "get")
             .ThenBy(g => g.Key.Callers).ThenBy(g => !IsOurs(g.Key.Target))
             .ThenBy(g => g.Key.Target, StringComparer.Ordinal).ThenBy(g => g.Key.Phase, StringComparer.Ordinal))
@@ -100,13 +103,16 @@ internal sealed class BenchTable
                 ? _runs.Where(r => r.Op == "txn64").GroupBy(r => r.Callers).Select(g => g.ToList()).MaxBy(
                     g => Median(g.Select(r => r.OpsPerSecond))) ?? [] : [];
             output.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                $"| {name} {op}{(phase.Length > 0 ? $" ({phase})" : "")} | {callers} | {Median(group.Select(r => r.OpsPerSecond)):N0} | {Median(group.Select(r => r.P50)):N0} | {Median(group.Select(r => r.P99)):N0} | {Ratio(isOurs, group, etcd)} | {Ratio(isOurs, group, batches)} | {Ratio(isOurs, group, best)} |{(hasPeer ? $" {Ratio(isOurs, group, Of("dotnext", op, callers, ""))} |" : "")}"));
+                $"| {name} {op}{(phase.Length > 0 ? $" ({phase})" : "")} | {callers} | {Median(group.Select(r => r.OpsPerSecond)):N0} | {Median(group.Select(r => r.P50)):N0} | {Median(group.Select(r => r.P99)):N0} | {ServerMicroseconds(group):N1} | {Ratio(isOurs, group, etcd)} | {Ratio(isOurs, group, batches)} | {Ratio(isOurs, group, best)} |{(hasPeer ? $" {Ratio(isOurs, group, Of("dotnext", op, callers, ""))} |" : "")}"));
         }
 
         if (LatencyRatio("session", "put", 1) is { } latency)
             output.WriteLine(
                 string.Create(CultureInfo.InvariantCulture, $"\nOne caller's put p50: {latency:0.00} of etcd's."));
     }
+
+    private static double? ServerMicroseconds(IEnumerable<Run> runs) =>
+        runs.Select(r => r.ServerMicroseconds).OfType<double>().ToList() is { Count: > 0 } all ? Median(all) : null;
 
     private static bool IsOurs(string target) => target is "session" or "unary";
 

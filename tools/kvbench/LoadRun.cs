@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using KvStore.Bench.Stores;
+using KvStore.Bench.Suite;
 
 namespace KvStore.Bench;
 
@@ -30,6 +31,7 @@ internal sealed class LoadRun(BenchOptions options, IStore store, BenchKeys keys
         // A call that waits for contended keys can outlast the measured time, and must still count for the p99.
         var countsAllCalls = options.UsesHotKeys;
         if (!countsAllCalls) await Task.Delay(TimeSpan.FromSeconds(options.WarmUpSeconds));
+        var cpuBefore = ServerCpu.TimeOf(options.Servers);
         _measuring = true;
         var started = Stopwatch.GetTimestamp();
         var slowest = await SlowestSecondAsync(started);
@@ -37,11 +39,12 @@ internal sealed class LoadRun(BenchOptions options, IStore store, BenchKeys keys
         if (countsAllCalls) await Task.WhenAll(callers);
         _measuring = false;
         var seconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
+        var cpuTime = ServerCpu.TimeOf(options.Servers) - cpuBefore;
         await Task.WhenAll(callers);
         var total = new LatencyHistogram();
         foreach (var lane in _lanes) lane.AddTo(total);
         return new BenchReport(options, total.Count * _operationsPerCall, seconds, slowest,
-            total.Microseconds(0.5), total.Microseconds(0.99), _errors, _firstError);
+            total.Microseconds(0.5), total.Microseconds(0.99), _errors, _firstError, cpuTime);
     }
 
     /// <summary>Waits until the measured time is over.</summary>
@@ -80,7 +83,7 @@ internal sealed class LoadRun(BenchOptions options, IStore store, BenchKeys keys
                 else await write(caller, index);
             }
             catch (Exception e) when (e is Client.KvException or Grpc.Core.RpcException or InvalidOperationException
-                or Suite.BenchException)
+                or BenchException)
             {
                 Interlocked.Increment(ref _errors);
                 Interlocked.CompareExchange(ref _firstError, e.Message, null);

@@ -10,13 +10,14 @@ internal static class Loads
 
     public static async Task<BenchReport> RunAsync(BenchOptions options)
     {
-        var (keys, value) = (new BenchKeys(options), BenchKeys.Value(options));
+        var keys = new BenchKeys(options);
         if (options.Target is TargetKind.Etcd or TargetKind.DotNext)
         {
             using var etcd = new EtcdStore(options.Cluster.Endpoints);
             // The keys are consecutive, because etcd refuses a transaction that puts one key twice.
             return await MeasureAsync(etcd, etcd.CommitAsync, (_, first) => etcd.PutAllAsync(
-                Enumerable.Range(first, PutsPerTransaction).Select(i => new KvBytes(keys[i % keys.Count])), value));
+                Enumerable.Range(first, PutsPerTransaction)
+                    .Select(i => new KvLoadEntry(keys[i % keys.Count], keys.ValueOf(i)))));
         }
         await using var client = await options.Cluster.ConnectAsync(
             options.Target == TargetKind.Session ? KvTransport.Session : KvTransport.Unary);
@@ -31,7 +32,7 @@ internal static class Loads
             var accounts = new TransferAccounts(options.Callers, keys, commit);
             return new LoadRun(options, store, keys, options.Load switch
             {
-                LoadKind.Get or LoadKind.Put => (_, index) => store.PutAsync(keys[index], value),
+                LoadKind.Get or LoadKind.Put => (_, index) => store.PutAsync(keys[index], keys.ValueOf(index)),
                 LoadKind.Transfer => (caller, _) => accounts.TransferAsync(caller),
                 _ => specific,
             }).RunAsync();

@@ -9,7 +9,7 @@ if (args is ["suite"] || (args is ["suite", ..] && args.Contains("--help")))
 if (args.Length == 0 || args.Contains("--help"))
 {
     Console.WriteLine(args switch { ["watch", ..] => WatchBenchOptions.Usage, ["leases", ..] => LeaseBenchOptions.Usage,
-        ["connect", ..] => ConnectBench.Usage, _ => BenchOptions.Usage });
+        ["connect", ..] => ConnectBench.Usage, ["train", ..] => TrainingLoad.Usage, _ => BenchOptions.Usage });
     Console.WriteLine(ClusterAccess.Usage);
     return 0;
 }
@@ -30,6 +30,11 @@ try
     if (args is ["leases", .. var others])
         return await new LeaseBench(LeaseBenchOptions.Parse(others)).RunAsync(Console.Out);
     if (args is ["connect", .. var words]) return await ConnectBench.RunAsync(words, Console.Out);
+    if (args is ["train", .. var training])
+    {
+        await TrainingLoad.RunAsync(training, Console.Out);
+        return 0;
+    }
     var report = await Loads.RunAsync(BenchOptions.Parse(args));
     Console.WriteLine(report.ToJson());
     return report.Errors > report.Operations / 100 ? 1 : 0;

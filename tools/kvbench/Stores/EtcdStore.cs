@@ -2,6 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using KvStore.Bench.Data;
 using KvStore.Bench.Suite;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Client;
@@ -48,7 +49,7 @@ internal sealed class EtcdStore : IStore, IDisposable
     public static async Task<string> DescribeAsync(Workspace workspace,
         Func<EtcdStore, ReferenceCluster, Task<string>> measure)
     {
-        using var nodes = ReferenceCluster.StartEtcd(workspace, null, "--quota-backend-bytes", $"{QuotaBytes}");
+        using var nodes = ReferenceCluster.StartEtcd(workspace);
         using var store = new EtcdStore(Workspace.Endpoints(workspace.Options.EtcdPort).Split(','));
         try
         {
@@ -84,7 +85,7 @@ internal sealed class EtcdStore : IStore, IDisposable
         (await NextClient().RangeAsync(new RangeRequest { Key = Bytes(key) })).Kvs is [var entry]
             ? entry.Value.Memory : throw new BenchException($"The key {key} is missing.");
 
-    public async ValueTask PutAsync(KvBytes key, byte[] value) =>
+    public async ValueTask PutAsync(KvBytes key, KvBytes value) =>
         await NextClient().PutAsync(new PutRequest { Key = Bytes(key), Value = Bytes(value) });
 
     public async ValueTask<List<KvBytes>> ScanAsync(KvRange range, int limit)
@@ -94,10 +95,11 @@ internal sealed class EtcdStore : IStore, IDisposable
         return [.. (await NextClient().RangeAsync(request)).Kvs.Select(entry => new KvBytes(entry.Key.Memory))];
     }
 
-    public Task FillAsync(NumberedKeys keys, byte[] value, CancellationToken cancellationToken) =>
+    public Task FillAsync(NumberedKeys keys, int valueBytes, CancellationToken cancellationToken) =>
         Parallel.ForEachAsync(Enumerable.Range(0, keys.Count).Chunk(PutsPerFillingCall),
             new ParallelOptions { MaxDegreeOfParallelism = FillingCallers, CancellationToken = cancellationToken },
-            (numbers, token) => PutAllAsync(numbers.Select(number => keys[number]), value, token));
+            (numbers, token) => PutAllAsync(
+                numbers.Select(number => new KvLoadEntry(keys[number], RandomValues.Create(valueBytes))), token));
 
     /// <summary>One deletion of 300,000 keys can exceed etcd's request timeout.</summary>
     public async Task DeleteIntervalAsync(NumberedKeys keys, CancellationToken cancellationToken)
@@ -111,13 +113,9 @@ internal sealed class EtcdStore : IStore, IDisposable
     }
 
     /// <summary>Writes distinct keys in one transaction.</summary>
-    public async ValueTask PutAllAsync(IEnumerable<KvBytes> keys, byte[] value,
-        CancellationToken cancellationToken = default)
-    {
-        var bytes = Bytes(value);
-        await NextClient().TxnAsync(new TxnRequest { Success = { keys.Select(key => Put(key, bytes)) } },
+    public async ValueTask PutAllAsync(IEnumerable<KvLoadEntry> puts, CancellationToken cancellationToken = default) =>
+        await NextClient().TxnAsync(new TxnRequest { Success = { puts.Select(put => Put(put.Key, Bytes(put.Value))) } },
             cancellationToken: cancellationToken);
-    }
 
     /// <summary>Applies the changes in one transaction, and returns whether its conditions held.</summary>
     public async ValueTask<bool> CommitAsync(BalanceChange[] changes)

@@ -12,13 +12,13 @@ internal interface IStore
     /// <exception cref="Suite.BenchException">The key does not exist.</exception>
     ValueTask<ReadOnlyMemory<byte>> GetAsync(KvBytes key);
 
-    ValueTask PutAsync(KvBytes key, byte[] value);
+    ValueTask PutAsync(KvBytes key, KvBytes value);
 
     /// <summary>Reads the first entries of an interval, and returns their keys.</summary>
     ValueTask<List<KvBytes>> ScanAsync(KvRange range, int limit);
 
-    /// <summary>Writes each key once, as fast as the store allows.</summary>
-    Task FillAsync(NumberedKeys keys, byte[] value, CancellationToken cancellationToken);
+    /// <summary>Writes each key once with a random value, as fast as the store allows.</summary>
+    Task FillAsync(NumberedKeys keys, int valueBytes, CancellationToken cancellationToken);
 
     /// <summary>Deletes the keys with as few interval deletions as the store allows.</summary>
     Task DeleteIntervalAsync(NumberedKeys keys, CancellationToken cancellationToken);

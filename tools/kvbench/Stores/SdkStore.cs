@@ -1,3 +1,4 @@
+using KvStore.Bench.Data;
 using KvStore.Bench.Suite;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Client;
@@ -14,13 +15,14 @@ internal sealed class SdkStore(IKvOperations keyspace) : IStore
     public async ValueTask<ReadOnlyMemory<byte>> GetAsync(KvBytes key) =>
         (await keyspace.GetAsync(key))?.Value.Memory ?? throw new BenchException($"The key {key} is missing.");
 
-    public async ValueTask PutAsync(KvBytes key, byte[] value) => await keyspace.PutAsync(key, value);
+    public async ValueTask PutAsync(KvBytes key, KvBytes value) => await keyspace.PutAsync(key, value);
 
     public ValueTask<List<KvBytes>> ScanAsync(KvRange range, int limit) =>
         keyspace.ScanAsync(range, new KvScanOptions { Limit = limit }).Select(entry => entry.Key).ToListAsync();
 
-    public Task FillAsync(NumberedKeys keys, byte[] value, CancellationToken cancellationToken) =>
-        Parallel.ForAsync(0, keys.Count, Bulk(cancellationToken), (number, _) => PutAsync(keys[number], value));
+    public Task FillAsync(NumberedKeys keys, int valueBytes, CancellationToken cancellationToken) =>
+        Parallel.ForAsync(0, keys.Count, Bulk(cancellationToken),
+            (number, _) => PutAsync(keys[number], RandomValues.Create(valueBytes)));
 
     public Task DeleteIntervalAsync(NumberedKeys keys, CancellationToken cancellationToken) =>
         keyspace.DeleteAsync(new KvRange(keys[0], keys[keys.Count]), cancellationToken);

@@ -4,6 +4,7 @@ using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.HttpApi;
 using KvStore.Bench.Suite.Large;
 using KvStore.Bench.Suite.Production;
+using KvStore.Bench.Suite.RealData;
 using KvStore.Bench.Suite.Regions;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Bench.Suite.Ycsb;
@@ -57,6 +58,9 @@ internal static class BenchSuite
                 break;
             case SuiteKind.Large:
                 new LargeBench(workspace, options.Large!).RunAsync(output).GetAwaiter().GetResult();
+                break;
+            case SuiteKind.RealData:
+                new RealDataBench(workspace, options.RealData!).RunAsync(output).GetAwaiter().GetResult();
                 break;
             case SuiteKind.EtcdApi:
                 new EtcdApiComparison(workspace).RunAsync(output).GetAwaiter().GetResult();

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 
 namespace KvStore.Bench.Suite;
@@ -86,20 +85,15 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
 
     private Cost Measure(Checkout checkout, LocalCluster cluster, Load load)
     {
-        var before = cluster.CpuTime;
-        // The last line that the shell's `times` prints is the user and system time of its child, as in "0m1.25s".
-        var lines = new Command("sh",
+        var before = cluster.CpuTime();
+        var (report, client) = new Command(checkout.Kvbench,
         [
-            "-ec", "\"$@\"; times", "sh", checkout.Kvbench, "--target", load.Target, .. cluster.LoadArguments,
+            "--target", load.Target, .. cluster.LoadArguments,
             .. Measurements.LoadArguments(_options, load.Operation, load.Callers),
-        ]).Run().Split('\n');
-        var nodes = cluster.CpuTime - before;
-        var clientSeconds = lines[^1].Split(' ').Select(time => time.TrimEnd('s').Split('m'))
-            .Sum(time => 60 * Number(time[0]) + Number(time[1]));
+        ]).RunTimed();
+        var nodes = cluster.CpuTime() - before;
         var operations =
-            (double)JsonNode.Parse(lines[0])!["ops_per_second"]! * (_options.Seconds + _options.WarmUpSeconds);
-        return new Cost(nodes.TotalMicroseconds / operations, clientSeconds * 1e6 / operations);
-
-        static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
+            (double)JsonNode.Parse(report)!["ops_per_second"]! * (_options.Seconds + _options.WarmUpSeconds);
+        return new Cost(nodes.TotalMicroseconds / operations, client.TotalMicroseconds / operations);
     }
 }

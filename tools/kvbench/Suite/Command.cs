@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 
 namespace KvStore.Bench.Suite;
 
@@ -36,6 +37,20 @@ internal sealed class Command(string program, params IEnumerable<object> argumen
     {
         var (code, output, errors) = TryRun();
         return code == 0 ? output : throw new BenchException($"{this} exited with code {code}: {output} {errors}");
+    }
+
+    /// <summary>Like <see cref="Run"/>, but also returns the CPU time of the program.</summary>
+    public (string Output, TimeSpan CpuTime) RunTimed()
+    {
+        var shell = new Command("sh", ["-ec", "\"$@\"; times", "sh", program, .. arguments]);
+        foreach (var (name, value) in Variables) shell.Variables[name] = value;
+        // The shell's `times` prints two lines. The second has the user and system time of its child, as in "0m1.25s".
+        var lines = shell.Run().Split('\n');
+        var seconds = lines[^1].Split(' ').Select(time => time.TrimEnd('s').Split('m'))
+            .Sum(time => 60 * Number(time[0]) + Number(time[1]));
+        return (string.Join('\n', lines[..^2]), TimeSpan.FromSeconds(seconds));
+
+        static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
     }
 
     public override string ToString() => $"{program} {string.Join(' ', arguments)}";

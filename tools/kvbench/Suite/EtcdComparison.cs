@@ -21,7 +21,7 @@ internal sealed class EtcdComparison(Workspace workspace, Floors floors)
             + $"rounds of {_options.Seconds} s; nodes that lead groups: {(int)_options.Leaders}; 16 B keys, 100 B "
             + "values, fsync on, clients and servers on the same machine.\n");
         _measurements.Table.Write(output);
-        floors.Add(_measurements.Table, _options.Leaders, _options.Callers);
+        floors.Add(_measurements.Table, _options.Leaders, _options.Callers, etcdVersion);
     }
 
     /// <summary>The stores take turns, because the speed of a shared machine changes within minutes.</summary>
@@ -35,8 +35,8 @@ internal sealed class EtcdComparison(Workspace workspace, Floors floors)
         foreach (var callers in _options.Callers)
         {
             if (etcd is not null) _measurements.Run(etcd, operation, callers, operation == "get" ? "fresh" : "");
-            _measurements.Run(["--target", "session", .. ours.LoadArguments], operation, callers);
-            _measurements.Run(["--target", "unary", .. ours.LoadArguments], operation, callers);
+            _measurements.Run(ours.Target("session"), operation, callers);
+            _measurements.Run(ours.Target("unary"), operation, callers);
             if (dotNext is not null) _measurements.Run(dotNext.AwaitLeader(), operation, callers);
             // This keeps as many puts in flight as our callers do.
             if (etcd is not null && operation == "put" && callers >= Loads.PutsPerTransaction)

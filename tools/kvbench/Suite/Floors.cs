@@ -2,10 +2,13 @@ namespace KvStore.Bench.Suite;
 
 /// <summary>
 /// The ratios to etcd that every change must keep. Each is about two thirds of the median of full runs, so that noise
-/// cannot miss it. <see cref="CheckoutComparison"/> catches smaller regressions.
+/// cannot miss it. <see cref="CheckoutComparison"/> catches smaller regressions. Other releases of
+/// etcd have other rates, so against them only a failed measurement misses its floor.
 /// </summary>
 internal sealed class Floors
 {
+    private const string Reference = "etcd 3.4";
+
     private static readonly Floor[] All =
     [
         new(LeaderPlacement.One, "session", "put", 256, Measure.Throughput, 8),
@@ -24,6 +27,7 @@ internal sealed class Floors
     ];
 
     private readonly List<(Floor Floor, double? Ratio)> _results = [];
+    private bool _isReference;
 
     private enum Measure { Throughput, ThroughputAgainstTxn64, Latency }
 
@@ -34,15 +38,13 @@ internal sealed class Floors
         {
             Measure.Throughput => "throughput", Measure.Latency => "p50", _ => "throughput against txn64",
         };
-
-        /// <summary>A failed measurement has no ratio, and misses its floor.</summary>
-        public bool IsKeptBy(double? ratio) => Measure == Measure.Latency ? ratio <= Limit : ratio >= Limit;
     }
 
     /// <summary>Takes the ratios of all floors that apply to a run with these leaders and callers.</summary>
-    public void Add(BenchTable table, LeaderPlacement leaders, int[] callers)
+    public void Add(BenchTable table, LeaderPlacement leaders, int[] callers, string? etcdVersion)
     {
-        if (!table.HasEtcd) return;
+        if (etcdVersion is null) return;
+        _isReference = etcdVersion.StartsWith($"{Reference}.", StringComparison.Ordinal);
         foreach (var floor in All.Where(floor => floor.Leaders == leaders && callers.Contains(floor.Callers)))
         {
             _results.Add((floor, floor.Measure switch
@@ -70,10 +72,14 @@ internal sealed class Floors
             output.WriteLine($"| {floor.Name} | {floor.Callers} | {(int)floor.Leaders} "
                 + $"| {(ratio is null ? "failed" : $"{ratio:F2}")} "
                 + $"| {(floor.Measure == Measure.Latency ? "at most" : "at least")} {floor.Limit} "
-                + $"| {(floor.IsKeptBy(ratio) ? "yes" : "no")} |");
+                + $"| {IsKept(floor, ratio) switch { true => "yes", false => "no", null => $"needs {Reference}" }} |");
         }
-        if (_results.Count(result => !result.Floor.IsKeptBy(result.Ratio)) is > 0 and var missed)
+        if (_results.Count(result => IsKept(result.Floor, result.Ratio) == false) is > 0 and var missed)
             throw new BenchException($"{missed} of {_results.Count} performance floors were missed. "
                 + "Repeat the run on a quiet machine to rule out noise.");
     }
+
+    /// <summary>A failed measurement has no ratio. Returns null if the floor does not apply to this etcd.</summary>
+    private bool? IsKept(Floor floor, double? ratio) => ratio is null ? false : !_isReference ? null
+        : floor.Measure == Measure.Latency ? ratio <= floor.Limit : ratio >= floor.Limit;
 }

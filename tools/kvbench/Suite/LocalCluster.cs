@@ -5,7 +5,7 @@ using KvStore.Client;
 namespace KvStore.Bench.Suite;
 
 /// <summary>Three KvStore nodes, started with <c>kvctl local up</c>.</summary>
-internal sealed class LocalCluster : IDisposable
+internal sealed class LocalCluster : IServers, IDisposable
 {
     private const int TransferAttemptsMax = 20;
     private readonly Checkout _checkout;
@@ -42,8 +42,6 @@ internal sealed class LocalCluster : IDisposable
 
     /// <summary>The arguments with which <c>kvbench</c> connects.</summary>
     public string[] LoadArguments { get; }
-
-    public TimeSpan CpuTime => Nodes().Aggregate(TimeSpan.Zero, (sum, node) => sum + node.TotalProcessorTime);
 
     public static LocalCluster Start(Workspace workspace, Checkout checkout, int port, bool secure = false,
         Dictionary<string, object>? settings = null)
@@ -83,6 +81,9 @@ internal sealed class LocalCluster : IDisposable
             throw;
         }
     }
+
+    /// <summary>Returns the arguments with which <c>kvbench</c> measures the target "session" or "unary".</summary>
+    public string[] Target(string target) => [.. this.TargetArguments(target), .. LoadArguments];
 
     public Task<KvClient> ConnectAsync() => KvClient.ConnectAsync(Endpoints, _clientOptions);
 

@@ -21,4 +21,10 @@ internal static class NodeMetrics
             let end = line.LastIndexOf(' ')
             select (line[metric.Length..end], double.Parse(line.AsSpan(end), CultureInfo.InvariantCulture));
     }
+
+    /// <summary>Adds up all series of a metric on the first nodes.</summary>
+    /// <exception cref="BenchException">The nodes do not have the metric.</exception>
+    public static async Task<double> SumAsync(Workspace workspace, int nodes, string metric) =>
+        (await ReadAsync(workspace, nodes, metric)).ToList() is { Count: > 0 } all ? all.Sum(series => series.Value)
+            : throw new BenchException($"The nodes do not report {metric}. Build the server again.");
 }

@@ -1,9 +1,10 @@
 using System.Diagnostics;
+using KvStore.Bench.Stores;
 
 namespace KvStore.Bench.Suite;
 
 /// <summary>Three nodes of another store that serves etcd's API.</summary>
-internal sealed class ReferenceCluster : IDisposable
+internal sealed class ReferenceCluster : IServers, IDisposable
 {
     private const int EtcdPeerOffset = 10, ProbesMax = 50;
     private readonly List<Process> _nodes = [];
@@ -27,24 +28,21 @@ internal sealed class ReferenceCluster : IDisposable
 
     public IEnumerable<Process> Nodes() => _nodes;
 
-    public TimeSpan CpuTime => _nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + node.TotalProcessorTime);
-
-    /// <summary>Returns etcd's version, or null if only KvStore is to be measured or etcd is not installed.</summary>
+    /// <summary>Returns a text such as "etcd 3.6.0", or null if etcd is not to be measured or not installed.</summary>
     /// <exception cref="UsageException">The program that <c>--etcd</c> names does not run.</exception>
     public static string? WantedEtcdVersion(SuiteOptions options)
     {
         if (!options.WithEtcd) return null;
         var (code, output, errors) =
             new Command("sh", "-c", "\"$0\" --version", options.EtcdProgram ?? "etcd").TryRun();
-        if (code == 0) return output.Split('\n')[0];
+        if (code == 0) return output.Split('\n')[0].Replace("Version: ", "", StringComparison.Ordinal);
         if (options.EtcdProgram is { } program) throw new UsageException($"--etcd '{program}' does not run: {errors}");
         Console.Error.WriteLine("etcd is not installed (Debian: etcd-server), so only KvStore is measured.");
         return null;
     }
 
     /// <summary>With certificates, clients and peers use mutual TLS, which <see cref="AwaitLeader"/> lacks.</summary>
-    public static ReferenceCluster StartEtcd(Workspace workspace, LocalCertificates? certificates = null,
-        params string[] flags)
+    public static ReferenceCluster StartEtcd(Workspace workspace, LocalCertificates? certificates = null)
     {
         var (port, scheme) = (workspace.Options.EtcdPort, certificates is null ? "http" : "https");
         var peerPort = port + EtcdPeerOffset;
@@ -56,7 +54,7 @@ internal sealed class ReferenceCluster : IDisposable
             "--listen-client-urls", Url(port, id), "--advertise-client-urls", Url(port, id),
             "--listen-peer-urls", Url(peerPort, id), "--initial-advertise-peer-urls", Url(peerPort, id),
             "--initial-cluster", members, "--initial-cluster-state", "new", "--log-level", "error",
-            .. TlsArguments("--", id), .. TlsArguments("--peer-", id), .. flags,
+            "--quota-backend-bytes", EtcdStore.QuotaBytes, .. TlsArguments("--", id), .. TlsArguments("--peer-", id),
         ]));
 
         string Url(int firstPort, int id) => $"{scheme}://127.0.0.1:{firstPort + id - 1}";
@@ -79,7 +77,8 @@ internal sealed class ReferenceCluster : IDisposable
         for (var probe = 0; probe < ProbesMax; probe++)
         {
             _workspace.Interrupted.ThrowIfCancellationRequested();
-            string[] arguments = ["--target", _target, "--endpoints", _candidates[probe % _candidates.Length]];
+            string[] arguments =
+                [.. this.TargetArguments(_target), "--endpoints", _candidates[probe % _candidates.Length]];
             var command = new Command(_workspace.Checkout.Kvbench,
                 [.. arguments, "--op", "get", "--callers", 1, "--keys", 1, "--seconds", 0.1, "--warm-up-seconds", 0.1]);
             if (command.TryRun().ExitCode == 0) return arguments;

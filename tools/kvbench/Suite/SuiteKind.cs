@@ -10,6 +10,7 @@ internal enum SuiteKind
     Cliffs,
     Regions,
     Large,
+    RealData,
     EtcdApi,
     EtcdCompaction,
     HttpApi,

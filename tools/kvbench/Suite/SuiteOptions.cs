@@ -2,6 +2,7 @@ using System.Globalization;
 using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.Large;
+using KvStore.Bench.Suite.RealData;
 using KvStore.Bench.Suite.Regions;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Bench.Suite.Ycsb;
@@ -29,6 +30,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --cliffs [--quick]               measures hot keys, queues, many ranges, deleted keys and pauses
         tools/bench --regions [--quick]              measures clusters in three regions that are 60 ms apart
         tools/bench --large [--quick]                measures memory, restarts and transfers with large data
+        tools/bench --real-data [--quick]            measures reads, disk space and backups on realistic data
         tools/bench --api etcd [--ours-only]         compares the etcd API with etcd under Kubernetes' load
         tools/bench --api etcd --compaction          measures the pauses of one large node during a compaction
         tools/bench --api http [--ours-only]         compares the HTTP API with etcd's JSON gateway and with unary gRPC
@@ -59,13 +61,15 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
         {LargeOptions.Usage}
 
+        {RealDataOptions.Usage}
+
         {EtcdApiOptions.Usage}
         """;
 
     private static readonly string[] Switches =
     [
         "secure", "large", "transactions", "scale", "compaction", "ours-only", "sweep", "production", "cliffs",
-        "regions", "quick",
+        "regions", "real-data", "quick",
     ];
 
     private static readonly string[] Benchmarks =
@@ -82,6 +86,9 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     /// <summary>Null unless the kind is <see cref="SuiteKind.Large"/>.</summary>
     public LargeOptions? Large { get; init; }
+
+    /// <summary>Null unless the kind is <see cref="SuiteKind.RealData"/>.</summary>
+    public RealDataOptions? RealData { get; init; }
 
     /// <summary>The etcd program, or null to search the <c>PATH</c>.</summary>
     public string? EtcdProgram { get; init; }
@@ -106,7 +113,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     public double WarmUpSeconds =>
         Kind is SuiteKind.Tls or SuiteKind.Transactions or SuiteKind.Checkout or SuiteKind.Cliffs or SuiteKind.Large
-            or SuiteKind.HttpApi || IsProductionSetup(Kind) ? 1 : 3;
+            or SuiteKind.RealData or SuiteKind.HttpApi || IsProductionSetup(Kind) ? 1 : 3;
 
     /// <summary>The options with which a plain run measures the production table and the YCSB workloads.</summary>
     public SuiteOptions ForProductionSetup() => this with
@@ -120,13 +127,15 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     {
         var arguments = new Arguments(args, null, Switches);
         var other = arguments.Text("against");
+        var real = Selects(args, "--real-data", "--cliffs", "--regions", "--large")
+            ? RealDataOptions.Take(arguments) : null;
         var cliffs = Selects(args, "--cliffs", "--regions", "--large") ? CliffOptions.Take(arguments) : null;
         var regions = Selects(args, "--regions", "--against", "--large") ? RegionOptions.Take(arguments) : null;
         var large = Selects(args, "--large", "--cliffs", "--regions") ? LargeOptions.Take(arguments) : null;
-        if (cliffs is null && regions is null && large is null && args.Contains("--quick"))
-            throw new UsageException("--quick needs --cliffs, --regions or --large");
+        if (cliffs is null && regions is null && large is null && real is null && args.Contains("--quick"))
+            throw new UsageException("--quick needs --cliffs, --regions, --large or --real-data");
         var kind = cliffs is not null ? SuiteKind.Cliffs : regions is not null ? SuiteKind.Regions
-            : large is not null ? SuiteKind.Large
+            : large is not null ? SuiteKind.Large : real is not null ? SuiteKind.RealData
             : (ProductionKind(args) ?? EtcdApiOptions.TakeKind(arguments, args)) is { } named ? named
             : args.Contains("--secure") ? SuiteKind.Tls
             : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
@@ -149,8 +158,9 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         var peer = arguments.Text("peer");
         if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
         var options = new SuiteOptions(kind,
-            Rounds: cliffs?.Rounds ?? large?.Rounds ?? arguments.Integer("rounds", rounds, 1, 1000),
-            Seconds: cliffs?.Seconds ?? large?.Seconds ?? arguments.Real("seconds", seconds, 0.1, 3600),
+            Rounds: cliffs?.Rounds ?? large?.Rounds ?? real?.Rounds ?? arguments.Integer("rounds", rounds, 1, 1000),
+            Seconds: cliffs?.Seconds ?? large?.Seconds ?? real?.Seconds
+                ?? arguments.Real("seconds", seconds, 0.1, 3600),
             Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
             Keys: arguments.Integer("keys", keys, 1, 100_000_000),
             Clients: arguments.Integer("clients", 1000, 1, 20_000),
@@ -160,7 +170,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             OtherCheckout: other is null ? null : Path.GetFullPath(other))
         {
             Scale = kind == SuiteKind.Scale ? ScaleOptions.Take(arguments) : null,
-            Cliffs = cliffs, Regions = regions, Large = large, EtcdProgram = arguments.Text("etcd"),
+            Cliffs = cliffs, Regions = regions, Large = large, RealData = real, EtcdProgram = arguments.Text("etcd"),
             EtcdApi = kind is SuiteKind.EtcdApi or SuiteKind.EtcdCompaction ? EtcdApiOptions.Take(arguments) : null,
             Ycsb = kind is SuiteKind.Ycsb or SuiteKind.Sweep ? YcsbOptions.Take(arguments, kind) : null,
             BulkMebibytes = kind is SuiteKind.Production or SuiteKind.Etcd

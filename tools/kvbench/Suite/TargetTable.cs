@@ -11,7 +11,10 @@ internal sealed class TargetTable(string heading, IEnumerable<string> reductions
 {
     public bool HasEtcdColumn { get; init; }
 
-    /// <summary>A row that fails does not stop the others, and an interrupted run prints the rows it has.</summary>
+    /// <summary>
+    /// Logs each row's results as soon as they are known, and prints the table at the end. A row that fails does not
+    /// stop the others, and an interrupted run prints the rows it has.
+    /// </summary>
     /// <exception cref="BenchException">A row failed or missed its target.</exception>
     public async Task MeasureAsync<TRow>(TRow[] rows, Func<TRow, Task<List<TargetResult>>> measure, TextWriter output,
         CancellationToken interrupted) where TRow : struct, Enum
@@ -21,18 +24,19 @@ internal sealed class TargetTable(string heading, IEnumerable<string> reductions
         {
             foreach (var row in rows)
             {
-                var (name, clock) = (row.ToString().ToLowerInvariant(), Stopwatch.StartNew());
+                var (name, clock, first) = (row.ToString().ToLowerInvariant(), Stopwatch.StartNew(), results.Count);
                 Console.Error.WriteLine($"row {name}");
                 try
                 {
                     results.AddRange(await measure(row));
                 }
                 catch (Exception e) when (e is BenchException or KvException or RpcException or HttpRequestException
-                    or OperationCanceledException)
+                    or IOException or OperationCanceledException)
                 {
                     interrupted.ThrowIfCancellationRequested();
                     results.Add(new(name, $"failed: {e.Message.ReplaceLineEndings(" ")}", null, "", false));
                 }
+                foreach (var result in results[first..]) Console.Error.WriteLine(Line(result));
                 Console.Error.WriteLine($"row {name} took {clock.Elapsed.TotalSeconds:N0} s");
             }
         }
@@ -51,11 +55,11 @@ internal sealed class TargetTable(string heading, IEnumerable<string> reductions
             output.WriteLine($"This run is reduced: {reduced}.");
         output.WriteLine($"\n| load | measured |{(HasEtcdColumn ? " etcd |" : "")} target | target met |");
         output.WriteLine($"|---|---|{(HasEtcdColumn ? "---|" : "")}---|---|");
-        foreach (var (load, measured, etcd, target, isMet) in results)
-        {
-            output.WriteLine($"| {load} | {measured} |{(HasEtcdColumn ? $" {etcd ?? "n/a"} |" : "")} {target} "
-                + $"| {isMet switch { true => "yes", false => "no", null => "unknown" }} |");
-        }
+        foreach (var result in results) output.WriteLine(Line(result));
         output.WriteLine();
     }
+
+    private string Line(TargetResult result) =>
+        $"| {result.Load} | {result.Measured} |{(HasEtcdColumn ? $" {result.Etcd ?? "n/a"} |" : "")} {result.Target} "
+        + $"| {result.IsMet switch { true => "yes", false => "no", null => "unknown" }} |";
 }

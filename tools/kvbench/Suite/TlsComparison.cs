@@ -16,8 +16,8 @@ internal sealed class TlsComparison(Workspace workspace)
         foreach (var callers in Enumerable.Repeat(options.Callers, options.Rounds).SelectMany(round => round))
         foreach (var target in (string[])["session", "unary"])
         {
-            _measurements.Run(["--target", target, .. plain.LoadArguments], operation, callers);
-            _measurements.Run(["--target", target, .. secure.LoadArguments], operation, callers,
+            _measurements.Run(plain.Target(target), operation, callers);
+            _measurements.Run(secure.Target(target), operation, callers,
                 BenchTable.SecurePhase);
         }
         output.WriteLine($"{Environment.ProcessorCount} cores; medians of {options.Rounds} rounds of "
@@ -32,11 +32,11 @@ internal sealed class TlsComparison(Workspace workspace)
     private string ConnectAtOnce(LocalCluster cluster)
     {
         _measurements.AwaitQuietDisk();
-        var before = cluster.CpuTime;
+        var before = cluster.CpuTime();
         var (_, output, errors) = new Command(workspace.Checkout.Kvbench,
             ["connect", "--clients", workspace.Options.Clients, .. cluster.LoadArguments]).TryRun();
         if (output.Length == 0) throw new BenchException($"The clients could not connect: {errors}");
         var figures = JsonNode.Parse(output)!.AsObject().Select(figure => figure.Value);
-        return $"{string.Join(" | ", figures)} | {(cluster.CpuTime - before).TotalMilliseconds:F0}";
+        return $"{string.Join(" | ", figures)} | {(cluster.CpuTime() - before).TotalMilliseconds:F0}";
     }
 }

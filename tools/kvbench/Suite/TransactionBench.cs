@@ -7,7 +7,7 @@ namespace KvStore.Bench.Suite;
 internal sealed class TransactionBench(Workspace workspace)
 {
     private const int IndependentCallers = 256, ContendingCallers = 64;
-    private const string P50 = "p50_us", P99 = "p99_us", Rate = "ops_per_second";
+    private const string P50 = "p50_us", P99 = "p99_us", Rate = "ops_per_second", Cpu = BenchReport.ServerCpuField;
     private readonly Measurements _measurements = new(workspace);
     private readonly SuiteOptions _options = workspace.Options;
     private readonly List<Round> _rounds = [];
@@ -39,7 +39,7 @@ internal sealed class TransactionBench(Workspace workspace)
             etcdTransfers = _measurements.Measure(etcd.AwaitLeader(), "transfer", IndependentCallers);
         }
         using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
-        string[] ours = ["--target", "session", .. cluster.LoadArguments];
+        var ours = cluster.Target("session");
         return new Round(
             Transfers: _measurements.Measure(ours, "transfer", IndependentCallers),
             EtcdTransfers: etcdTransfers,
@@ -64,7 +64,9 @@ internal sealed class TransactionBench(Workspace workspace)
         var throughput = Median(r => (double?)r.Transfers?[Rate] / (double?)r.EtcdTransfers?[Rate]);
         Row($"the same, {IndependentCallers} callers, no contention",
             $"{Text(Median(r => (double?)r.Transfers?[Rate]))} per second, etcd "
-            + $"{Text(Median(r => (double?)r.EtcdTransfers?[Rate]))}, ratio {Text(throughput, "N2")}",
+            + $"{Text(Median(r => (double?)r.EtcdTransfers?[Rate]))}, ratio {Text(throughput, "N2")}; server CPU "
+            + $"time {Text(Median(r => (double?)r.Transfers?[Cpu]))} against "
+            + $"{Text(Median(r => (double?)r.EtcdTransfers?[Cpu]))} µs each",
             "ratio at least 1", throughput is null ? null : throughput >= 1);
 
         var errors = _rounds.Sum(r => (long?)r.HotPair?["errors"] ?? 0);

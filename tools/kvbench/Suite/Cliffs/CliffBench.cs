@@ -26,7 +26,7 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
     private async Task<List<TargetResult>> MeasureAsync(CliffRow row) => row switch
     {
         CliffRow.Ranges => [await MeasureManyRangesAsync()],
-        CliffRow.Puts => MeasurePuts(),
+        CliffRow.Puts => SpreadPutBench.Measure(workspace, WithEtcd, PutTargets),
         CliffRow.Cpu => CheckoutComparison.AgainstTarget(workspace, cliffs.Pairs, ratioMax: 1),
         CliffRow.Deleted => await new DeletedKeysBench(workspace, cliffs.DeletedKeys).RunAsync(WithEtcd),
         CliffRow.Pauses => [await new PauseBench(workspace, cliffs).RunAsync(WithEtcd)],
@@ -35,44 +35,10 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
 
     private async Task<TargetResult> MeasureManyRangesAsync()
     {
-        var few = (await ManyGroupsBench.MeasureAsync(workspace, ManyGroupsBench.FewGroups, null)).PutsPerSecond;
+        var few = (await ManyGroupsBench.MeasureAsync(workspace, cliffs.Groups, ranges: null)).PutsPerSecond;
         var many = (await ManyGroupsBench.MeasureAsync(workspace, cliffs.Groups, cliffs.Ranges)).PutsPerSecond;
         return new($"puts over {cliffs.Groups} groups and {cliffs.Ranges:N0} ranges",
-            $"{many:N0} per second, {100 * many / few:N0}% of the rate with 4 ranges ({few:N0})", null,
+            $"{many:N0} per second, {100 * many / few:N0}% of the rate with one range per group ({few:N0})", null,
             $"{100 * ManyRangesRatioMin}%", many / few >= ManyRangesRatioMin);
-    }
-
-    private List<TargetResult> MeasurePuts()
-    {
-        using var spread = workspace.With(_options with { Leaders = LeaderPlacement.Spread });
-        var measurements = new Measurements(spread);
-        List<(int Callers, double Ours, double? Etcd)> rates = [];
-        for (var round = 0; round < cliffs.Rounds; round++)
-        {
-            using var cluster = LocalCluster.Start(spread, spread.Checkout, _options.BasePort);
-            using var etcdNodes = WithEtcd ? ReferenceCluster.StartEtcd(spread) : null;
-            var etcd = etcdNodes?.AwaitLeader();
-            foreach (var (callers, _) in PutTargets)
-            {
-                rates.Add((callers, Rate(["--target", "session", .. cluster.LoadArguments], callers),
-                    etcd is null ? null : Rate(etcd, callers)));
-            }
-        }
-        return [.. PutTargets.Select(target => Result(target.Callers, target.RatioMin))];
-
-        double Rate(string[] target, int callers) =>
-            (double?)measurements.Measure(target, "put", callers)?["ops_per_second"]
-            ?? throw new BenchException($"The puts with {string.Join(' ', target)} failed, as logged above.");
-
-        TargetResult Result(int callers, int ratioMin)
-        {
-            var rounds = rates.FindAll(rate => rate.Callers == callers);
-            double? ratio = WithEtcd ? BenchTable.Median(rounds.Select(rate => rate.Ours / rate.Etcd!.Value)) : null;
-            return new($"SDK puts with spread leaders, {callers} callers",
-                $"{BenchTable.Median(rounds.Select(rate => rate.Ours)):N0} per second"
-                + (WithEtcd ? $", {ratio:N1} times etcd" : ""),
-                WithEtcd ? $"{BenchTable.Median(rounds.Select(rate => rate.Etcd!.Value)):N0} per second" : null,
-                $"{ratioMin} times etcd", WithEtcd ? ratio >= ratioMin : null);
-        }
     }
 }

@@ -10,7 +10,8 @@ internal sealed record CliffOptions(int Rounds, double Seconds, int Groups, int 
           --rows "counters queue"         the rows to measure (default all): counters, stream, queue, scheduler,
                                           limiter, enqueue, stock, patch, semaphore, ranges, puts, cpu, deleted
                                           and pauses
-          --groups N, --ranges N          ranges: the size of the large cluster (default 16 and 1024)
+          --groups N, --ranges N          ranges: the groups of both clusters, and the ranges of the large
+                                          one (default 16 and 1024)
           --against DIR|RELEASE           cpu: the baseline (default 0.2.0)
           --pairs N                       cpu: pairs of measurements (default 11)
           --deleted-keys N                deleted: the keys before the first live key (default 300000)

@@ -7,8 +7,7 @@ namespace KvStore.Bench.Suite.Cliffs;
 /// <summary>Compares the nodes' CPU time for the first key of a prefix with and without deleted keys.</summary>
 internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
 {
-    private const int Callers = 8, RatioMax = 2;
-    private static readonly byte[] Value = new byte[NumberedKeys.ValueBytes];
+    private const int Callers = 8, RatioMax = 2, ValueBytes = NumberedKeys.ValueBytes;
 
     private readonly SuiteOptions _options = workspace.Options;
 
@@ -25,16 +24,16 @@ internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
     {
         var etcd = !withEtcd ? null
             : await EtcdStore.DescribeAsync(workspace,
-                async (store, nodes) => $"{await MeasureIntervalAsync(store, () => nodes.CpuTime)}");
+                async (store, nodes) => $"{await MeasureIntervalAsync(store, nodes)}");
         using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort,
             settings: new() { ["BalanceNewCluster"] = false });
         await using var client = await cluster.ConnectAsync();
         var ours = new SdkStore(client);
-        var oneByOne = await MeasureAsync(ours, () => cluster.CpuTime, _each, ours.DeleteEachAsync);
+        var oneByOne = await MeasureAsync(ours, cluster, _each, ours.DeleteEachAsync);
         return
         [
             Result("one by one", oneByOne, null),
-            Result("as an interval", await MeasureIntervalAsync(ours, () => cluster.CpuTime), etcd),
+            Result("as an interval", await MeasureIntervalAsync(ours, cluster), etcd),
         ];
     }
 
@@ -42,23 +41,23 @@ internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
         new($"the first key of a prefix, after {deletedKeys:N0} keys before it were deleted {how}", $"{ours}",
             etcd, $"at most {RatioMax} times", ours.Ratio <= RatioMax);
 
-    private Task<Cost> MeasureIntervalAsync(IStore store, Func<TimeSpan> cpuTime) =>
-        MeasureAsync(store, cpuTime, _interval, store.DeleteIntervalAsync);
+    private Task<Cost> MeasureIntervalAsync(IStore store, IServers servers) =>
+        MeasureAsync(store, servers, _interval, store.DeleteIntervalAsync);
 
-    private async Task<Cost> MeasureAsync(IStore store, Func<TimeSpan> cpuTime, NumberedKeys keys,
+    private async Task<Cost> MeasureAsync(IStore store, IServers servers, NumberedKeys keys,
         Func<NumberedKeys, CancellationToken, Task> delete)
     {
-        await store.PutAsync(_clean[0], Value);
-        await store.FillAsync(keys with { Count = keys.Count + 1 }, Value, workspace.Interrupted);
+        await store.PutAsync(_clean[0], new byte[ValueBytes]);
+        await store.FillAsync(keys with { Count = keys.Count + 1 }, ValueBytes, workspace.Interrupted);
         await delete(keys, workspace.Interrupted);
         new Measurements(workspace).AwaitQuietDisk();
         // Cold nodes would make the prefix without deleted keys look expensive.
-        await ReadFirstAsync(store, cpuTime, _clean);
+        await ReadFirstAsync(store, servers, _clean);
         List<Cost> rounds = [];
         while (rounds.Count < _options.Rounds)
         {
-            var clean = await ReadFirstAsync(store, cpuTime, _clean);
-            var deleted = await ReadFirstAsync(store, cpuTime, keys);
+            var clean = await ReadFirstAsync(store, servers, _clean);
+            var deleted = await ReadFirstAsync(store, servers, keys);
             Console.Error.WriteLine($"  {keys.Prefix}: {deleted:N0} µs, and {clean:N0} µs without deleted keys");
             rounds.Add(new(deleted, deleted / clean));
         }
@@ -67,15 +66,14 @@ internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
     }
 
     /// <summary>Returns the nodes' CPU time per read in microseconds.</summary>
-    private async Task<double> ReadFirstAsync(IStore store, Func<TimeSpan> cpuTime, NumberedKeys keys)
+    private async Task<double> ReadFirstAsync(IStore store, IServers servers, NumberedKeys keys)
     {
-        var (prefix, before) = (KvRange.Prefix(keys.Prefix), cpuTime());
-        var result = await LoadDriver.RunClosedAsync(async () =>
+        var prefix = KvRange.Prefix(keys.Prefix);
+        var result = await servers.MeasureAsync(() => LoadDriver.RunClosedAsync(async () =>
         {
             if (await store.ScanAsync(prefix, 1) is not [var first] || keys.NumberOf(first) != keys.Count)
                 throw new BenchException($"The first key of {keys.Prefix} is not {keys[keys.Count]}.");
-        }, Callers, Task.Delay(TimeSpan.FromSeconds(_options.Seconds), workspace.Interrupted));
-        return result.Fault is { } fault ? throw new BenchException(fault)
-            : (cpuTime() - before).TotalMicroseconds / result.Operations;
+        }, Callers, Task.Delay(TimeSpan.FromSeconds(_options.Seconds), workspace.Interrupted)));
+        return result.RequireSuccess().ServerMicroseconds;
     }
 }

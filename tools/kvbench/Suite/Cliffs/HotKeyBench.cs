@@ -9,7 +9,7 @@ namespace KvStore.Bench.Suite.Cliffs;
 /// </summary>
 internal sealed class HotKeyBench(Workspace workspace)
 {
-    private const double WarmUpSeconds = 0.2;
+    private const double WarmUpSeconds = 0.2, TurnTakingSpeedupMin = 0.8;
     private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(1);
 
     private readonly SuiteOptions _options = workspace.Options;
@@ -36,9 +36,10 @@ internal sealed class HotKeyBench(Workspace workspace)
             List<TargetResult> results = [];
             foreach (var scenario in scenarios)
             {
-                var etcd = !withEtcd || scenario.OnEtcd is not { } create ? null : await EtcdStore.DescribeAsync(
-                    workspace, (store, _) => MeasureEtcdAsync(name => create(store, name), scenario.Callers));
-                results.AddRange(await CompareAsync(scenario, [.. clients], etcd));
+                var etcd = !withEtcd || scenario.OnEtcd is not { } create ? null
+                    : await EtcdStore.DescribeAsync(workspace,
+                        (store, nodes) => MeasureEtcdAsync(nodes, name => create(store, name), scenario.Callers));
+                results.AddRange(await CompareAsync(cluster, scenario, [.. clients], etcd));
             }
             return results;
         }
@@ -48,22 +49,22 @@ internal sealed class HotKeyBench(Workspace workspace)
         }
     }
 
-    private async Task<IEnumerable<TargetResult>> CompareAsync(HotKeyScenario scenario, KvClient[] clients,
-        string? etcd)
+    private async Task<IEnumerable<TargetResult>> CompareAsync(IServers servers, HotKeyScenario scenario,
+        KvClient[] clients, string? etcd)
     {
         Variant shared = new("one client", clients[..1]), separate = new("separate clients", clients);
         Variant[] variants = scenario.CanShareCommits
             ? [shared, new("one client with ShareCommit", clients[..1], new() { ShareCommit = true }), separate]
             : [shared, separate];
         // This opens the connections and sessions of all clients.
-        await MeasureAsync(scenario, separate, scenario.Callers, WarmUpSeconds);
+        await MeasureAsync(servers, scenario, separate, scenario.Callers, WarmUpSeconds);
         List<(Variant Variant, Round Round)> rounds = [];
         for (var round = 0; round < _options.Rounds; round++)
         {
-            var one = await MeasureAsync(scenario, shared, 1, _options.Seconds);
+            var one = await MeasureAsync(servers, scenario, shared, 1, _options.Seconds);
             foreach (var variant in variants)
             {
-                var many = await MeasureAsync(scenario, variant, scenario.Callers, _options.Seconds);
+                var many = await MeasureAsync(servers, scenario, variant, scenario.Callers, _options.Seconds);
                 rounds.Add((variant, new Round(one, many)));
             }
         }
@@ -71,7 +72,7 @@ internal sealed class HotKeyBench(Workspace workspace)
             .Select(variant => Result(scenario, variant.Key, [.. variant], etcd));
     }
 
-    private async Task<string> MeasureEtcdAsync(Func<string, HotKeyLoad> create, int manyCallers)
+    private async Task<string> MeasureEtcdAsync(IServers servers, Func<string, HotKeyLoad> create, int manyCallers)
     {
         await MeasureOnEtcdAsync(manyCallers, WarmUpSeconds);
         List<Round> rounds = [];
@@ -83,10 +84,11 @@ internal sealed class HotKeyBench(Workspace workspace)
         return Describe(rounds);
 
         async Task<Sample> MeasureOnEtcdAsync(int callers, double seconds) =>
-            new(await RunLoadAsync("etcd", create(NextName()), callers, seconds));
+            new(await RunLoadAsync(servers, "etcd", create(NextName()), callers, seconds));
     }
 
-    private async Task<Sample> MeasureAsync(HotKeyScenario scenario, Variant variant, int callers, double seconds)
+    private async Task<Sample> MeasureAsync(IServers servers, HotKeyScenario scenario, Variant variant, int callers,
+        double seconds)
     {
         using var timeLimit = CancellationTokenSource.CreateLinkedTokenSource(workspace.Interrupted);
         timeLimit.CancelAfter(TimeLimit + TimeSpan.FromSeconds(2 * seconds));
@@ -94,7 +96,7 @@ internal sealed class HotKeyBench(Workspace workspace)
             new HotKeySetup(variant.Clients, callers, variant.RunOptions, NextName(), seconds, timeLimit.Token));
         using var counter = scenario.CallsMax is null ? null : new CallCounter();
         var commandsBefore = scenario.CommandsMax is null ? 0 : await CountCommandsAsync();
-        var result = await RunLoadAsync(variant.Name, load, callers, seconds);
+        var result = await RunLoadAsync(servers, variant.Name, load, callers, seconds);
         var commands = scenario.CommandsMax is null ? 0 : await CountCommandsAsync() - commandsBefore;
         return new(result, (double)(counter?.Calls ?? 0) / result.Operations, commands / result.Operations);
     }
@@ -109,11 +111,12 @@ internal sealed class HotKeyBench(Workspace workspace)
             && !series.Labels.Contains("\"cluster.", StringComparison.Ordinal))
         .Sum(series => series.Value);
 
-    private async Task<LoadResult> RunLoadAsync(string label, HotKeyLoad load, int callers, double seconds)
+    private async Task<LoadResult> RunLoadAsync(IServers servers, string label, HotKeyLoad load, int callers,
+        double seconds)
     {
         var end = Task.Delay(TimeSpan.FromSeconds(seconds), workspace.Interrupted);
-        var result =
-            await LoadDriver.RunClosedAsync(load.Call, callers, Task.WhenAny(end, load.Exhausted ?? end).Unwrap());
+        var result = await servers.MeasureAsync(
+            () => LoadDriver.RunClosedAsync(load.Call, callers, Task.WhenAny(end, load.Exhausted ?? end).Unwrap()));
         Console.Error.WriteLine($"  {label}, {callers} callers: {result.PerSecond:N0} per second");
         return result.Fault is null && load.CountEffects is { } count && await count() is var effects
             && effects != result.Operations
@@ -124,7 +127,8 @@ internal sealed class HotKeyBench(Workspace workspace)
 
     private static TargetResult Result(HotKeyScenario scenario, Variant variant, List<Round> rounds, string? etcd)
     {
-        var speedupMin = (variant.Clients.Length > 1 ? scenario.SeparateSpeedupMin : null) ?? scenario.SpeedupMin;
+        var speedupMin = scenario.ReadsInClient && variant.RunOptions is null ? TurnTakingSpeedupMin
+            : (variant.Clients.Length > 1 ? scenario.SeparateSpeedupMin : null) ?? scenario.SpeedupMin;
         var (measured, target) = (Describe(rounds), $"{speedupMin} times one caller");
         var isMet = Fault(rounds) is null && Speedup(rounds) >= speedupMin;
         if (scenario.TailMax is { } tailMax)
@@ -149,8 +153,8 @@ internal sealed class HotKeyBench(Workspace workspace)
     }
 
     private static string Describe(List<Round> rounds) =>
-        $"{Median(rounds, round => round.Many.Load.PerSecond):N0} per second, {Speedup(rounds):N2} times one caller "
-        + $"({Median(rounds, round => round.One.Load.PerSecond):N0}); p99 "
+        $"{Throughput.Median(rounds.ConvertAll(round => round.Many.Load.Throughput))}, {Speedup(rounds):N2} times one "
+        + $"caller ({Median(rounds, round => round.One.Load.PerSecond):N0}); p99 "
         + $"{Median(rounds, round => round.Many.Load.P99):N1} ms, {Tail(rounds):N1} times the p50"
         + (Fault(rounds) is { } fault ? $"; failed: {fault}" : "");
 

@@ -29,6 +29,12 @@ internal sealed record HotKeyScenario(string Description, int Callers, int Speed
     /// <summary>Replaces <see cref="SpeedupMin"/> when each caller has its own client.</summary>
     public int? SeparateSpeedupMin { get; private init; }
 
+    /// <summary>
+    /// Whether each success reads the keys in the client first. Without shared commits, the callers then take turns of
+    /// one round trip each, and can at best keep the rate of one caller.
+    /// </summary>
+    public bool ReadsInClient { get; private init; }
+
     /// <summary>Creates the same load on etcd from a unique name, or is null if etcd has no equivalent.</summary>
     public Func<EtcdStore, string, HotKeyLoad>? OnEtcd { get; private init; }
 
@@ -65,7 +71,7 @@ internal sealed record HotKeyScenario(string Description, int Callers, int Speed
         new($"callers read and increment two keys in {groups}", 64, 5,
             setup => HotKeyLoad.ReadingIncrements(setup with { SecondPrefix = secondPrefix }))
         {
-            CanShareCommits = true, TailMax = 5,
+            CanShareCommits = true, ReadsInClient = true, TailMax = 5,
             OnEtcd = (etcd, name) => new(_ => etcd.IncrementAsync([$"b-{name}", $"j-{name}"], eventPrefix: null)),
         },
         new($"callers blindly increment two keys in {groups}", 64, 20,

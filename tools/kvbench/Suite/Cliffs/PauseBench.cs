@@ -1,4 +1,4 @@
-using System.Security.Cryptography;
+using KvStore.Bench.Data;
 using KvStore.Bench.Stores;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Client;
@@ -20,8 +20,6 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
     private readonly NumberedKeys[] _quarters =
         [.. "bjpv".Select(letter => new NumberedKeys($"{letter}/", (int)(cliffs.Gigabytes * 1e9 / ValueBytes / 4)))];
 
-    private readonly byte[] _value = RandomNumberGenerator.GetBytes(ValueBytes);
-
     public async Task<TargetResult> RunAsync(bool withEtcd)
     {
         if (new DriveInfo(workspace.Checkout.Root).AvailableFreeSpace < DiskFactor * _bytes)
@@ -31,7 +29,7 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
         // etcd's database is about twice as large as the data.
         var etcd = !withEtcd ? null
             : 2 * _bytes > EtcdStore.QuotaBytes ? "too much data for its limit of 8 GiB"
-            : await EtcdStore.DescribeAsync(workspace, (store, _) => MeasureEtcdAsync(store));
+            : await EtcdStore.DescribeAsync(workspace, MeasureEtcdAsync);
         return new($"the longest call in {cliffs.PauseSeconds} s of mixed load on {cliffs.Gigabytes} GB", description,
             etcd, $"at most {TargetMilliseconds} ms", ours is { Fault: null, Longest: <= TargetMilliseconds });
     }
@@ -43,7 +41,7 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
         var store = new SdkStore(client);
         await FillAsync(store);
         var before = await ReadStallsAsync();
-        var (result, description) = await MeasureAsync(store);
+        var (result, description) = await MeasureAsync(store, cluster);
         var stalls = (
             from stall in await ReadStallsAsync()
             let seconds = stall.Value - before.GetValueOrDefault(stall.Key)
@@ -53,10 +51,10 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
         return (result, $"{description}; stalls of all nodes: {string.Join(", ", stalls)}");
     }
 
-    private async Task<string> MeasureEtcdAsync(EtcdStore etcd)
+    private async Task<string> MeasureEtcdAsync(EtcdStore etcd, IServers nodes)
     {
         await FillAsync(etcd);
-        return (await MeasureAsync(etcd)).Description;
+        return (await MeasureAsync(etcd, nodes)).Description;
     }
 
     private async Task FillAsync(IStore store)
@@ -64,18 +62,18 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
         foreach (var (index, keys) in _quarters.Index())
         {
             Console.Error.WriteLine($"  writing {keys.Count:N0} keys, part {index + 1}/{_quarters.Length}");
-            await store.FillAsync(keys, _value, workspace.Interrupted);
+            await store.FillAsync(keys, ValueBytes, workspace.Interrupted);
         }
         new Measurements(workspace).AwaitQuietDisk();
     }
 
-    private async Task<(LoadResult Result, string Description)> MeasureAsync(IStore store)
+    private async Task<(LoadResult Result, string Description)> MeasureAsync(IStore store, IServers servers)
     {
         Console.Error.WriteLine($"  mixed load for {cliffs.PauseSeconds} s");
         using var standstill = new Standstill();
-        var result = await LoadDriver.RunClosedAsync(() => CallAsync(store), Callers,
-            Task.Delay(TimeSpan.FromSeconds(cliffs.PauseSeconds), workspace.Interrupted));
-        return (result, $"{result.Longest:N0} ms at {result.PerSecond:N0} calls per second, p99 {result.P99:N1} ms; "
+        var result = await servers.MeasureAsync(() => LoadDriver.RunClosedAsync(() => CallAsync(store), Callers,
+            Task.Delay(TimeSpan.FromSeconds(cliffs.PauseSeconds), workspace.Interrupted)));
+        return (result, $"{result.Longest:N0} ms at {result.Throughput}, p99 {result.P99:N1} ms; "
             + $"the client itself paused for up to {standstill.TakeMilliseconds():N0} ms"
             + (result.Fault is { } fault ? $"; failed: {fault}" : ""));
     }
@@ -90,7 +88,7 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
                 await store.GetAsync(keys[number]);
                 break;
             case < 95:
-                await store.PutAsync(keys[number], _value);
+                await store.PutAsync(keys[number], RandomValues.Create(ValueBytes));
                 break;
             default:
                 var found = await store.ScanAsync(new KvRange(keys[number], keys[number + ScanKeys]), ScanKeys);

@@ -44,14 +44,13 @@ internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
         output.WriteLine("|---|---|---|---|---|---|");
         output.WriteLine($"| before the compaction | {Cells(before)} | | |");
         output.WriteLine($"| the compaction and {_aftermath.TotalSeconds} s after it | {Cells(during)} | at most "
-            + $"{TargetMilliseconds} ms | {(during.LongestMilliseconds <= TargetMilliseconds ? "yes" : "no")} |");
+            + $"{TargetMilliseconds} ms | {(during.Longest <= TargetMilliseconds ? "yes" : "no")} |");
     }
 
     /// <summary>Half of the callers get and half update. They never rest, so they miss no pause.</summary>
-    private static Task<ObjectLoad> ProbeAsync(ObjectStore objects, Task end) =>
-        ObjectLoad.RunAsync(Probes, objects.Count,
-            (caller, index) => caller % 2 == 0 ? objects.GetAsync(caller, index) : objects.UpdateAsync(caller, index),
-            end);
+    private static Task<LoadResult> ProbeAsync(ObjectStore objects, Task end) => objects.RepeatAsync(
+        (caller, index) => caller % 2 == 0 ? objects.GetAsync(caller, index) : objects.UpdateAsync(caller, index),
+        Probes, end);
 
     /// <summary>The node discards history in the background, so only its size shows when it has finished.</summary>
     /// <returns>The size after its last decrease, and the time until then.</returns>
@@ -71,6 +70,6 @@ internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
             $"The keyspace did not shrink within {ShrinkTimeout.TotalMinutes} minutes of the compaction.");
     }
 
-    private static string Cells(ObjectLoad load) => string.Create(CultureInfo.InvariantCulture,
-        $"{load.Operations:N0} | {load.P99Milliseconds:N1} ms | {load.LongestMilliseconds:N1} ms");
+    private static string Cells(LoadResult load) => string.Create(CultureInfo.InvariantCulture,
+        $"{load.Operations:N0} | {load.P99:N1} ms | {load.Longest:N1} ms");
 }

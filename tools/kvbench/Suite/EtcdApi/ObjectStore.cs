@@ -2,27 +2,31 @@ using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using KvStore.Bench.Data;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
 
 namespace KvStore.Bench.Suite.EtcdApi;
 
 /// <summary>
-/// Stores numbered objects through the etcd API with the calls of a Kubernetes API server. Callers are spread over the
-/// endpoints, with one connection per endpoint. Only one caller at a time may update an object.
+/// Stores numbered JSON objects through the etcd API with the calls of a Kubernetes API server. Callers are spread
+/// over the endpoints, with one connection per endpoint. Only one caller at a time may update an object.
 /// </summary>
 internal sealed class ObjectStore : IDisposable
 {
-    public const int ValueBytes = 2048;
-    private const int ObjectsPerNamespace = 1000, PageSize = 500, PutsPerTransaction = 100, Fillers = 8;
+    public const int ValueBytes = 2048, ObjectsPerNamespace = 1000;
+    private const int PageSize = 500, PutsPerTransaction = 100, Fillers = 8;
     private const string Root = "/registry/pods";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60), Backoff = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Generated in advance, and so many that a compressed frame of the log seldom repeats one.</summary>
+    private static readonly ByteString[] Values =
+        [.. Enumerable.Range(0, 4096).Select(seed => ByteString.CopyFrom(JsonDocuments.Create(seed, ValueBytes)))];
 
     private readonly GrpcChannel[] _channels;
     private readonly KV.KVClient[] _clients;
     /// <summary>The mod revision of each object.</summary>
     private readonly long[] _revisions;
-    private readonly ByteString _value;
     private readonly CancellationToken _interrupted;
 
     public ObjectStore(IEnumerable<string> endpoints, int count, CancellationToken interrupted)
@@ -34,9 +38,6 @@ internal sealed class ObjectStore : IDisposable
         }))];
         _clients = [.. _channels.Select(channel => new KV.KVClient(channel))];
         (_revisions, _interrupted) = (new long[count], interrupted);
-        var value = new byte[ValueBytes];
-        new Random(1).NextBytes(value);
-        _value = UnsafeByteOperations.UnsafeWrap(value);
     }
 
     public int Count => _revisions.Length;
@@ -44,17 +45,26 @@ internal sealed class ObjectStore : IDisposable
     /// <summary>The revision of the newest write. No update may be running.</summary>
     public long NewestRevision => _revisions.Max();
 
-    /// <summary>Waits until every endpoint serves, and creates all objects.</summary>
+    /// <summary>Waits until every endpoint serves, and creates all objects in random order.</summary>
     public async Task FillAsync()
     {
         var limit = DateTime.UtcNow + StartTimeout;
         foreach (var client in _clients)
             await RetryAsync(() => client.RangeAsync(new RangeRequest { Key = KeyOf(0) }, deadline: limit),
                 _ => DateTime.UtcNow < limit);
-        var batches = (Count + PutsPerTransaction - 1) / PutsPerTransaction;
+        var indexes = Enumerable.Range(0, Count).ToArray();
+        Random.Shared.Shuffle(indexes);
         var options = new ParallelOptions { MaxDegreeOfParallelism = Fillers, CancellationToken = _interrupted };
-        await Parallel.ForAsync(0, batches, options, (batch, _) => CreateAsync(batch));
+        await Parallel.ForEachAsync(indexes.Chunk(PutsPerTransaction), options, (batch, _) => CreateAsync(batch));
     }
+
+    /// <summary>Each caller repeats an operation on its own share of the objects.</summary>
+    /// <param name="operation">Takes the number of the caller and the number of an object.</param>
+    /// <exception cref="BenchException">An operation failed.</exception>
+    public async Task<LoadResult> RepeatAsync(Func<int, int, Task> operation, int callers, Task end) =>
+        (await LoadDriver.RunClosedAsync(
+            caller => new ValueTask(operation(caller, caller + Random.Shared.Next(Count / callers) * callers)),
+            callers, end)).RequireSuccess();
 
     public async Task GetAsync(int caller, int index)
     {
@@ -99,6 +109,16 @@ internal sealed class ObjectStore : IDisposable
         if (listed != expected) throw new BenchException($"A list returned {listed} objects instead of {expected}.");
     }
 
+    /// <summary>Lists each namespace at each endpoint, and returns the number of objects that this read.</summary>
+    public async Task<long> ListEverywhereAsync()
+    {
+        await Task.WhenAll(Enumerable.Range(0, _clients.Length).Select(async caller =>
+        {
+            for (var index = 0; index < Count; index += ObjectsPerNamespace) await ListAsync(caller, index);
+        }));
+        return (long)Count * _clients.Length;
+    }
+
     /// <summary>Lists all objects in one response, as an API server does when it fills its cache.</summary>
     public async Task ListAllAsync(int caller)
     {
@@ -130,13 +150,11 @@ internal sealed class ObjectStore : IDisposable
         foreach (var channel in _channels) channel.Dispose();
     }
 
-    private async ValueTask CreateAsync(int batch)
+    private async ValueTask CreateAsync(int[] batch)
     {
-        var first = batch * PutsPerTransaction;
-        var count = Math.Min(PutsPerTransaction, Count - first);
-        var request = new TxnRequest { Success = { Enumerable.Range(first, count).Select(KeyOf).Select(Put) } };
-        var response = await RetryAsync(() => ClientOf(batch).TxnAsync(request), EtcdError.TooManyRequests.Matches);
-        Array.Fill(_revisions, response.Header.Revision, first, count);
+        var request = new TxnRequest { Success = { batch.Select(KeyOf).Select(Put) } };
+        var response = await RetryAsync(() => ClientOf(batch[0]).TxnAsync(request), EtcdError.TooManyRequests.Matches);
+        foreach (var index in batch) _revisions[index] = response.Header.Revision;
     }
 
     private async Task<T> RetryAsync<T>(Func<AsyncUnaryCall<T>> call, Func<RpcException, bool> isTransient)
@@ -154,7 +172,8 @@ internal sealed class ObjectStore : IDisposable
         }
     }
 
-    private RequestOp Put(ByteString key) => new() { RequestPut = new PutRequest { Key = key, Value = _value } };
+    private static RequestOp Put(ByteString key) =>
+        new() { RequestPut = new PutRequest { Key = key, Value = Values[Random.Shared.Next(Values.Length)] } };
 
     private KV.KVClient ClientOf(int caller) => _clients[caller % _clients.Length];
 

@@ -36,8 +36,8 @@ internal sealed class HttpApiComparison(Workspace workspace)
         List<Api> apis =
         [
             new(i => http.GetAsync(ours.Endpoints[0], _keys[i]), i => http.PutAsync(ours.Endpoints[0], _keys[i], Value),
-                () => ours.CpuTime),
-            new(async i => await sdk.GetAsync(_keys[i]), i => sdk.PutAsync(_keys[i], Value), () => ours.CpuTime),
+                ours),
+            new(async i => await sdk.GetAsync(_keys[i]), i => sdk.PutAsync(_keys[i], Value), ours),
         ];
         if (etcd is not null) apis.Add(await ConnectAsync(etcd, http));
         var filling =
@@ -56,7 +56,7 @@ internal sealed class HttpApiComparison(Workspace workspace)
         var leader = await http.FindEtcdLeaderAsync(Workspace.Endpoints(_options.EtcdPort).Split(','));
         var (gets, puts) = (Bodies(""), Bodies($",\"value\":\"{Convert.ToBase64String(Value)}\""));
         return new(i => http.CallEtcdAsync(leader, "kv/range", gets[i]),
-            i => http.CallEtcdAsync(leader, "kv/put", puts[i]), () => etcd.CpuTime);
+            i => http.CallEtcdAsync(leader, "kv/put", puts[i]), etcd);
 
         byte[][] Bodies(string members) => Array.ConvertAll(_keys, key => Encoding.ASCII.GetBytes(
             $"{{\"key\":\"{Convert.ToBase64String(Encoding.ASCII.GetBytes(key))}\"{members}}}"));
@@ -92,16 +92,14 @@ internal sealed class HttpApiComparison(Workspace workspace)
     {
         var call = row == Row.Gets ? api.Get : api.Put;
         await LoadAsync(_options.WarmUpSeconds);
-        var before = api.CpuTime();
-        var result = await LoadAsync(_options.Seconds);
-        return result.Fault is { } fault ? throw new BenchException(fault)
-            : (result.PerSecond, (api.CpuTime() - before).TotalMicroseconds / result.Operations);
+        var result = (await api.Servers.MeasureAsync(() => LoadAsync(_options.Seconds))).RequireSuccess();
+        return (result.PerSecond, result.ServerMicroseconds);
 
         Task<LoadResult> LoadAsync(double seconds) => LoadDriver.RunClosedAsync(
             () => call(Random.Shared.Next(_keys.Length)), callers,
             Task.Delay(TimeSpan.FromSeconds(seconds), workspace.Interrupted));
     }
 
-    /// <summary>The calls of one API, which take the number of a key, and the CPU time of its servers.</summary>
-    private sealed record Api(Func<int, ValueTask> Get, Func<int, ValueTask> Put, Func<TimeSpan> CpuTime);
+    /// <summary>The calls of one API, which take the number of a key, and its servers.</summary>
+    private sealed record Api(Func<int, ValueTask> Get, Func<int, ValueTask> Put, IServers Servers);
 }

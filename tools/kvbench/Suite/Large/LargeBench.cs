@@ -1,13 +1,15 @@
 using System.Diagnostics;
+using KvStore.Bench.Data;
 using KvStore.Bench.Suite.Production;
+using KvStore.Bench.Suite.RealData;
 
 namespace KvStore.Bench.Suite.Large;
 
 /// <summary>Measures memory, restarts and transfers with large data, and prints the results and targets.</summary>
 internal sealed class LargeBench(Workspace workspace, LargeOptions large)
 {
-    private const int SmallValueBytes = 100, LargeValueBytes = 1000, FewKeys = 1_000_000;
-    private const double BytesPerKeyMax = 48, GetRatioMin = 0.5, RestartSecondsMax = 5, RestartRatioMax = 2;
+    private const int SmallValueBytes = 100, LargeValueBytes = 1000;
+    private const double BytesPerKeyMax = 48, RestartSecondsMax = 5, RestartRatioMax = 2;
     private const double IdleSpeedupMin = 2, BusySpeedupMin = 3;
 
     /// <exception cref="BenchException">A row failed or missed its target.</exception>
@@ -22,7 +24,7 @@ internal sealed class LargeBench(Workspace workspace, LargeOptions large)
     private async Task<List<TargetResult>> MeasureAsync(LargeRow row) => row switch
     {
         LargeRow.Memory => [await MeasureMemoryAsync()],
-        LargeRow.Keys => [await MeasureManyKeysAsync()],
+        LargeRow.Keys => await MeasureManyKeysAsync(),
         LargeRow.Restart => [await MeasureRestartAsync()],
         LargeRow.Reclaim => [await new ReclaimBench(workspace, large.FittingKeys).MeasureAsync()],
         LargeRow.Cpu => CheckoutComparison.AgainstTarget(workspace, large.Pairs, CheckoutComparison.RatioMax),
@@ -32,7 +34,7 @@ internal sealed class LargeBench(Workspace workspace, LargeOptions large)
     /// <summary>With a quarter of the keys, the record memory and the history are already full.</summary>
     private async Task<TargetResult> MeasureMemoryAsync()
     {
-        await using var node = await LargeNode.StartAsync(workspace, SmallValueBytes, []);
+        await using var node = await StartAsync(SmallValueBytes, []);
         var (few, many) = (await MeasureAtAsync(large.FittingKeys / 4), await MeasureAtAsync(large.FittingKeys));
         var added = (double)(large.FittingKeys - large.FittingKeys / 4);
         var (loaded, restarted) = ((many.Loaded - few.Loaded) / added, (many.Restarted - few.Restarted) / added);
@@ -44,36 +46,41 @@ internal sealed class LargeBench(Workspace workspace, LargeOptions large)
         async Task<(long Loaded, long Restarted)> MeasureAtAsync(int keys)
         {
             await node.FillAsync(keys);
-            await node.MeasureGetsOnceAsync();
+            await node.MeasureGetsAsync(large.Seconds);
             var afterLoad = node.ResidentBytes;
             await node.RestartAsync();
-            await node.MeasureGetsOnceAsync();
+            await node.MeasureGetsAsync(large.Seconds);
             return (afterLoad, node.ResidentBytes);
         }
     }
 
-    private async Task<TargetResult> MeasureManyKeysAsync()
+    private async Task<List<TargetResult>> MeasureManyKeysAsync()
     {
-        await using var node = await LargeNode.StartAsync(workspace, SmallValueBytes,
-            new() { ["MemoryMebibytesMax"] = large.MemoryMebibytes });
-        await node.FillAsync(Math.Min(FewKeys, large.Keys / 2));
-        var (fewKeys, few, clock) = (node.Keys, await node.MeasureGetsAsync(), Stopwatch.StartNew());
+        await using var node =
+            await StartAsync(SmallValueBytes, new() { ["MemoryMebibytesMax"] = large.MemoryMebibytes });
+        var clock = Stopwatch.StartNew();
         await node.FillAsync(large.Keys);
-        var (loadTime, many, peak) = (clock.Elapsed, await node.MeasureGetsAsync(), node.PeakResidentBytes);
-        Console.Error.WriteLine($"  {many:N0} gets per second, and {few:N0} with {fewKeys:N0} keys");
-        var (restart, cold) = (await node.RestartAsync(), await node.MeasureGetsOnceAsync());
+        var loadTime = clock.Elapsed;
+        var (gets, peak) =
+            (await ZipfianBench.MeasureAsync(workspace, node, large.MemoryMebibytes), node.PeakResidentBytes);
+        var (restart, cold) = (await node.RestartAsync(), await node.MeasureGetsAsync(large.Seconds));
         peak = Math.Max(peak, node.PeakResidentBytes) >> 20;
-        return new($"{large.Keys:N0} keys of {SmallValueBytes} bytes on a node with {large.MemoryMebibytes:N0} MiB",
-            $"loaded in {loadTime.TotalSeconds:N0} s, with a peak of {peak:N0} MiB resident; {many:N0} Zipfian gets "
-            + $"per second, {many / few:N2} times the rate with {fewKeys:N0} keys; a restart with an empty page cache "
-            + $"takes {restart.TotalSeconds:N1} s, and then {cold:N0} gets per second",
-            null, $"within the limit; at least {GetRatioMin} times",
-            peak <= large.MemoryMebibytes && many / few >= GetRatioMin);
+        return
+        [
+            new($"{large.Keys:N0} keys of {SmallValueBytes} bytes on a node with {large.MemoryMebibytes:N0} MiB",
+                $"loaded in {loadTime.TotalSeconds:N0} s, with a peak of {peak:N0} MiB resident; a restart with an "
+                + $"empty page cache takes {restart.TotalSeconds:N1} s, and then {cold.PerSecond:N0} gets per second",
+                null, "within the limit", peak <= large.MemoryMebibytes),
+            gets,
+        ];
     }
+
+    private Task<LargeNode> StartAsync(int valueBytes, Dictionary<string, object> settings) =>
+        LargeNode.StartAsync(workspace, new(valueBytes, RecordSet.FourRanges) { Order = large.KeyOrder }, settings);
 
     private async Task<TargetResult> MeasureRestartAsync()
     {
-        await using var node = await LargeNode.StartAsync(workspace, LargeValueBytes, []);
+        await using var node = await StartAsync(LargeValueBytes, []);
         var (tenth, all) = (await MeasureAtAsync(large.Gigabytes / 10), await MeasureAtAsync(large.Gigabytes));
         return new($"restart after kill -9 with an empty page cache, {large.Gigabytes} GB of values",
             $"{all:N1} s, {all / tenth:N1} times the {tenth:N1} s for {large.Gigabytes / 10} GB", null,

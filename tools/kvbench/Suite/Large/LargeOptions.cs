@@ -1,3 +1,5 @@
+using KvStore.Bench.Data;
+
 namespace KvStore.Bench.Suite.Large;
 
 /// <summary>The options of <c>tools/bench --large</c>.</summary>

@@ -1,4 +1,4 @@
-using System.Globalization;
+using KvStore.Bench.Data;
 using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Large;
@@ -13,6 +13,8 @@ internal sealed class ReclaimBench(Workspace workspace, int keys)
 
     /// <summary>Two reclamations need about three overwrites per key and per revision of the default history.</summary>
     private const long OverwritesPerKeyMax = 10, HistoryRevisions = 1_000_000;
+
+    private static readonly RecordSet Records = new(ValueBytes, RecordSet.OneRange) { Order = KeyOrder.Ascending };
 
     private readonly byte[] _value = new byte[ValueBytes];
     private long _written;
@@ -48,19 +50,17 @@ internal sealed class ReclaimBench(Workspace workspace, int keys)
     private async ValueTask LoadAsync(KvClient client, int number)
     {
         var first = number * KeysPerLoad;
-        var load = Enumerable.Range(first, Math.Min(KeysPerLoad, keys - first))
-            .Select(key => new KvLoadEntry(string.Create(CultureInfo.InvariantCulture, $"b{key:D15}"), _value))
-            .ToArray();
+        var count = Math.Min(KeysPerLoad, keys - first);
         try
         {
-            await client.LoadAsync(load, workspace.Interrupted);
+            await Records.LoadAsync(client, Enumerable.Range(first, count), workspace.Interrupted);
         }
         catch (KvException)
         {
             _hasFailed = true;
             throw;
         }
-        Interlocked.Add(ref _written, load.Length);
+        Interlocked.Add(ref _written, count);
     }
 
     private async Task AwaitReclamationsAsync()
@@ -76,6 +76,5 @@ internal sealed class ReclaimBench(Workspace workspace, int keys)
         }
     }
 
-    private async Task<double> ReadAsync(string metric) =>
-        (await NodeMetrics.ReadAsync(workspace, nodes: 1, metric)).Single().Value;
+    private Task<double> ReadAsync(string metric) => NodeMetrics.SumAsync(workspace, nodes: 1, metric);
 }

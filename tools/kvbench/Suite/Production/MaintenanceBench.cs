@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using KvStore.Bench.Data;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Client;
 
@@ -60,6 +61,7 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
     private async Task<List<ScaleResult>> MeasureAllAsync(LoadResult usual) =>
     [
         await MeasureAsync("a scrub", usual, () => KvctlAsync("replica", "verify")),
+        await MeasureAsync("a backup", usual, () => KvctlAsync("backup", "create", $"{_backup}-busy")),
         await MeasureAsync("a replica copy", usual, CopyReplicaAsync),
         await MeasureAsync("a range move", usual, MoveRangeAsync),
         await MeasureAsync("a restore", usual, () => RestoreAsync(Restored)),
@@ -97,11 +99,7 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         var keys = new NumberedKeys(Bulk, _options.BulkMebibytes * ((1 << 20) / BulkValueBytes));
         var options = new ParallelOptions { MaxDegreeOfParallelism = Loaders, CancellationToken = _interrupted };
         return Parallel.ForAsync(0, keys.Count, options, async (number, token) =>
-        {
-            var value = new byte[BulkValueBytes];
-            Random.Shared.NextBytes(value);
-            await client.PutAsync(keys[number], value, null, token);
-        });
+            await client.PutAsync(keys[number], RandomValues.Create(BulkValueBytes), null, token));
     }
 
     private async Task<ScaleResult> MeasureAsync(string name, LoadResult usual, Func<Task> work,

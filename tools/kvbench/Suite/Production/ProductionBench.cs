@@ -16,7 +16,7 @@ internal sealed class ProductionBench(Workspace workspace, Floors floors)
     public async Task RunAsync(TextWriter output)
     {
         var etcdVersion = ReferenceCluster.WantedEtcdVersion(_options);
-        List<ScaleResult> rows = etcdVersion is null ? [] : [.. MeasurePuts()];
+        List<ScaleResult> rows = etcdVersion is null ? [] : [.. MeasurePuts(etcdVersion)];
         rows.AddRange(await MaintenanceBench.RunAsync(workspace));
         output.WriteLine($"\nProduction setup: {Environment.ProcessorCount} cores, {etcdVersion ?? "no etcd"}; nodes "
             + $"that lead groups: {(int)_options.Leaders}; the ratios to etcd are medians of {_options.Rounds} rounds "
@@ -31,7 +31,7 @@ internal sealed class ProductionBench(Workspace workspace, Floors floors)
         output.WriteLine();
     }
 
-    private IEnumerable<ScaleResult> MeasurePuts()
+    private IEnumerable<ScaleResult> MeasurePuts(string etcdVersion)
     {
         var measurements = new Measurements(workspace);
         for (var round = 1; round <= _options.Rounds; round++)
@@ -43,16 +43,19 @@ internal sealed class ProductionBench(Workspace workspace, Floors floors)
             foreach (var callers in Callers)
             {
                 measurements.Run(etcd, "put", callers);
-                measurements.Run(["--target", "session", .. ours.LoadArguments], "put", callers);
-                measurements.Run(["--target", "unary", .. ours.LoadArguments], "put", callers);
+                measurements.Run(ours.Target("session"), "put", callers);
+                measurements.Run(ours.Target("unary"), "put", callers);
             }
         }
-        if (_options.Leaders == LeaderPlacement.Spread) floors.Add(measurements.Table, _options.Leaders, Callers);
+        var table = measurements.Table;
+        if (_options.Leaders == LeaderPlacement.Spread) floors.Add(table, _options.Leaders, Callers, etcdVersion);
         return
             from put in PutTargets
-            let ratio = measurements.Table.ThroughputRatio(put.Target, "put", put.Callers)
+            let ratio = table.ThroughputRatio(put.Target, "put", put.Callers)
+            let cpu = $"{table.ServerMicrosecondsPerPut(put.Target, put.Callers):N1} against "
+                + $"{table.ServerMicrosecondsPerPut("etcd", put.Callers):N1} µs of server CPU time each"
             select new ScaleResult($"{put.Target} puts, {put.Callers} callers",
-                $"{(ratio is null ? "failed" : $"{ratio:F1} times etcd")}", $"at least {put.Ratio} times",
+                $"{(ratio is null ? "failed" : $"{ratio:F1} times etcd, with {cpu}")}", $"at least {put.Ratio} times",
                 ratio >= put.Ratio);
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using KvStore.Bench.Data;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Client;
 
@@ -57,11 +58,7 @@ internal sealed class BulkBench(Workspace workspace, RegionOptions options)
         var keys = new NumberedKeys(cluster.Prefixes[0], options.Mebibytes * ((1 << 20) / ValueBytes));
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = Loaders, CancellationToken = _interrupted };
         return Parallel.ForAsync(0, keys.Count, parallel, async (number, token) =>
-        {
-            var value = new byte[ValueBytes];
-            Random.Shared.NextBytes(value);
-            await cluster.Admin.PutAsync(keys[number], value, null, token);
-        });
+            await cluster.Admin.PutAsync(keys[number], RandomValues.Create(ValueBytes), null, token));
     }
 
     /// <summary>Discards the replica in another region, and waits until its replacement votes.</summary>

@@ -3,13 +3,12 @@ using System.Diagnostics;
 namespace KvStore.Bench.Suite.Scale;
 
 /// <summary>
-/// Compares three nodes that hold many groups and ranges with three nodes that hold four groups. In both clusters, the
-/// puts are spread evenly over all groups.
+/// Compares three nodes that hold many groups with three nodes that hold four groups. Both clusters have equally many
+/// ranges, and the puts are spread evenly over all groups.
 /// </summary>
 internal static class ManyGroupsBench
 {
-    public const int FewGroups = 4;
-    private const int Nodes = 3, Callers = 256;
+    private const int FewGroups = 4, Nodes = 3, Callers = 256;
     private const double RatioMin = 0.7;
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(5);
     private static readonly NumberedKeys Keys = new("user/", 100_000);
@@ -19,7 +18,7 @@ internal static class ManyGroupsBench
 
     public static async Task<ScaleResult> RunAsync(Workspace workspace, ScaleOptions options)
     {
-        var few = await MeasureAsync(workspace, FewGroups, ranges: null);
+        var few = await MeasureAsync(workspace, FewGroups, options.Ranges);
         var many = await MeasureAsync(workspace, options.Groups, options.Ranges);
         var (ratio, replicas) = (many.PutsPerSecond / few.PutsPerSecond, Nodes * (options.Groups - FewGroups));
         var percent = 100 * (many.IdleCores - few.IdleCores) / replicas;
@@ -45,9 +44,9 @@ internal static class ManyGroupsBench
         cluster.Processes.PlaceLeaders(options.Leaders);
 
         new Measurements(workspace).AwaitQuietDisk();
-        var (cpuTime, idle) = (cluster.Processes.CpuTime, Stopwatch.StartNew());
+        var (cpuTime, idle) = (cluster.Processes.CpuTime(), Stopwatch.StartNew());
         await Task.Delay(IdleTime, interrupted);
-        var cores = (cluster.Processes.CpuTime - cpuTime) / idle.Elapsed;
+        var cores = (cluster.Processes.CpuTime() - cpuTime) / idle.Elapsed;
         var mebibytes = cluster.Processes.Nodes().Sum(node => node.WorkingSet64) / (double)(1 << 20);
 
         await PutAsync(cluster, options.WarmUpSeconds, interrupted);

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
+using KvStore.Bench.Stores;
 using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Scale;
@@ -8,19 +9,13 @@ namespace KvStore.Bench.Suite.Scale;
 internal sealed record NumberedKeys(string Prefix, int Count)
 {
     public const int ValueBytes = 100;
-    private const int FillingCallers = 256;
 
     public KvBytes this[int number] => string.Create(CultureInfo.InvariantCulture, $"{Prefix}{number:D9}");
 
     public int NumberOf(KvBytes key) => Utf8Parser.TryParse(key.Memory.Span[Prefix.Length..], out int number, out _)
         ? number : throw new BenchException($"The key {key} was not written by the benchmark.");
 
-    /// <summary>Writes each key once.</summary>
-    public Task FillAsync(KvKeyspace keyspace, int valueBytes, CancellationToken cancellationToken)
-    {
-        var value = new byte[valueBytes];
-        return Parallel.ForAsync(0, Count,
-            new ParallelOptions { MaxDegreeOfParallelism = FillingCallers, CancellationToken = cancellationToken },
-            async (number, token) => await keyspace.PutAsync(this[number], value, null, token));
-    }
+    /// <summary>Writes each key once with a random value.</summary>
+    public Task FillAsync(KvKeyspace keyspace, int valueBytes, CancellationToken cancellationToken) =>
+        new SdkStore(keyspace).FillAsync(this, valueBytes, cancellationToken);
 }

@@ -11,7 +11,8 @@ internal sealed record ScaleOptions(ScaleTarget[] Rows, int RangeMebibytes, int 
           --moves N                       move: how often the range is moved (default 50)
           --keys N                        grow: keys in the keyspace (default 2000000)
           --quiet-seconds N               grow: how long nothing may move afterwards (default 600)
-          --groups N, --ranges N          groups: the size of the large cluster (default 16 and 1024)
+          --groups N, --ranges N          groups: the groups of the large cluster, and the ranges of both
+                                          clusters (default 16 and 1024)
         """;
 
     /// <exception cref="UsageException">An argument is out of range.</exception>

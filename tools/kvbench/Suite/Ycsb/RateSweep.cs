@@ -17,8 +17,8 @@ internal sealed class RateSweep(Workspace workspace, YcsbOptions ycsb)
     {
         var title = $"YCSB workload {_workload.Name}: {_workload.Description}";
         output.WriteLine($"\n{title}; {_clusters.Setup}; {workspace.Options.Seconds} s per rate.\n");
-        output.WriteLine("| store | offered ops/s | ops/s | p50 ms | p99 ms | p99.9 ms | sustained |");
-        output.WriteLine("|---|---|---|---|---|---|---|");
+        output.WriteLine("| store | offered ops/s | ops/s | p50 ms | p99 ms | p99.9 ms | server CPU µs | sustained |");
+        output.WriteLine("|---|---|---|---|---|---|---|---|");
         await _clusters.RunAsync(tables => SweepAsync(tables, output));
         if (_sustained.Count == 0) throw new BenchException("No store sustained the first rate. Lower --rate.");
         var path = ycsb.ChartFile ?? Path.Combine(workspace.Checkout.Root, "docs/performance.svg");
@@ -35,7 +35,8 @@ internal sealed class RateSweep(Workspace workspace, YcsbOptions ycsb)
             var result = await _clusters.MeasureOpenAsync(table, _workload, rate);
             var isSustained = result.Fault is null && result.PerSecond >= SustainedShare * rate;
             output.WriteLine($"| {table.StoreName} | {rate:N0} | {result.PerSecond:N0} | {result.P50:N2} "
-                + $"| {result.P99:N2} | {result.P999:N2} | {(isSustained ? "yes" : result.Fault ?? "no")} |");
+                + $"| {result.P99:N2} | {result.P999:N2} | {result.ServerMicroseconds:N1} "
+                + $"| {(isSustained ? "yes" : result.Fault ?? "no")} |");
             misses[index] = isSustained ? 0 : misses[index] + 1;
             if (isSustained) _sustained.Add((table.StoreName, result));
         }

@@ -1,11 +1,12 @@
 using System.Text;
+using KvStore.Bench.Data;
 using KvStore.Bench.Stores;
 using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Ycsb;
 
 /// <summary>Numbered records in one store, and YCSB's operations on them. Thread-safe.</summary>
-internal sealed class RecordTable(IStore store)
+internal sealed class RecordTable(IStore store, IServers servers)
 {
     private const int FieldBytes = 100, RecordBytes = 10 * FieldBytes, ScanLengthMax = 100, Loaders = 64;
     private readonly Lock _lock = new();
@@ -18,6 +19,8 @@ internal sealed class RecordTable(IStore store)
     private long _loaded, _inserts;
 
     public string StoreName => store.Name;
+
+    public IServers Servers => servers;
 
     public static byte[] KeyOfHash(ulong hash) => Encoding.ASCII.GetBytes($"user{hash:x16}");
 
@@ -35,7 +38,7 @@ internal sealed class RecordTable(IStore store)
         {
             case Operation.Read: await ReadAsync(PopularKey()); break;
             case Operation.ReadLatest: await ReadAsync(KeyOf(Zipfian.Latest(Volatile.Read(ref _stored)))); break;
-            case Operation.Update: await store.PutAsync(PopularKey(), NewRecord()); break;
+            case Operation.Update: await store.PutAsync(PopularKey(), RandomValues.Create(RecordBytes)); break;
             case Operation.Insert: await InsertAsync(); break;
             case Operation.Scan: await ScanAsync(PopularKey(), Random.Shared.Next(1, ScanLengthMax + 1)); break;
             case Operation.ReadModifyWrite: await ReadModifyWriteAsync(PopularKey()); break;
@@ -64,7 +67,7 @@ internal sealed class RecordTable(IStore store)
     private async ValueTask InsertAsync()
     {
         var number = Interlocked.Increment(ref _inserts) - 1;
-        await store.PutAsync(KeyOf(number), NewRecord());
+        await store.PutAsync(KeyOf(number), RandomValues.Create(RecordBytes));
         lock (_lock)
         {
             _early.Add(number);
@@ -76,11 +79,4 @@ internal sealed class RecordTable(IStore store)
     private byte[] PopularKey() => KeyOf(Zipfian.Scrambled(_loaded));
 
     private static byte[] KeyOf(long number) => KeyOfHash(Zipfian.Hash(number));
-
-    private static byte[] NewRecord()
-    {
-        var record = new byte[RecordBytes];
-        Random.Shared.NextBytes(record);
-        return record;
-    }
 }

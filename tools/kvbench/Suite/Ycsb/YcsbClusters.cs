@@ -19,7 +19,7 @@ internal sealed class YcsbClusters(Workspace workspace)
     {
         using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort, secure: true);
         await using var client = await cluster.ConnectAsync();
-        var ours = await CreateKeyspaceAsync(cluster, client);
+        var ours = new RecordTable(await CreateKeyspaceAsync(cluster, client), cluster);
         if (_etcdVersion is null)
         {
             await LoadAndUseAsync(ours);
@@ -28,11 +28,10 @@ internal sealed class YcsbClusters(Workspace workspace)
         using var etcdNodes = ReferenceCluster.StartEtcd(workspace, cluster.Certificates);
         using var etcd = new EtcdStore(Workspace.Endpoints(_options.EtcdPort).Split(','), cluster.Certificates);
         await etcd.AwaitLeaderAsync(workspace.Interrupted);
-        await LoadAndUseAsync(ours, etcd);
+        await LoadAndUseAsync(ours, new RecordTable(etcd, etcdNodes));
 
-        async Task LoadAndUseAsync(params IStore[] stores)
+        async Task LoadAndUseAsync(params RecordTable[] tables)
         {
-            var tables = stores.Select(store => new RecordTable(store)).ToArray();
             foreach (var table in tables) await table.LoadAsync(_options.Keys, workspace.Interrupted);
             cluster.PlaceLeaders(_options.Leaders);
             await use(tables);
@@ -40,10 +39,12 @@ internal sealed class YcsbClusters(Workspace workspace)
     }
 
     public Task<LoadResult> MeasureClosedAsync(RecordTable table, Workload workload, int callers) =>
-        MeasureAsync(end => LoadDriver.RunClosedAsync(() => table.RunAsync(workload.NextOperation()), callers, end));
+        MeasureAsync(table,
+            end => LoadDriver.RunClosedAsync(() => table.RunAsync(workload.NextOperation()), callers, end));
 
     public Task<LoadResult> MeasureOpenAsync(RecordTable table, Workload workload, double rate) =>
-        MeasureAsync(end => LoadDriver.RunOpenAsync(() => table.RunAsync(workload.NextOperation()), rate, end));
+        MeasureAsync(table,
+            end => LoadDriver.RunOpenAsync(() => table.RunAsync(workload.NextOperation()), rate, end));
 
     /// <summary>Creates a keyspace and splits it into one equal range per group, as before a bulk load.</summary>
     private static async Task<SdkStore> CreateKeyspaceAsync(LocalCluster cluster, KvClient client)
@@ -61,11 +62,11 @@ internal sealed class YcsbClusters(Workspace workspace)
         return new SdkStore(client.Keyspace(KeyspaceName));
     }
 
-    private async Task<LoadResult> MeasureAsync(Func<Task, Task<LoadResult>> runUntil)
+    private async Task<LoadResult> MeasureAsync(RecordTable table, Func<Task, Task<LoadResult>> runUntil)
     {
         new Measurements(workspace).AwaitQuietDisk();
         var warmUp = await runUntil(Task.Delay(TimeSpan.FromSeconds(_options.WarmUpSeconds), workspace.Interrupted));
-        return warmUp.Fault is not null ? warmUp
-            : await runUntil(Task.Delay(TimeSpan.FromSeconds(_options.Seconds), workspace.Interrupted));
+        return warmUp.Fault is not null ? warmUp : await table.Servers.MeasureAsync(
+            () => runUntil(Task.Delay(TimeSpan.FromSeconds(_options.Seconds), workspace.Interrupted)));
     }
 }

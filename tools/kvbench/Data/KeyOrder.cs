@@ -1,4 +1,4 @@
-namespace KvStore.Bench.Suite.Large;
+namespace KvStore.Bench.Data;
 
 /// <summary>The order in which new keys arrive.</summary>
 internal enum KeyOrder

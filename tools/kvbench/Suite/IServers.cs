@@ -1,0 +1,9 @@
+using System.Diagnostics;
+
+namespace KvStore.Bench.Suite;
+
+/// <summary>The server processes of a running KvStore or etcd cluster.</summary>
+internal interface IServers
+{
+    IEnumerable<Process> Nodes();
+}

@@ -1,0 +1,30 @@
+using System.Diagnostics;
+
+namespace KvStore.Bench.Suite.RealData;
+
+/// <summary>Repeats a read load until the share of its records that the nodes read from disk stops falling.</summary>
+internal static class CacheWarmUp
+{
+    private const double ImprovementMin = 0.002;
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(3);
+
+    /// <param name="read">Receives the duration of the warm-up so far, and returns how many records it read.</param>
+    /// <returns>The last pass's disk reads per record, and whether they settled within the time limit.</returns>
+    public static async Task<(double DiskReads, bool HasSettled)> RunAsync(Workspace workspace, int nodes,
+        Func<TimeSpan, Task<long>> read)
+    {
+        var (clock, previous) = (Stopwatch.StartNew(), double.PositiveInfinity);
+        while (true)
+        {
+            var before = await ReadMissesAsync();
+            var records = await read(clock.Elapsed);
+            var diskReads = (await ReadMissesAsync() - before) / records;
+            Console.Error.WriteLine($"  {diskReads:N3} disk reads per record after {clock.Elapsed.TotalSeconds:N0} s");
+            var hasSettled = Math.Min(diskReads, previous - diskReads) < ImprovementMin;
+            if (hasSettled || clock.Elapsed > TimeLimit) return (diskReads, hasSettled);
+            previous = diskReads;
+        }
+
+        Task<double> ReadMissesAsync() => NodeMetrics.SumAsync(workspace, nodes, "kvstore_record_cache_misses_total");
+    }
+}

@@ -1,0 +1,112 @@
+using KvStore.Bench.Data;
+using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.Large;
+using KvStore.Bench.Suite.Ycsb;
+
+namespace KvStore.Bench.Suite.RealData;
+
+/// <summary>
+/// Measures reads, disk space and backups on data that was written in random key order and exceeds the record memory,
+/// compares with etcd, and prints the results and targets.
+/// </summary>
+internal sealed class RealDataBench(Workspace workspace, RealDataOptions options)
+{
+    private const double JsonGigabytes = 1, RandomGigabytes = 0.25, RestoreGigabytes = 0.3;
+    private const int CacheKeys = 100_000_000, CacheMebibytes = 4096, Callers = 64, SmallValueBytes = 100;
+
+    /// <summary>A memory limit whose record cache holds <see cref="JsonGigabytes"/>.</summary>
+    private const int FittingMebibytes = 8192;
+
+    /// <summary>Each log has one unfinished file, which is not compressed, so these records share one log.</summary>
+    private static readonly RecordSet Documents = RecordSet.Json(RecordSet.OneRange),
+        SmallValues = new(SmallValueBytes, RecordSet.OneRange);
+
+    private readonly string? _etcdVersion = ReferenceCluster.WantedEtcdVersion(workspace.Options);
+
+    /// <summary>The node of the previous row, which the next row may use too.</summary>
+    private LargeNode? _filled;
+
+    private bool WithEtcd => _etcdVersion is not null;
+
+    /// <exception cref="BenchException">A row failed or missed its target.</exception>
+    public async Task RunAsync(TextWriter output)
+    {
+        var heading = $"Real data: {Environment.ProcessorCount} cores, {_etcdVersion ?? "no etcd"}, keys in random "
+            + $"order; rates are medians of {options.Rounds} rounds of {options.Seconds} s.";
+        try
+        {
+            await new TargetTable(heading, options.Reductions()) { HasEtcdColumn = true }
+                .MeasureAsync(options.Rows, MeasureAsync, output, workspace.Interrupted);
+        }
+        finally
+        {
+            await StopNodeAsync();
+        }
+    }
+
+    private async Task<List<TargetResult>> MeasureAsync(RealDataRow row)
+    {
+        if (row > RealDataRow.Random) await StopNodeAsync();
+        return row switch
+        {
+            RealDataRow.Scan => [await ScanBench.MeasureAsync(workspace, await FillAsync(Documents, JsonGigabytes))],
+            RealDataRow.Json => await new SpaceBench(workspace, await FillAsync(Documents, JsonGigabytes))
+                .MeasureAsync("JSON documents", insertedMax: 0.45, overwrittenMax: 1),
+            RealDataRow.Backup => [BackupBench.Measure(workspace, await FillAsync(SmallValues, RandomGigabytes))],
+            RealDataRow.Random => await new SpaceBench(workspace, await FillAsync(SmallValues, RandomGigabytes))
+                .MeasureAsync($"random values of {SmallValueBytes} bytes", insertedMax: 1.6, overwrittenMax: 2.5),
+            RealDataRow.Restore =>
+                [await new RestoreBench(workspace, RestoreGigabytes * options.Fraction).MeasureAsync()],
+            RealDataRow.Lists => [await new ListBench(workspace, JsonGigabytes * options.Fraction, Callers)
+                .MeasureAsync(options.Settings(FittingMebibytes), WithEtcd)],
+            RealDataRow.Api => await MeasureEtcdApiAsync(),
+            RealDataRow.Ycsb => await MeasureYcsbAsync(),
+            RealDataRow.Puts => SpreadPutBench.Measure(workspace, WithEtcd, (Callers, RatioMin: 5)),
+            RealDataRow.Cpu => CheckoutComparison.AgainstTarget(workspace, options.Pairs, CheckoutComparison.RatioMax),
+            _ => [await MeasureCacheAsync()],
+        };
+    }
+
+    private async Task<List<TargetResult>> MeasureEtcdApiAsync()
+    {
+        using var api = workspace.With(workspace.Options with { Callers = [Callers], WithEtcd = WithEtcd });
+        return await new EtcdApiComparison(api).MeasureGetsAndUpdatesAsync(ratioMin: 2.5);
+    }
+
+    private async Task<List<TargetResult>> MeasureYcsbAsync()
+    {
+        using var spread =
+            workspace.With(workspace.Options with { Callers = [Callers], Leaders = LeaderPlacement.Spread });
+        var workloads = Array.FindAll(Workload.All, workload => workload.Name is "a" or "e");
+        return await new YcsbComparison(spread, YcsbOptions.AllWorkloads with { Workloads = workloads })
+            .MeasureTargetsAsync(ratioMin: 5);
+    }
+
+    private async Task<TargetResult> MeasureCacheAsync()
+    {
+        await using var node = await LargeNode.StartAsync(workspace,
+            SmallValues with { Letters = RecordSet.FourRanges }, options.Settings(CacheMebibytes));
+        await node.FillAsync((int)(CacheKeys * options.Fraction));
+        return await ZipfianBench.MeasureAsync(workspace, node, options.MemoryMebibytes(CacheMebibytes));
+    }
+
+    /// <summary>Returns an idle node with the records, which is the previous row's node if that has them.</summary>
+    private async Task<LargeNode> FillAsync(RecordSet records, double fullGigabytes)
+    {
+        var keys = records.CountOf(fullGigabytes * options.Fraction);
+        if (_filled?.Records != records) await StopNodeAsync();
+        // The default history of a million revisions would take as much space as the live records.
+        _filled ??= await LargeNode.StartAsync(workspace, records,
+            new(options.Settings(FittingMebibytes)) { ["HistoryRevisionsKept"] = Math.Max(100, keys / 100) });
+        await _filled.FillAsync(keys);
+        await BackgroundWork.AwaitEndAsync(workspace, _filled.Cluster);
+        return _filled;
+    }
+
+    private async Task StopNodeAsync()
+    {
+        if (_filled is not { } node) return;
+        _filled = null;
+        await node.DisposeAsync();
+    }
+}

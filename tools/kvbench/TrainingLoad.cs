@@ -1,0 +1,55 @@
+using KvStore.Bench.Data;
+using KvStore.Bench.Suite;
+using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.Ycsb;
+using KvStore.Client;
+
+namespace KvStore.Bench;
+
+/// <summary>The loads on realistic data with which <c>tools/dev/profile</c> records the compiler's profile.</summary>
+internal static class TrainingLoad
+{
+    public const string Usage = """
+        Loads JSON documents, gets and scans them, and then gets, lists and updates objects through the etcd API. It
+        measures nothing, and serves to record the native compiler's profile on a cluster without TLS.
+
+        kvbench train --endpoints 127.0.0.1:7101,127.0.0.1:7102 [options]
+
+          --gigabytes N          the size of the documents, which all lie in one range (default 0.15)
+          --seconds N            the duration of each of the five loads (default 5)
+        """;
+
+    private const int Callers = 64, Listers = 4, Objects = 10_000, ScanKeysMax = 1000;
+
+    /// <exception cref="BenchException">An operation failed.</exception>
+    public static async Task RunAsync(string[] args, TextWriter output)
+    {
+        var (arguments, documents) = (new Arguments(args, null, []), RecordSet.Json(RecordSet.OneRange));
+        var (cluster, keys) =
+            (new ClusterAccess(arguments), documents.CountOf(arguments.Real("gigabytes", 0.15, 0.001, 100)));
+        var time = TimeSpan.FromSeconds(arguments.Real("seconds", 5, 0.1, 3600));
+        arguments.RejectUnread("kvbench train --help");
+
+        await using var client = await cluster.ConnectAsync();
+        await documents.LoadAsync(client, Enumerable.Range(0, keys), CancellationToken.None);
+        Report("gets",
+            await LoadDriver.RunClosedAsync(async () => await client.GetAsync(PopularKey()), Callers, End()));
+        Report("scans", await LoadDriver.RunClosedAsync(async () => await client.ScanAsync(KvRange.From(PopularKey()),
+            new KvScanOptions { Limit = Random.Shared.Next(1, ScanKeysMax) }).CountAsync(), Listers, End()));
+
+        using var objects = new ObjectStore(cluster.Endpoints, Objects, CancellationToken.None);
+        await objects.FillAsync();
+        Report("etcd gets", await objects.RepeatAsync(objects.GetAsync, Callers, End()));
+        Report("etcd lists", await objects.RepeatAsync(objects.ListAsync, Listers, End()));
+        await using var watch = await objects.WatchAsync();
+        Report("etcd updates", await objects.RepeatAsync(objects.UpdateAsync, Callers, End()));
+        await watch.AwaitRevisionAsync(objects.NewestRevision);
+
+        KvBytes PopularKey() => documents.KeyOf((int)Zipfian.Scrambled(keys));
+
+        Task End() => Task.Delay(time);
+
+        void Report(string load, LoadResult result) =>
+            output.WriteLine($"{result.RequireSuccess().Operations:N0} {load}");
+    }
+}
