@@ -14,7 +14,9 @@ public enum KvTransport
     Unary,
     /// <summary>
     /// Like <see cref="Session"/>, for a client that loads data. The nodes treat its requests as background work, and
-    /// slow them down when the latency of other clients' writes rises.
+    /// slow them down when the latency of other clients' writes rises or their <c>BackgroundRateMebibytesMax</c> is
+    /// reached. The time that an operation waits behind the client's earlier operations does not count towards its
+    /// timeout.
     /// </summary>
     Bulk,
 }

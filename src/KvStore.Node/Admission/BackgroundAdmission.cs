@@ -66,6 +66,9 @@ internal sealed class BackgroundAdmission
     private int _writes, _slowWrites;
     private TimeSpan _slowest;
 
+    /// <summary>The configured limit, which copies, moves and bulk loads obey in addition to this one.</summary>
+    public BackgroundRateLimit Limit { get; } = new();
+
     /// <summary>Records client writes that were replicated and applied together.</summary>
     /// <param name="latency">The latency of the writes, or null if all of them belong to a bulk load.</param>
     public void ObserveWrites(TimeSpan? latency, int bytes, MonotonicTime now)

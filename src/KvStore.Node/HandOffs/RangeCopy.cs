@@ -1,3 +1,4 @@
+using KvStore.Node.Admission;
 using KvStore.Node.Replicas;
 using KvStore.Node.Snapshots;
 using KvStore.Raft;
@@ -26,6 +27,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
     private readonly RedundancyGuard _guard = new(source, steps, services);
     private readonly HandOffWorker _worker = services.Worker;
     private readonly CopyRateLimiter _pace = services.Pace;
+    private readonly TransferShare _share = services.Pace.NewShare();
     private HandOffProgress _target = new();
     /// <summary>The index of the last step in the target's log.</summary>
     private LogIndex _targetIndex;
@@ -64,18 +66,24 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
     public async Task CatchUpAsync()
     {
         var previous = long.MaxValue;
-        for (var round = 0; round < RoundsMax; round++)
+        for (var round = 0; round < RoundsMax;)
         {
             var bytes = await CopyRoundAsync(CopyThrottling.Limited);
             var hadLeases = _target.UnsettledLeases > 0;
             await SettleLeasesAsync();
             // Wait for the target's slowest replica now, so that waiting for it does not prolong the write pause later.
             await _guard.AwaitCopiesAsync(_targetIndex, TimeLimit);
+            // A round that the shared rate limit has delayed does not count. Many writes may have arrived meanwhile,
+            // which would prolong the write pause, and the delay is no reason to throttle the writers.
+            var wasDelayed = _share.WasDelayed;
+            _share.BeginNextRound();
+            if (wasDelayed) continue;
             // Stop once a copy round has transferred little data. If the first round had to register leases with the
             // target, run another round anyway, because many writes may have arrived during the registration.
             if (bytes <= _chunks.Capacity && (round > 0 || !hadLeases)) return;
             if (bytes > previous / 4 * 3) SlowWriters();
             previous = bytes;
+            round++;
         }
     }
 
@@ -89,6 +97,8 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
             if (next.Revision > through || !_chunks.HasRoom) await TakeAnswerAsync();
             else if (speed == CopyThrottling.Limited && !_pace.Allows(_worker.Now))
                 await _worker.DelayAsync(_pace.Next - _worker.Now);
+            else if (speed == CopyThrottling.Limited && _share.Delay(_worker.Now) is { Ticks: > 0 } delay)
+                await _worker.DelayAsync(delay);
             else await SendChunkAsync(next, speed);
         }
         return _bytesCopied - before;
@@ -130,6 +140,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, Ha
             ? _pace.ChunkBytes(HandOffSteps.ChunkBytes, _worker.Now) : HandOffSteps.ChunkBytes);
         var bytes = chunk.Records.Sum(record => record.Length);
         _pace.Sent(bytes, _worker.Now);
+        _share.Charge(bytes, _worker.Now);
         _chunks.Send(chunk, bytes, TimeLimit);
     }
 

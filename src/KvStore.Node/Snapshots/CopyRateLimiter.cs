@@ -27,6 +27,9 @@ internal sealed class CopyRateLimiter(long bytesPerSecondMax, BackgroundAdmissio
     /// <summary>Whether a limit is configured.</summary>
     public bool IsLimited => bytesPerSecondMax > 0;
 
+    /// <summary>Creates one copy's share of the limit that also covers bulk loads.</summary>
+    public TransferShare NewShare() => new(admission.Limit);
+
     public bool Allows(MonotonicTime now) => now >= Next;
 
     /// <inheritdoc cref="BackgroundAdmission.PieceBytes"/>

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Node.Admission;
 using KvStore.Node.Memory;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
@@ -83,6 +84,8 @@ internal sealed class OutgoingSnapshot : IDisposable
 
     public required MemoryPressure Memory { get; init; }
 
+    public required TransferShare Share { get; init; }
+
     /// <summary>Whether the follower accepts further parts. It reports this in every acknowledgement.</summary>
     public bool FollowerTakesMore { get; set; }
 
@@ -137,9 +140,16 @@ internal sealed class OutgoingSnapshot : IDisposable
             var isRepeated = _presumedLost.Count > 0;
             if (!_presumedLost.TryDequeue(out var chunk))
             {
+                if (Share.Delay(now) > TimeSpan.Zero)
+                {
+                    // The follower has acknowledged everything, so this wait must not count as a stall.
+                    if (_underWay.Count == 0) LastProgress = now;
+                    return;
+                }
                 if (!pace.Allows(now)) return;
                 chunk = ReadChunk(pace.ChunkBytes(ChunkBytes, now), now);
                 pace.Sent(BytesOf(chunk), now);
+                Share.Charge(BytesOf(chunk), now);
             }
             _underWay.Enqueue((chunk, _window.Send(BytesOf(chunk)) with { IsRepeated = isRepeated }, now));
             if (BytesOf(chunk) >= LargeBytes) Memory.MakeRoomFor(BytesOf(chunk));
@@ -177,6 +187,7 @@ internal sealed class OutgoingSnapshot : IDisposable
         _records = ranges.SelectMany(range => range.Records).GetEnumerator();
         (_state, Index, _partBegan, WantsMore) = (state, new LogIndex(state.AppliedIndex), now, false);
         _parts++;
+        Share.BeginNextRound();
     }
 
     private SnapshotChunk ReadChunk(int bytesMax, MonotonicTime now)

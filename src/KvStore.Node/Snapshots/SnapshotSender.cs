@@ -145,7 +145,10 @@ internal sealed class SnapshotSender
             () => Begin(pinned,
                 new OutgoingSnapshot(pinned.Replica, request.To, request.Node, request.Term, _random.Next(), state,
                     ranges, bytes, _time.Now)
-                { FollowerTakesPieces = _takesPieces.GetValueOrDefault(request.To), Memory = Memory }));
+                {
+                    FollowerTakesPieces = _takesPieces.GetValueOrDefault(request.To), Memory = Memory,
+                    Share = _pace.NewShare(),
+                }));
     }
 
     private void Begin(ReplicaApplier applier, OutgoingSnapshot stream)
@@ -255,19 +258,21 @@ internal sealed class SnapshotSender
             else if (now - stream.LastProgress >= timeLimit && now - stream.LastSent >= timeLimit) stream.PresumeLoss();
         }
         BeginWaiting(now);
-        if (SendRoundRobin()) return _pace.Next;
+        if (SendRoundRobin() is { } delay)
+            return delay > TimeSpan.Zero && now + delay > _pace.Next ? now + delay : _pace.Next;
         return _streams.Count + _waiting.Count == 0 ? null : now + SendAgainAfter;
     }
 
     /// <summary>
-    /// Sends chunks, starting with the stream that has waited longest. Returns true if the rate limit keeps any stream
-    /// waiting.
+    /// Sends chunks, starting with the stream that has waited longest. Returns null if no rate limit keeps a stream
+    /// waiting, and otherwise the shortest delay that a waiting stream's share imposes.
     /// </summary>
-    private bool SendRoundRobin()
+    private TimeSpan? SendRoundRobin()
     {
         foreach (var (key, (stream, _)) in _streams.OrderBy(each => each.Value.Stream.LastSent.Nanoseconds).ToArray())
             SendMore(key, stream);
-        return _streams.Values.Any(each => each.Stream.HasMoreToSend);
+        return _streams.Values.Where(each => each.Stream.HasMoreToSend)
+            .Min(each => (TimeSpan?)each.Stream.Share.Delay(_time.Now));
     }
 
     private void End((GroupId, ReplicaId) key, SnapshotOutcome outcome, string why)

@@ -130,6 +130,11 @@ public sealed record KvStoreServerOptions
         + "node that restarts without a region keeps the previous one.", AllowedText = RegionNames.Allowed)]
     public string Region { get; init; } = "";
 
+    /// <summary>Whether the node compresses the data that it sends to nodes in other regions.</summary>
+    [Setting("Compresses the data that this node sends to nodes in other regions. Reloaded when the configuration "
+        + "file changes.")]
+    public bool CompressBetweenRegions { get; init; } = true;
+
     /// <summary>Whether a node that accepts plain-text connections may bind non-loopback addresses.</summary>
     [Setting("Allows a node that accepts plain-text connections to bind addresses other than loopback.")]
     public bool Insecure { get; init; }
@@ -213,6 +218,12 @@ public sealed record KvStoreServerOptions
     [Setting("The maximum amount of data per second that this node sends to replicas that are being copied from it. "
         + "0 means no limit.", Min = 0)]
     public int CopyRateMebibytesMax { get; init; }
+
+    /// <summary>The combined rate limit in MiB per second for copies, moves and restores, or 0 for no limit.</summary>
+    [Setting("The maximum amount of data per second, before compression, that this node sends for replica copies and "
+        + "range moves and accepts from restores and imports, all together. 0 means no limit. Reloaded when the "
+        + "configuration file changes.", Min = 0)]
+    public int BackgroundRateMebibytesMax { get; init; }
 
     /// <summary>The interval in seconds at which stored data is verified, or 0 to verify only on request.</summary>
     [Setting("The interval at which the node verifies (scrubs) all its stored data. With 0, data is verified only on "

@@ -12,7 +12,8 @@ internal sealed class LiveSettings
     public static readonly string[] Changing = [nameof(KvStoreServerOptions.LogLevels),
         nameof(KvStoreServerOptions.SlowCallMilliseconds), nameof(KvStoreServerOptions.AuditPrefixes),
         nameof(KvStoreServerOptions.ShareOperationsPerSecond), nameof(KvStoreServerOptions.ShareBytesPerSecond),
-        nameof(KvStoreServerOptions.SharesOfUsers), nameof(KvStoreServerOptions.SlowCallHistoryMilliseconds)];
+        nameof(KvStoreServerOptions.SharesOfUsers), nameof(KvStoreServerOptions.SlowCallHistoryMilliseconds),
+        nameof(KvStoreServerOptions.BackgroundRateMebibytesMax), nameof(KvStoreServerOptions.CompressBetweenRegions)];
 
     private readonly string? _file;
     private readonly Func<KvStoreServerOptions> _read;

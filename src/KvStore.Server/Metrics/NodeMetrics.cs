@@ -133,6 +133,8 @@ internal sealed class NodeMetrics : IDisposable
         PerPeer("kvstore_peer_sent_bytes_total", traffic => traffic.SentBytes, "Bytes sent to another node, by node.");
         PerPeer("kvstore_peer_received_bytes_total", traffic => traffic.ReceivedBytes,
             "Bytes received from another node, by node.");
+        PerPeer("kvstore_peer_compression_saved_bytes_total", traffic => traffic.SavedBytes,
+            "Bytes that compression has removed from the data sent to a node in another region, by node.");
         PerPeer("kvstore_peer_dropped_frames_total", traffic => traffic.DroppedFrames,
             "Messages to another node that were dropped for lack of a working connection, by node. Investigate if it "
             + "increases steadily.");

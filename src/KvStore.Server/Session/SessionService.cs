@@ -39,6 +39,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         };
         var (reads, access) =
             (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));
+        var throttle = output.IsBulk ? new BulkThrottle(node.Admission, time, Task.Delay) : null;
         while (await requests.MoveNext(context.CancellationToken).ConfigureAwait(false))
         {
             try
@@ -54,7 +55,8 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
                     using (output.Hold())
                         place = Handle(request, place, traces, reads, access, output, context.CancellationToken);
                 }
-                if (output.IsBulk) await AwaitBudgetAsync(request, context.CancellationToken).ConfigureAwait(false);
+                if (throttle is not null)
+                    await throttle.PauseAfterAsync(request.Length, context.CancellationToken).ConfigureAwait(false);
             }
             catch (InvalidDataException e)
             {
@@ -63,16 +65,6 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         }
 
         await output.DrainedAsync().ConfigureAwait(false);
-    }
-
-    /// <summary>
-    /// Charges a bulk-load request to the background budget, and delays the next request on the stream accordingly.
-    /// </summary>
-    private Task AwaitBudgetAsync(byte[] request, CancellationToken cancellationToken)
-    {
-        var now = time.Now;
-        var wait = node.Admission.Charge(request.Length, now) - now;
-        return wait > TimeSpan.Zero ? Task.Delay(wait, cancellationToken) : Task.CompletedTask;
     }
 
     /// <summary>

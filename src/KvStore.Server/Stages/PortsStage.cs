@@ -24,6 +24,7 @@ internal sealed class PortsStage : IAsyncDisposable
     private readonly KvStoreServerOptions _options;
     private readonly BoundPorts _sockets;
     private readonly WebHostFactory _hosts;
+    private volatile bool _compressesBetweenRegions;
 
     /// <param name="environment">The server's environment.</param>
     /// <param name="sockets">Keeps the bound sockets until the stages take them.</param>
@@ -65,6 +66,9 @@ internal sealed class PortsStage : IAsyncDisposable
     public RegionRelay? Relay { get; }
     public TcpTransport Transport { get; }
     public HealthHost Health { get; }
+
+    /// <summary>Applies the settings that can change while the node runs.</summary>
+    public void Change(KvStoreServerOptions options) => _compressesBetweenRegions = options.CompressBetweenRegions;
 
     public Task StartAsync(CancellationToken cancellationToken) =>
         ListenAsync(Health.StartAsync, nameof(_options.HttpAddress), _options.HttpAddress, cancellationToken);
@@ -149,6 +153,10 @@ internal sealed class PortsStage : IAsyncDisposable
             ConnectTimeout = TimeSpan.FromMilliseconds(Math.Max(500, _options.ElectionTimeoutMinMilliseconds)),
             SilenceMax = TimeSpan.FromMilliseconds(Math.Max(2000, 2 * _options.ElectionTimeoutMaxMilliseconds)),
             ClusterVersion = () => node()?.Map?.ClusterVersion ?? ClusterVersions.First,
+            CompressesFor = peer =>
+                _compressesBetweenRegions && node() is { Map: { } map } self
+                && map.Find(self.Id) is { Region.Length: > 0 } from && map.Find(peer) is { Region.Length: > 0 } to
+                && from.Region != to.Region,
         };
         try
         {

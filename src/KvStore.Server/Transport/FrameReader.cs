@@ -24,6 +24,9 @@ internal sealed class FrameReader(Socket socket, Stream? tls = null)
     /// <summary>The bytes that have been received but not yet returned as a frame.</summary>
     public ReadOnlySpan<byte> Unread => _buffer.AsSpan(_start, _end - _start);
 
+    /// <summary>Whether the body that was read last is compressed.</summary>
+    public bool IsCompressed { get; private set; }
+
     /// <summary>
     /// Reads the next frame's body, which is valid until the next call. Returns false at the end of the stream.
     /// </summary>
@@ -38,6 +41,7 @@ internal sealed class FrameReader(Socket socket, Stream? tls = null)
             {
                 body = received.Slice(PeerFraming.HeaderBytes, length);
                 PeerFraming.Verify(received, body);
+                IsCompressed = PeerFraming.IsCompressed(received);
                 _start += PeerFraming.HeaderBytes + length;
                 return true;
             }

@@ -14,7 +14,15 @@ internal static class PeerFraming
     public const int HeaderBytes = 8;
     /// <summary>The maximum size of a body. Receiving a larger one closes the connection.</summary>
     public const int BodyBytesMax = ITransport.FrameBytesMax;
+    /// <summary>
+    /// The maximum size of a body after decompression. The receiver holds such a frame in one more buffer than a plain
+    /// frame, so the limit is lower.
+    /// </summary>
+    public const int DecompressedBytesMax = BodyBytesMax / 2;
     public const uint FormatVersion = 1;
+
+    /// <summary>The bit of the length field that marks a compressed body.</summary>
+    private const int CompressedFlag = 1 << 31;
 
     /// <summary>Encodes a frame into a pooled buffer, which the caller must return to the pool.</summary>
     /// <exception cref="InvalidOperationException">The frame exceeds the limit.</exception>
@@ -30,21 +38,34 @@ internal static class PeerFraming
         return new ArraySegment<byte>(buffer, 0, HeaderBytes + size);
     }
 
+    /// <summary>
+    /// Writes the header before a compressed body. Its checksum is inverted, so that a flipped flag is detected too.
+    /// </summary>
+    public static void WriteCompressedHeader(Span<byte> frame)
+    {
+        BinaryPrimitives.WriteInt32LittleEndian(frame, (frame.Length - HeaderBytes) | CompressedFlag);
+        BinaryPrimitives.WriteUInt32LittleEndian(frame[4..], ~Crc32C.Of(frame[HeaderBytes..]));
+    }
+
+    public static bool IsCompressed(ReadOnlySpan<byte> header) =>
+        (BinaryPrimitives.ReadInt32LittleEndian(header) & CompressedFlag) != 0;
+
     /// <summary>Returns the body's length, or -1 if the header is incomplete.</summary>
     /// <exception cref="InvalidDataException">The length exceeds the limit.</exception>
     public static int BodyLength(ReadOnlySpan<byte> received)
     {
         if (received.Length < HeaderBytes) return -1;
-        var length = BinaryPrimitives.ReadInt32LittleEndian(received);
-        return length is >= 0 and <= BodyBytesMax
+        var length = BinaryPrimitives.ReadInt32LittleEndian(received) & ~CompressedFlag;
+        return length <= BodyBytesMax
             ? length : throw new InvalidDataException(
-                $"received a peer frame of {(uint)length} bytes; the limit is {BodyBytesMax}");
+                $"received a peer frame of {length} bytes; the limit is {BodyBytesMax}");
     }
 
     /// <exception cref="InvalidDataException">The checksum is wrong.</exception>
     public static void Verify(ReadOnlySpan<byte> header, ReadOnlySpan<byte> body)
     {
-        if (BinaryPrimitives.ReadUInt32LittleEndian(header[4..]) != Crc32C.Of(body))
+        var checksum = BinaryPrimitives.ReadUInt32LittleEndian(header[4..]);
+        if ((IsCompressed(header) ? ~checksum : checksum) != Crc32C.Of(body))
             throw new InvalidDataException("received a peer frame with a wrong checksum");
     }
 }

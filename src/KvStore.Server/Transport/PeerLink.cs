@@ -9,13 +9,14 @@ using KvStore.Server.Hosting;
 using KvStore.Server.Tls;
 using KvStore.Storage;
 using Microsoft.Extensions.Logging;
+using ZstdSharp;
 
 namespace KvStore.Server.Transport;
 
 /// <summary>
 /// The outgoing connection to one other node. It connects, performs the handshake and sends frames. The calling thread
 /// writes a frame itself if the socket has room, so a send on a quiet link wakes no thread. Otherwise the link's thread
-/// writes the frame.
+/// writes the frame. That thread also compresses frames, so that a replica loop never waits for the compression.
 /// </summary>
 internal sealed class PeerLink
 {
@@ -29,6 +30,12 @@ internal sealed class PeerLink
     // Guarded by _lock. The frames that wait for room in the socket. The first may be partly sent (_sentOfFirst).
     private readonly Queue<ArraySegment<byte>> _queue = [];
     private int _sentOfFirst;
+    // Guarded by _lock. The frames that wait to be compressed, and the frames that must not overtake them.
+    private readonly Queue<(ArraySegment<byte> Frame, bool Compresses)> _backlog = [];
+    // Guarded by _lock. Whether the link's thread has taken a frame from _backlog and not yet sent it.
+    private bool _isCompressing;
+    // Guarded by _lock. Null unless the other side of _socket accepts compressed frames.
+    private FrameCompressor? _compressor;
     private long _queuedBytes;
     // Guarded by _lock. Null until a handshake has completed. Frames are dropped meanwhile, and Raft resends them.
     private Socket? _socket;
@@ -42,6 +49,8 @@ internal sealed class PeerLink
     private bool _avoidsTls;
     // Used only by the link's thread. The id of the process that answered the latest handshake.
     private ulong _process;
+    // Used only by the link's thread. Whether that process accepts compressed frames.
+    private bool _acceptsZstd;
     private volatile bool _stopping;
 
     public PeerLink(NodeId node, IReadOnlyList<string> addresses, TcpTransport transport, ILogger logger)
@@ -101,7 +110,7 @@ internal sealed class PeerLink
             }
             if (_transport.HasRoomToQueue(_queuedBytes))
             {
-                if (Encode(frame) is { } encoded && !TrySend(_socket, encoded)) _gate.Set();
+                if (Encode(frame) is { } encoded && !TrySendOrDefer(_socket, frame, encoded)) _gate.Set();
                 return;
             }
         }
@@ -136,6 +145,41 @@ internal sealed class PeerLink
             PeerLogMessages.NotSent(_logger, _node.Value, e.Message);
             return null;
         }
+    }
+
+    // Returns false if the link's thread must be woken.
+    private bool TrySendOrDefer(Socket socket, PeerFrame frame, ArraySegment<byte> encoded)
+    {
+        var compresses = _compressor is not null
+            && FrameCompressor.IsCandidate(frame, encoded.Count - PeerFraming.HeaderBytes)
+            && _transport.CompressesFor(_node) && _compressor.ShouldTry();
+        if (!compresses && !_isCompressing && _backlog.Count == 0) return TrySend(socket, encoded);
+        _backlog.Enqueue((encoded, compresses));
+        CountQueued(encoded.Array!.Length);
+        return false;
+    }
+
+    // Sends the oldest frame of the backlog. Returns false if there is none. The compression runs outside the lock.
+    private bool SendFromBacklog(Socket socket, FrameCompressor compressor)
+    {
+        (ArraySegment<byte> Frame, bool Compresses) next;
+        lock (_lock)
+        {
+            if (!_backlog.TryDequeue(out next)) return false;
+            CountQueued(-next.Frame.Array!.Length);
+            _isCompressing = true;
+        }
+
+        var frame = next.Compresses ? compressor.Compress(next.Frame) : next.Frame;
+        Traffic.CountSaved(next.Frame.Count - frame.Count);
+        lock (_lock)
+        {
+            _isCompressing = false;
+            if (_socket == socket) TrySend(socket, frame);
+            else BufferPool.Return(frame.Array!);
+        }
+
+        return true;
     }
 
     // Returns false if the link's thread must be woken, to send the rest of the frame or to reconnect.
@@ -175,8 +219,9 @@ internal sealed class PeerLink
                 continue;
             }
 
-            lock (_lock) (_socket, _tls) = (socket, tls);
-            Pump(socket, tls is not null);
+            using var compressor = _acceptsZstd ? new FrameCompressor() : null;
+            lock (_lock) (_socket, _tls, _compressor) = (socket, tls, compressor);
+            Pump(socket, tls is not null, compressor);
             Disconnect();
             socket.Dispose();
             if (_stopping) return;
@@ -186,30 +231,32 @@ internal sealed class PeerLink
     }
 
     // Sends the frames that callers had to queue, until the connection breaks.
-    private void Pump(Socket socket, bool hasTls)
+    private void Pump(Socket socket, bool hasTls, FrameCompressor? compressor)
     {
         try
         {
             ulong? announced = null;
             while (!_stopping && !_transport.Processes.HasOther(_node, _process))
             {
+                var hasSent = compressor is not null && SendFromBacklog(socket, compressor);
                 // Send an empty frame whenever this node's write-ahead log has advanced. Every frame reports the log
                 // position, which the other node records to detect a rolled-back data directory. Two followers would
                 // otherwise send each other nothing.
-                if (_transport.Copies?.WalBatch is { } batch && batch != announced)
+                if (!hasSent && _transport.Copies?.WalBatch is { } batch && batch != announced)
                 {
                     announced = batch;
                     Send(new PeerFrame());
                 }
 
-                bool empty;
+                bool empty, hasBacklog;
                 lock (_lock)
                 {
                     if (_socket != socket) return;
-                    empty = SendQueued(socket);
+                    (empty, hasBacklog) = (SendQueued(socket), _backlog.Count > 0);
                 }
 
                 TcpLivenessTimeout.Follow(socket, _transport.SilenceMax);
+                if (hasBacklog) continue;
                 if (empty)
                 {
                     _gate.Wait(_transport.IdleCheck);
@@ -223,7 +270,8 @@ internal sealed class PeerLink
                 }
             }
         }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        catch (Exception e) when (e is SocketException or ObjectDisposedException or OutOfMemoryException
+            or ZstdException)
         {
             if (!_stopping) PeerLogMessages.LinkBroken(_logger, _node.Value, e.Message);
         }
@@ -331,7 +379,7 @@ internal sealed class PeerLink
         }
 
         if (_transport.Refusal(answer, _node) is { } refusal) throw new IOException(refusal);
-        _process = answer.ProcessId;
+        (_process, _acceptsZstd) = (answer.ProcessId, answer.AcceptsZstd);
         if (_transport.Processes.HasOther(_node, _process))
             throw new IOException($"another process is connected as node {_node}");
     }
@@ -342,7 +390,8 @@ internal sealed class PeerLink
         {
             _socket?.Dispose();
             _tls?.Dispose();
-            (_socket, _tls) = (null, null);
+            (_socket, _tls, _compressor, _isCompressing) = (null, null, null, false);
+            while (_backlog.TryDequeue(out var waiting)) BufferPool.Return(waiting.Frame.Array!);
             while (_queue.TryDequeue(out var frame)) BufferPool.Return(frame.Array!);
             CountQueued(-_queuedBytes);
             _sentOfFirst = 0;

@@ -92,6 +92,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// </summary>
     internal Func<uint> ClusterVersion { get; init; } = static () => ClusterVersions.First;
 
+    /// <summary>Whether data for a node should be compressed. It is called for each frame that carries data.</summary>
+    internal Func<NodeId, bool> CompressesFor { get; init; } = static _ => false;
+
     /// <summary>The TLS configuration, or null if all connections use plain text.</summary>
     internal NodeTls? Tls { get; init; }
 
@@ -203,6 +206,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         ToNodeId = node.Value,
         PeerAddress = _self.Address,
         ClusterVersion = ClusterVersions.Newest,
+        AcceptsZstd = true,
         Tls = Tls switch { null => TlsSupport.None, { Required: true } => TlsSupport.Needed, _ => TlsSupport.Taken },
     };
 
@@ -383,6 +387,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             var isCounted = tls is not null || Tls is null;
             var traffic = LinkTo(from)?.Traffic;
             PeerProgressAnnouncement? run = null;
+            using var decompressor = new FrameDecompressor();
             while (frames.TryRead(out body))
             {
                 // A connection is counted at its first frame, because one that only sends a Hello is a probe for TLS
@@ -390,7 +395,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 if (!isCounted) Plain?.Count(PlainConnections.Nodes);
                 isCounted = true;
                 traffic?.CountReceived(body.Length);
-                var frame = PeerFrame.Parser.ParseFrom(body);
+                var frame = frames.IsCompressed ? decompressor.Decode(body) : PeerFrame.Parser.ParseFrom(body);
                 Copies?.Observe(hello, frame, ref run);
                 if (frame.Probe != 0) Send(from, new PeerFrame { ProbeAnswer = frame.Probe });
                 if (frame.ProbeAnswer != 0) Processes.Answered(hello, frame.ProbeAnswer);
@@ -400,7 +405,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException
             or InvalidDataException or InvalidProtocolBufferException or OutOfMemoryException)
         {
-            if (!_stopping) PeerLogMessages.ReceiveEnded(logger, e.Message);
+            if (!_stopping)
+                PeerLogMessages.ReceiveEnded(logger, from == NodeId.None ? e.Message : $"node {from}: {e.Message}");
         }
         finally
         {

@@ -25,7 +25,7 @@ internal sealed class End : IFrameReceiver, IDisposable
 
     public End(ulong node, string cluster, IPEndPoint? endPoint = null, int connectionsMax = int.MaxValue,
         Func<uint>? clusterVersion = null, NodeTls? tls = null, ILoggerFactory? loggers = null,
-        Func<string, IPAddress[]>? resolve = null)
+        Func<string, IPAddress[]>? resolve = null, bool compresses = false)
     {
         _identity =
             new PeerIdentity(ByteString.CopyFromUtf8(cluster).Memory, new NodeId(node), new[] { (byte)node });
@@ -35,6 +35,7 @@ internal sealed class End : IFrameReceiver, IDisposable
         {
             RedialPause = Never, IdleCheck = Never, ConnectTimeout = Never, GreetingTimeout = Never,
             SilenceMax = SilenceMax, ClusterVersion = clusterVersion ?? (() => 1), Tls = tls, Plain = Plain,
+            CompressesFor = _ => compresses,
             Resolve = resolve ?? (host => throw new InvalidOperationException($"{host} was looked up")),
             Limit = new ConnectionLimit("PeerAddress", connectionsMax, new BootTimeSource(), NullLogger.Instance),
         };
@@ -53,9 +54,12 @@ internal sealed class End : IFrameReceiver, IDisposable
 
     public Func<NodeId, Hello, string?> Refuse { get; init; } = (_, _) => null;
 
+    /// <summary>Changes each handshake that this node sends.</summary>
+    public Action<Hello>? AdjustHello { get; init; }
+
     public void Start(End[] ends)
     {
-        Transport.Start(_identity, Refuse);
+        Transport.Start(_identity, Refuse, AdjustHello);
         Transport.SetPeers(
             ends.ToDictionary(e => e._identity.Node, IReadOnlyList<string> (e) => [e.EndPoint.ToString()]));
     }

@@ -62,7 +62,6 @@ internal sealed class Operation
     public KvConsistency Consistency;
     public uint MaxStalenessMilliseconds;
     public ulong AtRevision;
-    public long Deadline;
     public TimeSpan Timeout;
 
     // The state of the attempts. Only the operation's current owner accesses these fields.
@@ -79,6 +78,9 @@ internal sealed class Operation
     public int Attempts;
     /// <summary>How many cluster maps have arrived while the operation was waiting for one.</summary>
     public int MapsAwaited;
+    public long Deadline;
+    /// <summary>In a bulk load, the sender's total queue time when the deadline was last extended.</summary>
+    public long QueueTicks;
     public long SentAt;
     public long DueAt;
     public int WireBytes;

@@ -28,7 +28,8 @@ internal sealed class SessionSender : IOperationSender
 
     private readonly NodeConnection _connection;
     private readonly Dispatcher _dispatcher;
-    private readonly bool _isBulk;
+    /// <summary>Null unless the client is a bulk load.</summary>
+    private readonly BulkQueueTime? _bulk;
     private readonly Lock _gate = new();
     private readonly List<Operation> _expired = [];
     private readonly List<Operation> _misplaced = [];
@@ -41,7 +42,7 @@ internal sealed class SessionSender : IOperationSender
     private SessionStream? _stream;
 
     public SessionSender(NodeConnection connection, Dispatcher dispatcher, bool isBulk) =>
-        (_connection, _dispatcher, _isBulk) = (connection, dispatcher, isBulk);
+        (_connection, _dispatcher, _bulk) = (connection, dispatcher, isBulk ? new BulkQueueTime() : null);
 
     /// <summary>
     /// Whether the queue should be sent now. The caller must hold the lock. Delayed writes are checked again on the
@@ -58,6 +59,7 @@ internal sealed class SessionSender : IOperationSender
             closed = _closed;
             if (!closed)
             {
+                _bulk?.Enqueued(operation);
                 _queue.Add(operation);
                 _isUrgent |= !operation.IsWrite || operation.Value.Length > HeldValueBytesMax;
                 if (_pumping) return;
@@ -83,6 +85,7 @@ internal sealed class SessionSender : IOperationSender
         SessionStream? stream;
         lock (_gate)
         {
+            if (_bulk is not null) _queue.ForEach(_bulk.ExtendUnsent);
             WaitingList.TakeExpired(_queue, now, _expired);
             pending = _queue.Count > 0 || _pumping;
             stream = _stream;
@@ -131,7 +134,7 @@ internal sealed class SessionSender : IOperationSender
                 }
                 (_queue, _taken, _isUrgent) = (_taken, _queue, false);
             }
-            var bytesMax = _isBulk ? BulkRequestBytesMax : RequestBytesMax;
+            var bytesMax = _bulk is null ? RequestBytesMax : BulkRequestBytesMax;
             for (var index = 0; index < _taken.Count;)
             {
                 var stream = OpenStream();
@@ -158,7 +161,7 @@ internal sealed class SessionSender : IOperationSender
         SessionStream stream;
         try
         {
-            stream = new SessionStream(_connection, _dispatcher, _isBulk);
+            stream = new SessionStream(_connection, _dispatcher, _bulk);
         }
         // A channel throws here if it has been disposed, for example. The pump must survive to fail its operations.
         catch (Exception e) when (e is ObjectDisposedException or RpcException)

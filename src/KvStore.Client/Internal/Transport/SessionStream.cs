@@ -28,6 +28,7 @@ internal sealed class SessionStream
 
     private readonly NodeConnection _connection;
     private readonly Dispatcher _dispatcher;
+    private readonly BulkQueueTime? _bulk;
     private readonly AsyncDuplexStreamingCall<OutgoingRequest, IncomingResponse> _call;
     private readonly OutgoingRequest _request = new();
     private readonly Action _readOn;
@@ -42,14 +43,15 @@ internal sealed class SessionStream
     private long _sentAt;
     private int _unansweredWrites;
 
-    public SessionStream(NodeConnection connection, Dispatcher dispatcher, bool isBulk)
+    public SessionStream(NodeConnection connection, Dispatcher dispatcher, BulkQueueTime? bulk)
     {
         _connection = connection;
         _dispatcher = dispatcher;
+        _bulk = bulk;
         _readOn = Read;
         _heardAt = dispatcher.Now;
         _call = connection.Invoker.AsyncDuplexStreamingCall(SessionMethod.Instance, null,
-            isBulk ? new CallOptions(new Metadata { { CallHeaders.Bulk, "1" } }) : default);
+            bulk is not null ? new CallOptions(new Metadata { { CallHeaders.Bulk, "1" } }) : default);
     }
 
     /// <summary>
@@ -110,7 +112,11 @@ internal sealed class SessionStream
         lock (_gate)
         {
             if (_slots.Count == 0) return false;
-            _slots.Take(o => o.Deadline <= now || o.IsClaimed, expired);
+            _slots.Take(o =>
+            {
+                _bulk?.ExtendSent(o);
+                return o.Deadline <= now || o.IsClaimed;
+            }, expired);
             var silentSince = now - _dispatcher.AttemptTicks;
             if (Volatile.Read(ref _heardAt) <= silentSince)
                 _slots.Take(o => o.SentAt <= silentSince && _dispatcher.IsRoutedElsewhere(o, _connection), misplaced);
@@ -141,6 +147,7 @@ internal sealed class SessionStream
                     continue;
                 }
                 if (operation.Sequence == 0 && operation.Session is { } session) operation.Sequence = session.Take();
+                _bulk?.ExtendUnsent(operation);
                 operation.SentAt = now;
                 if (operation.IsWrite) _unansweredWrites++;
                 var id = _slots.Add(operation);
@@ -191,9 +198,14 @@ internal sealed class SessionStream
 
     private void Receive(IncomingResponse response)
     {
-        Volatile.Write(ref _heardAt, _dispatcher.Now);
+        var (now, before) = (_dispatcher.Now, Volatile.Read(ref _heardAt));
+        Volatile.Write(ref _heardAt, now);
         _connection.Works();
         using (response) Receive(response.Message);
+        // Only results and redirects show that the time was spent in the queue. Other errors may follow a stall.
+        if (_bulk is not null
+            && _failed.TrueForAll(static each => each.Failure.Code is ErrorCode.NotLeader or ErrorCode.EpochNotMatch))
+            _bulk.Add(now - before);
         foreach (var (operation, failure) in _failed) _dispatcher.OnFailure(operation, failure);
         _failed.Clear();
     }
@@ -225,6 +237,7 @@ internal sealed class SessionStream
             }
         }
         if (_slots.Answered(id) is not { } operation) return;
+        _bulk?.Answered(operation);
         if (operation.IsWrite && operation.SentAt == _sentAt) _unansweredWrites--;
         if (kind == ErrorField) _failed.Add((operation, Failure.From(Error.Parser.ParseFrom(answer))));
         else if (kind != AnswerField(operation.Kind))

@@ -1,0 +1,40 @@
+using KvStore.Client.Tests.Fakes;
+
+namespace KvStore.Client.Tests;
+
+/// <summary>These tests use a fake node, because a real one cannot advance the client's clock per request.</summary>
+public sealed class BulkTimeoutTests
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromHours(1), TimeLimit = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public async Task A_bulk_write_expires_if_the_node_is_silent_but_not_while_it_waits_behind_earlier_writes()
+    {
+        var clock = new ClientClock();
+        await using var cluster = await FakeCluster.StartAsync(nodes: 1);
+        await using var client =
+            await cluster.ConnectAsync(KvTransport.Bulk, o => (o.TimeProvider, o.Timeout) = (clock, Timeout));
+        await client.PutAsync("a", "0");
+
+        // Each write fills a request. The node answers it a quarter of the timeout after the previous one has returned.
+        using var returned = new SemaphoreSlim(0);
+        cluster.Node(1).OnBatch = () =>
+        {
+            Assert.True(returned.Wait(TimeLimit));
+            clock.Advance(Timeout / 4);
+        };
+        var puts = Enumerable.Range(0, 40).Select(async _ =>
+        {
+            await client.PutAsync("a", new byte[60 << 10]);
+            returned.Release();
+        }).ToList();
+        returned.Release();
+        await Task.WhenAll(puts).WaitAsync(TimeLimit);
+
+        cluster.Node(1).Next(Fate.Silence);
+        var unanswered = client.PutAsync("a", "1").AsTask();
+        Assert.True(await cluster.Node(1).Silenced.WaitAsync(TimeLimit));
+        clock.Advance(2 * Timeout);
+        await Assert.ThrowsAsync<KvTimeoutException>(() => unanswered.WaitAsync(TimeLimit));
+    }
+}
