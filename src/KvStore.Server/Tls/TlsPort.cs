@@ -33,6 +33,11 @@ internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> 
         {
             OnConnection = context => new(OptionsFor(context.Connection)), HandshakeTimeout = ClientTls.HandshakeMax,
         });
+        listen.Use(next => connection =>
+        {
+            connection.Transport = new FullRecordPipe(connection.Transport);
+            return next(connection);
+        });
         listen.Use(next => behind = connection =>
         {
             connection.Features.GetRequiredFeature<ThrottledHandshakePipe>().End();
