@@ -1,4 +1,6 @@
 using System.Buffers;
+using Google.Protobuf;
+using Grpc.Core;
 
 namespace KvStore.Server.Grpc;
 
@@ -14,8 +16,16 @@ internal sealed class LargeBufferWriter(IBufferWriter<byte> response, int messag
 
     private int _left = messageBytes;
 
-    public static IBufferWriter<byte> For(IBufferWriter<byte> response, int messageBytes) =>
-        messageBytes <= BlockBytes ? response : new LargeBufferWriter(response, messageBytes);
+    /// <summary>Serializes a gRPC response, and returns its size.</summary>
+    public static int Serialize(IMessage message, SerializationContext context)
+    {
+        var size = message.CalculateSize();
+        context.SetPayloadLength(size);
+        var writer = context.GetBufferWriter();
+        message.WriteTo(size <= BlockBytes ? writer : new LargeBufferWriter(writer, size));
+        context.Complete();
+        return size;
+    }
 
     public void Advance(int count)
     {

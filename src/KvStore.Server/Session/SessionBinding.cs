@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1;
 using KvStore.Server.Grpc;
@@ -5,19 +6,32 @@ using KvStore.Server.Keys;
 
 namespace KvStore.Server.Session;
 
-/// <summary>Binds the Kv service with its Session method on raw bytes instead of generated messages.</summary>
+/// <summary>
+/// Binds the Kv service with faster serialization than the generated code has. The Session method works on raw bytes,
+/// and unary responses, such as the pages of a scan, are written into large buffers.
+/// </summary>
 internal static class SessionBinding
 {
     public static ServerServiceDefinition Bind(KvService service, SessionService sessions)
     {
         var builder = ServerServiceDefinition.CreateBuilder();
-        Kv.BindService(service).BindService(new SessionExcludingBinder(builder));
+        Kv.BindService(service).BindService(new Binder(builder));
         builder.AddMethod(RawMessages.Session, sessions.RunAsync);
         return builder.Build();
     }
 
-    private sealed class SessionExcludingBinder(ServerServiceDefinition.Builder builder) : PassThroughBinder(builder)
+    private sealed class Binder(ServerServiceDefinition.Builder builder) : PassThroughBinder(builder)
     {
+        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+            UnaryServerMethod<TRequest, TResponse>? handler)
+        {
+            var responses = Marshallers.Create(
+                static (response, context) => LargeBufferWriter.Serialize((IMessage)response, context),
+                method.ResponseMarshaller.ContextualDeserializer);
+            base.AddMethod(new(method.Type, method.ServiceName, method.Name, method.RequestMarshaller, responses),
+                handler);
+        }
+
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
             DuplexStreamingServerMethod<TRequest, TResponse>? handler)
         {

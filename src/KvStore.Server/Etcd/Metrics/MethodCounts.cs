@@ -46,14 +46,8 @@ internal sealed class MethodCounts(IMethod method)
                 Interlocked.Add(ref _receivedBytes, context.PayloadLength);
                 return plain.RequestMarshaller.ContextualDeserializer(context);
             }),
-            Marshallers.Create((response, context) =>
-            {
-                // The generated marshaller would compute the size again, which visits every key of a list.
-                var message = (IMessage)response!;
-                var size = message.CalculateSize();
-                Interlocked.Add(ref _sentBytes, size);
-                context.SetPayloadLength(size);
-                message.WriteTo(LargeBufferWriter.For(context.GetBufferWriter(), size));
-                context.Complete();
-            }, plain.ResponseMarshaller.ContextualDeserializer));
+            Marshallers.Create(
+                (response, context) =>
+                    Interlocked.Add(ref _sentBytes, LargeBufferWriter.Serialize((IMessage)response!, context)),
+                plain.ResponseMarshaller.ContextualDeserializer));
 }
