@@ -38,6 +38,8 @@ internal sealed class WebHostFactory(
             sockets.CreateBoundListenSocket = ports.Take;
             // HTTP/1.1 has no flow-control window, so this buffer bounds the memory that an unread request takes.
             sockets.MaxReadBufferSize = memory.StreamWindowBytes / 4;
+            // This saves a system call for every read, and costs an idle connection one buffer of 4 KiB.
+            sockets.WaitForDataBeforeAllocatingBuffer = false;
         });
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => ConfigureClientPort(kestrel, node, memory));
         builder.Services.AddSingleton<IConnectionListenerFactory>(new SocketlessListener());
