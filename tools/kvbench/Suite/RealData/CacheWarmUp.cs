@@ -13,16 +13,17 @@ internal static class CacheWarmUp
     public static async Task<(double DiskReads, bool HasSettled)> RunAsync(Workspace workspace, int nodes,
         Func<TimeSpan, Task<long>> read)
     {
-        var (clock, previous) = (Stopwatch.StartNew(), double.PositiveInfinity);
+        var (clock, earlier, previous) = (Stopwatch.StartNew(), double.PositiveInfinity, double.PositiveInfinity);
         while (true)
         {
             var before = await ReadMissesAsync();
             var records = await read(clock.Elapsed);
             var diskReads = (await ReadMissesAsync() - before) / records;
             Console.Error.WriteLine($"  {diskReads:N3} disk reads per record after {clock.Elapsed.TotalSeconds:N0} s");
-            var hasSettled = Math.Min(diskReads, previous - diskReads) < ImprovementMin;
+            // The comparison spans two passes, so that one noisy pass does not end the warm-up.
+            var hasSettled = Math.Min(diskReads, earlier - diskReads) < ImprovementMin;
             if (hasSettled || clock.Elapsed > TimeLimit) return (diskReads, hasSettled);
-            previous = diskReads;
+            (earlier, previous) = (previous, diskReads);
         }
 
         Task<double> ReadMissesAsync() => NodeMetrics.SumAsync(workspace, nodes, "kvstore_record_cache_misses_total");
