@@ -1,4 +1,6 @@
+using KvStore.Client.Internal.Transactions.Turns;
 using KvStore.Client.Locks;
+using KvStore.Client.Tests.Fakes;
 using KvStore.Client.Transactions;
 using KvStore.Server.Tests.EndToEnd;
 using TransactionRequest = KvStore.Protocol.V1.TransactionRequest;
@@ -100,6 +102,7 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
         Assert.Equal([0.0, 2, 0, 5], entries.Select(entry => Math.Round(entry.TimeToLive?.TotalHours ?? 0)));
         Assert.Equal(lease, entries[0].Lease);
         await held.DisposeAsync();
+        await using var successor = await Client.Locks.AcquireAsync(held.Name);
         await Assert.ThrowsAsync<KvFencedException>(
             async () => await client.UpdateAsync("a/new", KvUpdate.Increment(), new() { Fence = held.Fence }));
     }
@@ -194,7 +197,9 @@ public sealed class AtomicUpdateTests(SingleNode node) : CrossRangeTest(node)
     public async Task A_body_that_reads_a_key_and_updates_it_takes_a_turn_after_a_conflict()
     {
         var turns = new TurnCalls();
-        await using var client = Connect(turns);
+        // The stopped clock keeps the key contended.
+        await using var client = new KvClient([Node.Endpoint], new KvClientOptions { Timeout = Patiently.Limit },
+            address => new InterceptedChannel(address, turns)) { HotKeys = new HotKeys(new ManualTimeProvider()) };
         await client.RunAsync(async tx =>
         {
             await tx.GetAsync("a");

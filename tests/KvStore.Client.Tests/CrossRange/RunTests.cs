@@ -127,7 +127,7 @@ public sealed class RunTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Fact]
-    public async Task A_fenced_transaction_commits_only_while_the_lock_is_held()
+    public async Task A_fenced_transaction_cannot_commit_once_the_lock_has_been_acquired_again()
     {
         var held = await Client.Locks.AcquireAsync("run", new KvLockOptions { TimeToLive = Hour });
         var fenced = new KvRunOptions { Fence = held.Fence };
@@ -136,6 +136,7 @@ public sealed class RunTests(SingleNode node) : CrossRangeTest(node)
         {
             await IncrementBothAsync(tx);
             await held.DisposeAsync();
+            await using var successor = await Client.Locks.AcquireAsync(held.Name);
         }, fenced));
         Assert.Equal("a=1 u=1", await StoredAsync());
 

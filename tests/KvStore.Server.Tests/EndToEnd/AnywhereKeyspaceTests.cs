@@ -38,6 +38,7 @@ public sealed class AnywhereKeyspaceTests(SingleNode node) : DivisibleKeysTests(
         Assert.True(await NextIdAsync() > first);
         await client.PutAsync("i/fenced", "after", fenced);
         await held.ReleaseAsync();
+        await using var successor = await client.Locks.AcquireAsync(held.Name);
         await Assert.ThrowsAsync<KvFencedException>(async () => await client.PutAsync("i/fenced", "late", fenced));
 
         async Task<long> NextIdAsync()

@@ -69,6 +69,7 @@ public sealed class HttpCoordinationTests(HttpCluster cluster) : IClassFixture<H
         foreach (var node in (ApiClient[])[two, one])
             Assert.Equal("true",
                 (await node.PostAsync("queues/mails/complete", complete, "Idempotency-Key: c"))["succeeded"]);
+        await using var successor = await cluster.Sdk.Locks.AcquireAsync((string)job.Json["fence"]!["lock"]!);
         (await one.PostAsync("queues/mails/complete", complete)).Expect(409, "FENCED");
         Assert.Equal("1", (await one.GetAsync("keys/sent")).Headers["KvStore-Version"]);
         Assert.Equal(0, await queue.CountAsync());

@@ -84,9 +84,10 @@ await CheckAsync("a lease keeps its key until it is revoked", async () =>
     await client.Leases.RevokeAsync(lease.Id);
     while (await client.ExistsAsync("user/35/session")) await Task.Delay(20);
 });
-await CheckAsync("a released lock fences its writes", async () =>
+await CheckAsync("the next holder of a lock fences the writes of the previous one", async () =>
 {
     await held.ReleaseAsync();
+    await using var successor = await client.Locks.AcquireAsync(held.Name);
     await ThrowsAsync<KvFencedException>(async () => await client.PutAsync("user/36/count", "0", fenced));
 });
 var keys = await client.CountAsync(KvRange.Prefix("user/"));
