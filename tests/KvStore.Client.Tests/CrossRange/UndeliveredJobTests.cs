@@ -42,8 +42,16 @@ public sealed class UndeliveredJobTests(SingleNode node) : CrossRangeTest(node)
                     options => (options.Concurrency, options.Queue, options.TimeToLive) = (8, OneAttempt, Hour))
                 .BuildServiceProvider();
             var worker = services.GetRequiredService<IHostedService>();
-            (start.IsEnabled, start.Action) = (!failsToCreate, () => stopping.TrySetResult(worker.StopAsync(default)));
+            // The service runs before StartAsync has returned, and StopAsync does nothing until then.
+            using var started = new ManualResetEventSlim();
+            start.IsEnabled = !failsToCreate;
+            start.Action = () =>
+            {
+                started.Wait();
+                stopping.TrySetResult(worker.StopAsync(default));
+            };
             await worker.StartAsync(default);
+            started.Set();
             await stopping.Task.Unwrap().WaitAsync(Patiently.Limit);
         }
         for (var i = 0; i < 8; i++) Assert.Equal(1, (await queue.TryTakeAsync(Long))?.Attempt);

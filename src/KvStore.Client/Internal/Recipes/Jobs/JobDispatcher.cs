@@ -65,12 +65,12 @@ internal sealed class JobDispatcher<TJob> where TJob : class
             var feed = Feeds.GetOrAdd((source.Client, source.Identity, shared), _ =>
                 new JobDispatcher<TJob>(source, shared));
             var request = new JobRequest<TJob>(wait, feed.Time);
-            if (!feed.TryAdd(request)) continue;
             using var cancellation = cancellationToken.Register(() =>
             {
                 request.TrySetCanceled(cancellationToken);
                 feed.Wake();
             });
+            if (!feed.TryAdd(request)) continue;
             await ((Task)request.Task).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             // A cancelled caller may dispose the client next. Wait until any job that was locked for this caller has
             // been released, because that needs the client.
