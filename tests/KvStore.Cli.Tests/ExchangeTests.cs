@@ -210,7 +210,8 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
         }
     }
 
-    private Task<CliRun> ImportAsync(string text) => CliRun.OfAsync(["import"], node.Endpoint, text);
+    private Task<CliRun> ImportAsync(string text) =>
+        CliRun.OfAsync(["import", "--timeout", "60s"], node.Endpoint, text);
 
     private async Task<string> ExportAsync(params string[] arguments)
     {

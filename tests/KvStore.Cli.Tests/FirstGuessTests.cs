@@ -49,7 +49,8 @@ public sealed class FirstGuessTests(SingleNode node) : IClassFixture<SingleNode>
     public async Task Lock_list_still_waits_for_a_lock_and_names_the_command_that_lists()
     {
         await using var client = await node.ConnectAsync();
-        await using var held = await client.Locks.AcquireAsync("list", new() { Value = "me" });
+        await using var held =
+            await client.Locks.AcquireAsync("list", new() { Value = "me", TimeToLive = TimeSpan.FromHours(1) });
         var run = await RunAsync("lock list --wait 1ms");
         Assert.Equal(6, run.ExitCode);
         Assert.Contains("To list locks and elections, use kvctl locks", run.Error, StringComparison.Ordinal);

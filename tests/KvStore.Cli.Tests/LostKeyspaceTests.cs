@@ -118,6 +118,7 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
         Assert.Contains("nothing has changed", (await RunAsync($"{recover} --abandon cache")).Error,
             StringComparison.Ordinal);
         await RunAsync($"{recover} --abandon cache --yes");
+        if (isReplacedFirst) await UntilCacheIsOnThirdNodeAsync();
         await RunAsync($"{recover} --abandon cache --yes");
         if (!isReplacedFirst) await AdmitAsync(replacement);
         await RunAsync("node replace 3");
@@ -149,6 +150,14 @@ public sealed class LostKeyspaceTests : IAsyncLifetime
         await Patiently.UntilAsync(async () => (await _client.Cluster.MapAsync()).Groups[0].Replicas
             .Any(replica => replica is { Node: 3, IsLost: false, Kind: KvReplicaKind.Voter }), "the node has the map");
     }
+
+    /// <summary>While its only voter moves, a group can appear to have no quorum.</summary>
+    private Task UntilCacheIsOnThirdNodeAsync() => Patiently.UntilAsync(async () =>
+    {
+        var map = await _client.Cluster.MapAsync();
+        var group = map.Ranges.Single(range => range.Keyspace == "cache").Group;
+        return map.Groups.Single(each => each.Id == group).Replicas is [{ Node: 3, IsLost: false }];
+    }, "the recovered group is on the third node");
 
     /// <summary>Runs a continuous backup until it has a recovery point and the steps are done.</summary>
     private async Task SaveAsync(KvBackupStore store, string[]? keyspaces, Func<Task> steps)

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using KvStore.Client.Locks;
 using KvStore.Client.Recipes;
 using KvStore.Server.Tests.EndToEnd;
 
@@ -6,6 +7,7 @@ namespace KvStore.Cli.Tests;
 
 public sealed class QueueCommandTests(SingleNode node) : IClassFixture<SingleNode>
 {
+    private static readonly KvLockOptions Long = new() { TimeToLive = TimeSpan.FromHours(1) };
     private static readonly KvWorkQueueOptions OneAttempt = new() { MaxAttempts = 1 };
 
     [Fact]
@@ -29,7 +31,7 @@ public sealed class QueueCommandTests(SingleNode node) : IClassFixture<SingleNod
         var day = TimeSpan.FromDays(1);
         var queue = new KvWorkQueue(client, "retried", new() { RetryDelay = day, MaxRetryDelay = day });
         var id = await queue.EnqueueAsync("poison");
-        await (await queue.TakeAsync()).FailAsync("no");
+        await (await queue.TakeAsync(Long)).FailAsync("no");
         await queue.EnqueueAsync("good");
         var shown = JsonNode.Parse((await RunAsync("show retried -o json")).Output)!;
         Assert.Equal((1, 1, id, 1, "poison"), ((int)shown["ready"]!, (int)shown["delayed"]!,
@@ -56,7 +58,7 @@ public sealed class QueueCommandTests(SingleNode node) : IClassFixture<SingleNod
         Assert.Equal("37\n", (await RunAsync("dead-letters requeue dead --all")).Output);
         Assert.True(await queue.GetStatusAsync() is { Ready: 38, DeadLetters: 0 });
 
-        await (await queue.TakeAsync()).FailAsync("again");
+        await (await queue.TakeAsync(Long)).FailAsync("again");
         Assert.Equal("1\n", (await RunAsync("dead-letters delete dead --all")).Output);
         Assert.True(await queue.GetStatusAsync() is { Ready: 37, DeadLetters: 0 });
     }
@@ -71,7 +73,7 @@ public sealed class QueueCommandTests(SingleNode node) : IClassFixture<SingleNod
     {
         await Task.WhenAll(Enumerable.Range(0, jobs).Select(_ => queue.EnqueueAsync("mail")));
         await Task.WhenAll(Enumerable.Range(0, jobs)
-            .Select(async _ => await (await queue.TakeAsync()).FailAsync("bounced")));
+            .Select(async _ => await (await queue.TakeAsync(Long)).FailAsync("bounced")));
     }
 
     private Task<CliRun> RunAsync(string line) => CliRun.OfAsync(["queue", .. line.Split(' ')], node.Endpoint);

@@ -18,9 +18,8 @@ public sealed class CollectionFaultTests
         var older = Collection(client, ByEmail);
         await client.RunAsync(tx => Task.WhenAll(
             Enumerable.Range(0, Members).Select(id => older.InsertAsync(tx, new(id, $"{id}")))));
-        await client.Cluster.SplitRangeAsync("members/");
+        var records = (await client.Cluster.SplitRangeAsync("members/")).Single(part => part.Keys.Start == "members/");
         var map = await client.Cluster.MapAsync();
-        var records = map.Ranges.Single(range => range.Keys.Start == "members/");
         await client.Cluster.MoveRangeAsync(records.Id, map.Groups.First(g => g.Id != 0 && g.Id != records.Group).Id);
         var newer = Enumerable.Range(0, Writers).Select(_ => cluster.CreateClient()).ToList();
 

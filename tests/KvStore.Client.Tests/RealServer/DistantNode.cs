@@ -10,9 +10,6 @@ internal sealed class DistantNode : Interceptor
     private static readonly AsyncLocal<TimeSpan> Travelled = new();
     private int _gets, _probes, _watchStreams, _watchResponses;
 
-    /// <summary>The client's clock. It jumps ahead by the round trip, but only for the caller of a probe.</summary>
-    public static TimeProvider Clock { get; } = new TravelClock();
-
     public TimeSpan RoundTrip { get; set; }
 
     public bool IsLagging { get; set; }
@@ -92,9 +89,15 @@ internal sealed class DistantNode : Interceptor
         }
     }
 
-    private sealed class TravelClock : TimeProvider
+    /// <summary>The client's clock. It jumps ahead by the round trip, but only for the caller of a probe.</summary>
+    internal sealed class TravelClock : TimeProvider
     {
-        public override long GetTimestamp() =>
-            System.GetTimestamp() + (long)(Travelled.Value.TotalSeconds * TimestampFrequency);
+        private long _stoppedAt = long.MaxValue;
+
+        /// <summary>Stops the time, so that a watch never gives up on a node. Timers still fire.</summary>
+        public void Stop() => Volatile.Write(ref _stoppedAt, System.GetTimestamp());
+
+        public override long GetTimestamp() => Math.Min(System.GetTimestamp(), Volatile.Read(ref _stoppedAt))
+            + (long)(Travelled.Value.TotalSeconds * TimestampFrequency);
     }
 }

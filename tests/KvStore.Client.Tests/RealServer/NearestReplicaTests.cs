@@ -12,6 +12,7 @@ public sealed class NearestReplicaTests : IAsyncLifetime
     private static readonly TimeSpan Middle = TimeSpan.FromMinutes(1), Far = TimeSpan.FromMinutes(3);
 
     private readonly DistantNode[] _links = [new(), new(), new()];
+    private readonly DistantNode.TravelClock _clock = new();
     private SomeNodes _nodes = null!;
     private KvClient _client = null!;
 
@@ -23,7 +24,7 @@ public sealed class NearestReplicaTests : IAsyncLifetime
         _client = new KvClient(_nodes.Endpoints,
             new KvClientOptions
             {
-                Timeout = Patiently.Limit, Transport = KvTransport.Unary, TimeProvider = DistantNode.Clock,
+                Timeout = Patiently.Limit, Transport = KvTransport.Unary, TimeProvider = _clock,
             },
             url => new InterceptedChannel(url, _links[_nodes.Endpoints.ToList().IndexOf(url)]));
         await _client.PutAsync(Key, "0");
@@ -91,13 +92,14 @@ public sealed class NearestReplicaTests : IAsyncLifetime
     [Fact]
     public async Task A_watch_stays_at_the_replica_whose_confirmation_is_on_its_way_during_a_compaction()
     {
+        var first = (await _client.PutAsync(Key, "1")).Revision;
+        await _client.PutAsync(Key, "2");
+        var last = (await _client.PutAsync(Key, "3")).Revision;
+        _clock.Stop();
         var (far, near) = (_links[Group.Leader - 1], _links[Group.Leader % 3]);
         TaskCompletionSource compacted = new(), refused = new();
         (near.ProbesWaitFor, far.EventsWaitFor) = (compacted.Task, refused.Task);
         foreach (var link in _links.Where(link => link != near)) link.RoundTrip = Far;
-        var first = (await _client.PutAsync(Key, "1")).Revision;
-        await _client.PutAsync(Key, "2");
-        var last = (await _client.PutAsync(Key, "3")).Revision;
         await using var watch = _client.WatchAsync(KvRange.Single(Key), new KvWatchOptions { FromRevision = first })
             .GetAsyncEnumerator();
         var next = watch.MoveNextAsync();
@@ -105,7 +107,12 @@ public sealed class NearestReplicaTests : IAsyncLifetime
         await Patiently.UntilAsync(() => far.WatchResponses > 0, "the leader has accepted the watch");
         await _client.CompactAsync(last, Key);
         compacted.SetResult();
-        await Patiently.UntilAsync(() => near.WatchResponses > 0, "the near node has responded");
+        await Patiently.UntilAsync(async () =>
+        {
+            // The watch moves only after a probe that the near node has answered in time and while it was up to date.
+            await _client.Dispatcher.Nearest.ProbeAsync(Group, TimeSpan.Zero);
+            return near.WatchResponses > 0;
+        }, "the near node has responded");
         refused.SetResult();
 
         Assert.True(await next);
