@@ -2,6 +2,7 @@ using System.Net;
 using KvStore.Client;
 using KvStore.Integrations.Tests.Snippets;
 using KvStore.Integrations.Tests.Support;
+using KvStore.Jepsen.Processes;
 using KvStore.Orleans;
 using KvStore.Testing;
 using Microsoft.AspNetCore.Builder;
@@ -54,8 +55,8 @@ public sealed class OrleansClusterTests(SharedNode node) : IClassFixture<SharedN
     [Fact]
     public async Task A_client_finds_the_silo_of_the_manual_and_receives_storage_errors()
     {
-        using var ports = new TestClusterPortAllocator();
-        var (siloPort, gatewayPort) = ports.AllocateConsecutivePortPairs(1);
+        using var ports = PortBlock.Claim(2);
+        var (siloPort, gatewayPort) = (ports[0], ports[1]);
         var builder = node.CreateBuilder();
         OrleansSnippets.Silo(builder);
         builder.Services.AddSingleton<ReminderTicks>().Configure<EndpointOptions>(endpoints =>
@@ -81,8 +82,8 @@ public sealed class OrleansClusterTests(SharedNode node) : IClassFixture<SharedN
     [Fact]
     public async Task The_configuration_that_Aspire_writes_selects_all_providers()
     {
-        using var ports = new TestClusterPortAllocator();
-        var (siloPort, gatewayPort) = ports.AllocateConsecutivePortPairs(1);
+        using var ports = PortBlock.Claim(2);
+        var (siloPort, gatewayPort) = (ports[0], ports[1]);
         var builder = CreateBuilder("Clustering", "Reminders", "GrainStorage:Default");
         builder.UseOrleans(orleans => orleans.ConfigureEndpoints(IPAddress.Loopback, siloPort, gatewayPort));
         builder.Services.AddSingleton<ReminderTicks>();

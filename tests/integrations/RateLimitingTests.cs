@@ -20,8 +20,8 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
     [Fact]
     public async Task One_limit_holds_across_two_instances()
     {
-        await using var first = RateLimitingSnippets.RateLimiting(await ConnectedBuilderAsync());
-        await using var second = RateLimitingSnippets.RateLimiting(await ConnectedBuilderAsync());
+        await using var first = RateLimitingSnippets.RateLimiting(CreateBuilder());
+        await using var second = RateLimitingSnippets.RateLimiting(CreateBuilder());
         await Task.WhenAll(first.StartAsync(), second.StartAsync());
         using var browser = new Browser();
         var permitted = 0;
@@ -37,7 +37,7 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
     [Fact]
     public async Task Each_user_has_a_limit_and_the_global_limit_counts_each_request_once()
     {
-        var builder = await ConnectedBuilderAsync();
+        var builder = CreateBuilder();
         RateLimitingSnippets.RateLimitPerUser(builder);
         builder.Services.AddRateLimiter(limits => limits.UseKvStoreGlobalLimiter("all", Five with { PermitLimit = 6 }));
         await using var app = builder.Build();
@@ -61,7 +61,7 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
     [Fact]
     public async Task The_callback_of_the_application_still_runs_and_its_own_header_takes_precedence()
     {
-        var builder = await ConnectedBuilderAsync();
+        var builder = CreateBuilder();
         builder.Services.AddRateLimiter(limits =>
         {
             limits.AddKvStoreLimiter("callback", Five with { PermitLimit = 1 });
@@ -185,13 +185,17 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
         await Assert.ThrowsAsync<KvPreconditionFailedException>(async () => await limiter.AcquireAsync(2));
     }
 
-    /// <summary>The snippets keep the default timeout, so the client opens its connection and session first.</summary>
-    private async Task<WebApplicationBuilder> ConnectedBuilderAsync()
+    private WebApplicationBuilder CreateBuilder()
     {
-        var client = node.Cluster.CreateClient();
-        await client.IncrementAsync("ratelimits/connected");
         var builder = node.CreateBuilder();
-        builder.Services.AddSingleton<IKvClient>(client);
+        builder.Services.AddSingleton<IKvClient>(
+            node.Cluster.CreateClient(options => options.TimeProvider = new SlowClock()));
         return builder;
+    }
+
+    /// <summary>Stretches the default timeout of 5 s, which the snippets keep, to two minutes.</summary>
+    private sealed class SlowClock : TimeProvider
+    {
+        public override long GetTimestamp() => base.GetTimestamp() / 24;
     }
 }

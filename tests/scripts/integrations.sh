@@ -28,9 +28,10 @@ offline() {
 
 quietly dotnet pack "$root/src/Packages.slnf" -c $configuration -p:PackageVersion="$version" -p:RunAnalyzers=false -o "$feed" -v q -nologo
 
-# The copy has the repository's package versions, analyzers and style rules, but none of its sources.
+# The copy has the repository's package versions, analyzers and style rules, but none of the product's sources.
 tar c -C "$root" --exclude=bin --exclude=obj .editorconfig global.json Directory.Build.{props,targets} Directory.Packages.props \
-  tests/Directory.Build.props tests/Shared tests/integrations docs/integrations | tar x -C "$directory"
+  tests/Directory.Build.props tests/Shared tests/integrations docs/integrations \
+  jepsen/KvStore.Jepsen/Processes/PortBlock.cs | tar x -C "$directory"
 cd "$directory"
 quietly dotnet build tests/integrations -c $configuration -p:KvStorePackageVersion="$version" \
   -p:RestoreAdditionalProjectSources="$feed" -p:RunAnalyzers=true -warnaserror -o out -v q -nologo
