@@ -33,6 +33,8 @@ simulate 2 --move-ranges --seconds 15 --workload keyspaces --clients 4
 simulate 1 --move-ranges --seconds 15 --workload load --clients 4
 simulate 2 --seconds 20 --workload reclaim --clients 4
 simulate 1 --move-ranges --paged-index --from 11 --seconds 15 --workload reclaim --clients 4
+simulate 2 --seconds 15 --workload compression --clients 4 --faults crash-at-disk-operation,bit-flip,disk-full
+simulate 1 --from 11 --seconds 15 --workload compression,reclaim --clients 4
 simulate 2 --seconds 15 --workload etcd --clients 4
 simulate 2 --seconds 15 --workload watch-progress --clients 4
 simulate 2 --move-ranges --seconds 10 --faults memory,kill
@@ -50,4 +52,5 @@ require 2 '^[0-9.]+ simulated hours' 'simulated hours'
 require 7000 '^[0-9]+ cross-group commits$' 'cross-group commits'
 require 300 '^[0-9]+ hand-offs committed$' 'hand-offs'
 require 30 '^[0-9]+ sales by atomic updates$' 'sales by atomic updates'
+require 30 '^[0-9]+ compressed log files recovered$' 'compressed log files recovered'
 exit $failed

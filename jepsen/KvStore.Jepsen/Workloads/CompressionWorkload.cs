@@ -5,13 +5,15 @@ using KvStore.Jepsen.Recording;
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>
-/// Runs the register workload while a background writer fills two log files with large values, which the nodes then
-/// compress during the faults. Every large value must stay readable, and the run fails if nothing is compressed.
+/// Runs the register workload beside large values that fill two log files, which the nodes compress before and during
+/// the faults. Every large value must stay readable, and the run fails if nothing is compressed.
 /// </summary>
 internal sealed class CompressionWorkload : IWorkload
 {
-    /// <summary>A log file holds 48 values, so the first file is completed soon after the faults begin.</summary>
-    private const int ValueBytes = 1 << 20, InitialValues = 40, Values = 100;
+    /// <summary>
+    /// A log file holds 48 values, so one file is complete before the faults, and one just after they begin.
+    /// </summary>
+    private const int ValueBytes = 1 << 20, InitialValues = 92, Values = 100;
     private const int ReplicasMin = 3;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50), FinishTimeMax = TimeSpan.FromMinutes(5);
 
