@@ -22,12 +22,7 @@ internal static class ImportCommand
     {
         var reader = new ImportReader(context.Console.Input, context.Keys);
         await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Bulk);
-        var writer = new ImportWriter(async (entry, token) =>
-        {
-            IKvOperations keys = entry.Keyspace is { } name ? client.Keyspace(name) : client;
-            var options = entry.TimeToLive is { } ttl ? new KvWriteOptions { TimeToLive = ttl } : null;
-            await keys.PutAsync(entry.Key, entry.Value, options, token);
-        });
+        var writer = new ImportWriter(client, context.Keyspace);
         try
         {
             try

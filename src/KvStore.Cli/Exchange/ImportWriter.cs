@@ -3,20 +3,19 @@ using KvStore.Client;
 namespace KvStore.Cli.Exchange;
 
 /// <summary>
-/// Writes entries in batches of concurrent puts. Batches run one after another, so that the later entry wins if a key
-/// appears twice. <see cref="KvKeyspace.LoadAsync"/> is not used, because its errors do not say which entry failed or
-/// which keys were written.
+/// Collects entries and writes them with bulk loads. The loads run one after another, so that the later entry wins if a
+/// key appears twice.
 /// </summary>
-/// <param name="putOne">Writes a single entry.</param>
-internal sealed class ImportWriter(Func<EntryLine, CancellationToken, Task> putOne)
+/// <param name="defaultKeyspace">The keyspace of the entries that name none.</param>
+internal sealed class ImportWriter(IKvClient client, string defaultKeyspace)
 {
-    private const int TogetherMax = 4096;
-    private const long ImportBatchBytesMax = 4 << 20;
+    private const int EntriesMax = 4096;
+    private const long BytesMax = 4 << 20;
 
-    private readonly Dictionary<(string? Keyspace, KvBytes Key), EntryLine> _waiting = [];
+    private readonly Dictionary<(string Keyspace, KvBytes Key), EntryLine> _waiting = [];
     private long _waitingBytes;
 
-    /// <summary>The number of keys that have been written.</summary>
+    /// <summary>The number of keys that are known to have been written.</summary>
     public long Written { get; private set; }
 
     /// <summary>The number of written keys that had a lease in the source.</summary>
@@ -28,34 +27,70 @@ internal sealed class ImportWriter(Func<EntryLine, CancellationToken, Task> putO
     /// <exception cref="CommandException">A key could not be written. The message identifies its line.</exception>
     public async ValueTask AddAsync(EntryLine entry, CancellationToken cancellationToken)
     {
-        _waiting[(entry.Keyspace, entry.Key)] = entry;
+        _waiting[(KeyspaceOf(entry), entry.Key)] = entry;
         _waitingBytes += entry.Key.Length + entry.Value.Length;
-        if (_waiting.Count >= TogetherMax || _waitingBytes >= ImportBatchBytesMax)
-            await FlushAsync(cancellationToken);
+        if (_waiting.Count >= EntriesMax || _waitingBytes >= BytesMax) await FlushAsync(cancellationToken);
     }
 
     /// <exception cref="CommandException">A key could not be written. The message identifies its line.</exception>
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
-        var puts = _waiting.Values.Select(entry => (Entry: entry, Done: PutAsync(entry, cancellationToken))).ToList();
+        EntryLine[] entries = [.. _waiting.Values];
         _waiting.Clear();
         _waitingBytes = 0;
-        await Task.WhenAll(puts.Select(put => put.Done)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Written += puts.Count(put => put.Done.IsCompletedSuccessfully);
-        HadLease += puts.Count(put => put.Done.IsCompletedSuccessfully && put.Entry.Lease is not null);
-        HadFlags += puts.Count(put => put.Done.IsCompletedSuccessfully && put.Entry.HadFlags);
-        foreach (var put in puts) await put.Done;
+        try
+        {
+            await LoadAsync(entries, cancellationToken);
+        }
+        catch (KvException e) when (e.IsTransient || e.OutcomeUnknown)
+        {
+            throw Failed(entries[0], e);
+        }
+        catch (KvException)
+        {
+            // A refused load does not say which entry was refused or which were written, so repeat it key by key.
+            var loads = Array.ConvertAll(entries, entry => LoadOneAsync(entry, cancellationToken));
+            await Task.WhenAll(loads).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Count(entries.Where((_, i) => loads[i].IsCompletedSuccessfully));
+            foreach (var load in loads) await load;
+            return;
+        }
+        Count(entries);
     }
 
-    private async Task PutAsync(EntryLine entry, CancellationToken cancellationToken)
+    private static CommandException Failed(EntryLine entry, KvException cause) =>
+        new(ExitCodes.Of(cause), $"line {entry.Line}: {cause.Message}");
+
+    private string KeyspaceOf(EntryLine entry) => entry.Keyspace ?? defaultKeyspace;
+
+    private Task LoadAsync(EntryLine[] entries, CancellationToken cancellationToken) =>
+        Task.WhenAll(entries.GroupBy(KeyspaceOf).Select(async keyspace =>
+        {
+            var load = keyspace
+                .Select(entry => new KvLoadEntry(entry.Key, entry.Value) { TimeToLive = entry.TimeToLive }).ToList();
+            load.Sort(static (a, b) => a.Key.Span.SequenceCompareTo(b.Key.Span));
+            await client.Keyspace(keyspace.Key).LoadAsync(load, cancellationToken);
+        }));
+
+    private async Task LoadOneAsync(EntryLine entry, CancellationToken cancellationToken)
     {
         try
         {
-            await putOne(entry, cancellationToken);
+            await LoadAsync([entry], cancellationToken);
         }
         catch (KvException e)
         {
-            throw new CommandException(ExitCodes.Of(e), $"line {entry.Line}: {e.Message}");
+            throw Failed(entry, e);
+        }
+    }
+
+    private void Count(IEnumerable<EntryLine> written)
+    {
+        foreach (var entry in written)
+        {
+            Written++;
+            if (entry.Lease is not null) HadLease++;
+            if (entry.HadFlags) HadFlags++;
         }
     }
 }
