@@ -23,6 +23,13 @@ public interface IKvCluster
     IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision = 0, KvBytes start = default,
         CancellationToken cancellationToken = default);
 
+    /// <inheritdoc cref="KvCluster.ReadRangeUnorderedAsync"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    IAsyncEnumerable<KvRangePart> ReadRangeUnorderedAsync(KvRangePlace range, ulong revision = 0,
+        KvBytes resume = default, CancellationToken cancellationToken = default) =>
+        resume.Length == 0 ? ReadRangeAsync(range, revision, default, cancellationToken)
+            : throw new NotSupportedException();
+
     /// <inheritdoc cref="KvCluster.StartAboveAsync"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken = default);

@@ -77,7 +77,29 @@ public sealed class KvCluster : IKvCluster
     {
         ArgumentNullException.ThrowIfNull(range);
         return new ReplicaRangeReader(_dispatcher, range, _client.Options)
-            .ReadAsync(revision, start, cancellationToken);
+            .ReadInKeyOrderAsync(revision, start, cancellationToken);
+    }
+
+    /// <summary>
+    /// Works like <see cref="ReadRangeAsync"/>, but returns the keys in the order in which the nodes read them fastest.
+    /// Each key is returned once, and any part may be empty.
+    /// </summary>
+    /// <param name="range">An element of <see cref="KvClusterMap.Ranges"/>.</param>
+    /// <param name="revision">The snapshot's revision, or 0 for the current state.</param>
+    /// <param name="resume">The <see cref="KvRangePart.Resume"/> token of the last part that an earlier read of this
+    /// range and revision returned, or empty to read all keys.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <exception cref="KvInvalidArgumentException">The token is invalid.</exception>
+    /// <exception cref="KvCompactedException">The revision has been compacted.</exception>
+    /// <exception cref="KvUnavailableException">No replica could continue the read within the client's
+    /// timeout.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IAsyncEnumerable<KvRangePart> ReadRangeUnorderedAsync(KvRangePlace range, ulong revision = 0,
+        KvBytes resume = default, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        return new ReplicaRangeReader(_dispatcher, range, _client.Options)
+            .ReadUnorderedAsync(revision, resume, cancellationToken);
     }
 
     /// <summary>

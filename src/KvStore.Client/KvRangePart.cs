@@ -4,7 +4,7 @@ namespace KvStore.Client;
 
 /// <summary>A part of the snapshot that <see cref="KvCluster.ReadRangeAsync"/> streams.</summary>
 /// <param name="Revision">The snapshot's revision, which is the same in all parts.</param>
-/// <param name="Entries">The next entries in key order. The first part arrives immediately and has none.</param>
+/// <param name="Entries">The next entries. The first part arrives immediately and has none.</param>
 /// <param name="RangeKeys">In the first part, the current number of keys in the whole range.</param>
 /// <param name="RangeBytes">In the first part, the total size of those keys and their values in bytes.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -16,4 +16,10 @@ public sealed record KvRangePart(ulong Revision, IReadOnlyList<KvEntry> Entries,
     /// or 0. It may be greater than <see cref="Revision"/>.
     /// </summary>
     public ulong DiscardedRevision { get; init; }
+
+    /// <summary>
+    /// The token with which <see cref="KvCluster.ReadRangeUnorderedAsync"/> continues after this part. It may contain
+    /// a key. It is empty in the parts of <see cref="KvCluster.ReadRangeAsync"/>.
+    /// </summary>
+    public KvBytes Resume { get; init; }
 }

@@ -1,6 +1,8 @@
 using System.Security.Cryptography;
+using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using KvStore.Backup;
+using KvStore.Client;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
@@ -24,22 +26,31 @@ public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNo
     }
 
     [Fact]
-    public async Task A_range_of_several_files_is_backed_up_listed_verified_pruned_and_restored()
+    public async Task A_range_of_several_files_is_backed_up_resumed_listed_verified_pruned_and_restored()
     {
         await using var client = await node.ConnectAsync();
         using var store = new KvBackupStore(Backups, new() { EncryptionKey = RandomNumberGenerator.GetBytes(32) });
         var first = await store.CreateBackupAsync(client);
         var values = Enumerable.Range(0, 20).Select(_ => RandomNumberGenerator.GetBytes(1_000_000)).ToList();
-        for (var i = 0; i < values.Count; i++) await client.PutAsync($"blob/{i:00}", values[i]);
+        for (var i = values.Count - 1; i >= 0; i--) await client.PutAsync($"blob/{i:00}", values[i]);
         await client.PutAsync("text", "\"é\u2028😀\0\n");
-        var second = await store.CreateBackupAsync(client, new() { Parallelism = 4 });
+        await Assert.ThrowsAsync<IOException>(() =>
+            store.CreateBackupAsync(client, new() { Parallelism = 1, Progress = new FailureAfter(18_000_000) }));
+        var progress = JsonNode.Parse(await File.ReadAllTextAsync(
+            Directory.GetFiles(Backups, "unfinished.json", SearchOption.AllDirectories).Single()))!["manifest"]!;
+        var second = await store.CreateBackupAsync(client,
+            new() { Parallelism = 4, Progress = new FailureAfter(5_000_000) });
 
+        // Release 0.4.0 must not see the unordered file, because it would resume after that file's last key.
+        Assert.Empty(progress["files"]!.AsArray());
+        Assert.Single(progress["unordered_files"]!.AsArray());
         Assert.Equal([first.Name, second.Name], (await store.ListBackupsAsync()).Select(backup => backup.Name));
         Assert.Equal(second.Path, (await store.VerifyAsync()).Path);
         Assert.Equal([first.Name], await store.PruneAsync(new() { KeepCount = 1 }));
         var result = await store.RestoreAsync(client, new() { Prefix = new("") { TargetKeyspace = "etcd" } });
         Assert.Equal(second.Name, result.Backup.Name);
         var restored = client.Keyspace("etcd");
+        Assert.Equal(await client.CountAsync(KvRange.All), result.Keys);
         for (var i = 0; i < values.Count; i++)
             Assert.True((await restored.GetAsync($"blob/{i:00}"))!.Value.Value.Span.SequenceEqual(values[i]));
         Assert.Equal("\"é\u2028😀\0\n", (await restored.GetAsync("text"))!.Value.ValueText);
@@ -88,6 +99,14 @@ public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNo
         var error = await Assert.ThrowsAsync<KvBackupException>(() => store.CreateBackupAsync(client, options));
         Assert.Contains("was moved or deleted", error.Message, StringComparison.Ordinal);
         Assert.Equal((await store.CreateBackupAsync(client)).Path, (await store.VerifyAsync()).Path);
+    }
+
+    private sealed class FailureAfter(long bytes) : IProgress<KvBackupProgress>
+    {
+        public void Report(KvBackupProgress value)
+        {
+            if (value.Bytes > bytes) throw new IOException($"the backup has read more than {bytes} bytes");
+        }
     }
 
     private sealed class FileDeleter(string location) : IProgress<KvBackupProgress>

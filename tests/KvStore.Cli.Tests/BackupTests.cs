@@ -65,7 +65,8 @@ public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, ID
         var (code, output, error) = await RunAsync("create", Backups, "--key-file", KeyFile);
         Assert.Equal((0, folder.Path + "\n", $"kvctl: resuming {folder.Path}\n"), (code, output, error));
         var after = await folder.ReadManifestAsync(BackupKeyFile.Read(KeyFile), default);
-        Assert.Equal(kept, after.Files.Take(3));
+        // The third range has a file but no resume token, as an earlier release leaves it, so it is read again.
+        Assert.Equal(kept.Take(2), after.Files.Intersect(kept));
         Assert.Equal(whole.Keys, after.Keys);
         Assert.Equal(whole.Ranges.Select(range => range.Revision), after.Ranges.Select(range => range.Revision));
         Assert.Equal(0, (await RunAsync("verify", Backups)).Code);

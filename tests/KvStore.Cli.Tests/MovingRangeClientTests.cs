@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
+using KvStore.Client.History;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
@@ -103,6 +104,29 @@ public sealed class MovingRangeClientTests(MovingRangeNode node) : IClassFixture
 
         void AssertOld(List<KvEntry> entries) =>
             Assert.Equal(keys.Select(key => (key, "old")), entries.Select(entry => (entry.KeyText, entry.ValueText)));
+    }
+
+    [Fact]
+    public async Task An_unordered_read_follows_the_writes_and_resumes_after_a_split()
+    {
+        string[] keys = ["zone7", "zone1", "zone8", "zone2"];
+        foreach (var key in keys) await _client.PutAsync(key, new byte[200_000]);
+        var scope = new KvSnapshotScope(["default"], KvRange.Prefix("zone"));
+        var taken = Assert.Single(await _client.Cluster.History.SnapshotAsync(scope));
+        var parts = await _client.Cluster.ReadRangeUnorderedAsync(taken.Range, taken.Revision).ToListAsync();
+        await node.SplitAsync("zone4");
+        await node.MoveAsync("zone1");
+
+        var resume = parts.Single(part => part.Entries.Any(entry => entry.KeyText == keys[0])).Resume;
+        var rest = await _client.Cluster.ReadRangeUnorderedAsync(taken.Range, taken.Revision, resume).ToListAsync();
+
+        Assert.Equal(keys, KeysOf(parts));
+        Assert.Equal([keys[1], keys[3], keys[2]], KeysOf(rest));
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(
+            async () => await _client.Cluster.ReadRangeUnorderedAsync(taken.Range, taken.Revision, "x").FirstAsync());
+
+        IEnumerable<string> KeysOf(List<KvRangePart> read) =>
+            read.SelectMany(part => part.Entries).Select(entry => entry.KeyText).Where(keys.Contains);
     }
 
     [Fact]

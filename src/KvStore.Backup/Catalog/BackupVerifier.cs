@@ -40,7 +40,7 @@ internal static class BackupVerifier
             if (manifest.Key is not null && key is null) continue;
             var count = file == manifest.UsersFile ? Math.Min(1, content.ReadBytes(key).Length)
                 : file == manifest.LeasesFile ? content.ReadLines(key, BackupLease.Read).LongCount()
-                : content.ReadLines(key, json => BackupEntry.Read(json, "")).LongCount();
+                : content.ReadEntries(key, "").LongCount();
             if (count != file.Keys)
                 throw Corruption.Of(folder.PathOf(file.Name), $"it has {count} entries instead of {file.Keys}");
         }

@@ -30,6 +30,10 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         CancellationToken cancellationToken) =>
         _client.Cluster.ReadRangeAsync(range, revision, start, cancellationToken);
 
+    public IAsyncEnumerable<KvRangePart> ReadRangeUnorderedAsync(KvRangePlace range, ulong revision, KvBytes resume,
+        CancellationToken cancellationToken) =>
+        _client.Cluster.ReadRangeUnorderedAsync(range, revision, resume, cancellationToken);
+
     public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(ulong group, CancellationToken cancellationToken) =>
         _client.Leases.ListInGroupAsync(group, cancellationToken);
 

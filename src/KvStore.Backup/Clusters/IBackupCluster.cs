@@ -17,6 +17,10 @@ internal interface IBackupCluster
     IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
         CancellationToken cancellationToken);
 
+    /// <inheritdoc cref="KvCluster.ReadRangeUnorderedAsync"/>
+    IAsyncEnumerable<KvRangePart> ReadRangeUnorderedAsync(KvRangePlace range, ulong revision, KvBytes resume,
+        CancellationToken cancellationToken);
+
     /// <summary>Lists the ordinary leases that a data group owns.</summary>
     IAsyncEnumerable<KvLeaseId> ListLeasesAsync(ulong group, CancellationToken cancellationToken);
 

@@ -18,17 +18,14 @@ internal sealed class BackupFileContent(string path, byte[] stored)
     private const int ItemBytesMax = 64 << 20;
 
     /// <summary>Parses one JSON object per line, lazily. The element is valid only during the callback.</summary>
-    public IEnumerable<T> ReadLines<T>(BackupKey? key, Func<JsonElement, T> parse)
+    public IEnumerable<T> ReadLines<T>(BackupKey? key, Func<JsonElement, T> parse) =>
+        ParseLines(key, line => ParseJson(line, parse));
+
+    /// <summary>Parses the keys of a range's file, lazily.</summary>
+    public IEnumerable<BackupEntry> ReadEntries(BackupKey? key, string keyspace)
     {
-        using var text = Decode(() => Open(key));
-        var lines = new LineReader(text, ItemBytesMax);
-        Func<(bool Found, T? Item)> next = () =>
-        {
-            if (lines.Next() is not { } line) return default;
-            using var json = JsonDocument.Parse(line);
-            return (true, parse(json.RootElement));
-        };
-        while (Decode(next) is (true, var item)) yield return item!;
+        Func<JsonElement, BackupEntry> parse = json => BackupEntry.Read(json, keyspace);
+        return ParseLines(key, line => PlainEntryLine.TryRead(line.Span, keyspace) ?? ParseJson(line, parse));
     }
 
     public byte[] ReadBytes(BackupKey? key) => Decode(() =>
@@ -44,6 +41,20 @@ internal sealed class BackupFileContent(string path, byte[] stored)
         }
         return bytes.ToArray();
     });
+
+    private static T ParseJson<T>(ReadOnlyMemory<byte> line, Func<JsonElement, T> parse)
+    {
+        using var json = JsonDocument.Parse(line);
+        return parse(json.RootElement);
+    }
+
+    private IEnumerable<T> ParseLines<T>(BackupKey? key, Func<ReadOnlyMemory<byte>, T> parse)
+    {
+        using var text = Decode(() => Open(key));
+        var lines = new LineReader(text, ItemBytesMax);
+        Func<(bool Found, T? Item)> next = () => lines.Next() is { } line ? (true, parse(line)) : default;
+        while (Decode(next) is (true, var item)) yield return item!;
+    }
 
     private Stream Open(BackupKey? key)
     {

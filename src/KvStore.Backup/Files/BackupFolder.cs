@@ -1,7 +1,7 @@
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text.Json.Serialization.Metadata;
+using KvStore.Backup.Concurrency;
 using KvStore.Backup.Encryption;
 using KvStore.Backup.Storage;
 
@@ -18,6 +18,9 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
     public const string ManifestName = "manifest.json";
     public const string ProgressName = "unfinished.json";
     private const string NameFormat = "yyyyMMdd'T'HHmmss.fff'Z'";
+
+    /// <summary>The number of data files that are read in parallel. Each takes up to about 32 MiB of memory.</summary>
+    public static int FilesAtOnce { get; } = Math.Clamp(Environment.ProcessorCount, 4, 8);
 
     public string Path => storage.PathOf(folder);
 
@@ -60,38 +63,14 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
         return new BackupFileContent(path, content);
     }
 
-    /// <summary>Reads data files in order, each while the caller processes the previous one.</summary>
-    /// <exception cref="KvBackupException">A file is missing or corrupt.</exception>
-    public async IAsyncEnumerable<(BackupFile File, BackupFileContent Content)> ReadAheadAsync(List<BackupFile> files,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task<BackupFileContent>? next = null;
-        try
-        {
-            for (var i = 0; i < files.Count; i++)
-            {
-                var content = await (next ?? ReadFileAsync(files[i], abandoned.Token)).ConfigureAwait(false);
-                next = i + 1 < files.Count ? ReadFileAsync(files[i + 1], abandoned.Token) : null;
-                yield return (files[i], content);
-            }
-        }
-        finally
-        {
-            // The caller has stopped early and reports its own error. Cancel the pending read, wait for it and ignore
-            // its result, because the storage must be idle before it is disposed.
-            if (next is { IsCompleted: false }) await abandoned.CancelAsync().ConfigureAwait(false);
-            if (next is not null) await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    /// <summary>Reads every file of a backup. Returns the first corruption, or null if the backup is intact.</summary>
+    /// <summary>Reads every file of a backup. Returns a corruption, or null if the backup is intact.</summary>
     public async Task<KvBackupException?> FindCorruptionAsync(BackupManifest manifest,
         CancellationToken cancellationToken)
     {
         try
         {
-            foreach (var file in manifest.Files) await ReadFileAsync(file, cancellationToken).ConfigureAwait(false);
+            await ParallelLoop.RunAsync(manifest.Files, FilesAtOnce, ReadFileAsync, cancellationToken)
+                .ConfigureAwait(false);
             return null;
         }
         catch (KvBackupException e) when (e.Error == KvBackupError.Corrupt)
@@ -133,8 +112,12 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
         ReadSealedAsync(ManifestName, BackupJson.Default.BackupManifest, userKey, cancellationToken);
 
     /// <inheritdoc cref="ReadSealedAsync"/>
-    public Task<BackupManifest> ReadProgressAsync(CancellationToken cancellationToken) =>
-        ReadSealedAsync(ProgressName, BackupJson.Default.BackupManifest, null, cancellationToken);
+    public async Task<BackupManifest> ReadProgressAsync(CancellationToken cancellationToken)
+    {
+        var stored = await ReadSealedAsync(ProgressName, BackupJson.Default.BackupManifest, null, cancellationToken)
+            .ConfigureAwait(false);
+        return stored with { Files = [.. stored.Files, .. stored.UnorderedFiles ?? []], UnorderedFiles = null };
+    }
 
     /// <summary>Reads a manifest. Its signature is verified only if the user's key is given.</summary>
     /// <exception cref="KvBackupException">The manifest is missing or corrupt, has a newer format, or the key is
@@ -144,8 +127,13 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
         ManifestEnvelope.Open(PathOf(name), await ReadAsync(name, cancellationToken).ConfigureAwait(false), type,
             manifest => userKey is null ? null : UnwrapKey(manifest, userKey));
 
-    public Task WriteProgressAsync(BackupManifest manifest, BackupKey? key, CancellationToken cancellationToken) =>
-        storage.ReplaceAsync(NameOf(ProgressName), Seal(manifest, key), cancellationToken);
+    public Task WriteProgressAsync(BackupManifest manifest, BackupKey? key, CancellationToken cancellationToken)
+    {
+        var incomplete = manifest.Ranges.Where(range => !range.Complete).Select(range => range.Range).ToHashSet();
+        var isUnordered = manifest.Files.ToLookup(file => incomplete.Contains(file.Range));
+        var stored = manifest with { Files = [.. isUnordered[false]], UnorderedFiles = [.. isUnordered[true]] };
+        return storage.ReplaceAsync(NameOf(ProgressName), Seal(stored, key), cancellationToken);
+    }
 
     /// <summary>Writes the manifest, which marks the backup as finished.</summary>
     public async Task FinishAsync(BackupManifest manifest, BackupKey? key, CancellationToken cancellationToken)

@@ -18,6 +18,9 @@ internal sealed record BackupLease(string Lease, long TtlMs, long RemainingMs, D
     /// </summary>
     public static string NameIn(string keyspace, string id) => $"{keyspace}/{id}";
 
+    /// <summary>Whether a lease's name is a result of <see cref="NameIn"/>.</summary>
+    public static bool IsInKeyspace(string name) => name.Contains('/', StringComparison.Ordinal);
+
     /// <summary>
     /// Returns the remaining TTL at a time when the lease is known to have existed. If the recorded TTL had run out by
     /// then, the lease must have been renewed, and the full TTL is returned.

@@ -13,7 +13,7 @@ namespace KvStore.Backup.Files;
 /// <param name="Key">The data key, wrapped with the user's key, or null if the files are not encrypted.</param>
 /// <param name="LeaseNumber">Format 1: the highest lease counter of any group. Later formats store 0.</param>
 /// <param name="Ranges">The ranges of the selected keyspaces, in the order of the cluster map.</param>
-/// <param name="Files">All data files. The files of one range are in key order.</param>
+/// <param name="Files">All data files.</param>
 internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffset Started, DateTimeOffset? Finished,
     string? Key, ulong LeaseNumber, List<BackupRange> Ranges, List<BackupFile> Files) : IManifest
 {
@@ -38,6 +38,13 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     /// <summary>The requested keyspaces that were unavailable. Only a partial backup has this field.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public List<string>? MissingKeyspaces { get; init; }
+
+    /// <summary>
+    /// In a stored progress file, the files of the incomplete ranges. They are kept out of <see cref="Files"/>, because
+    /// releases before 0.5.0 would take them to be sorted, and would skip keys by resuming after the last one.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public List<BackupFile>? UnorderedFiles { get; init; }
 
     /// <summary>
     /// The newest lease ids of the source cluster. For format 1, this is the lease counter, which the nodes accept in
@@ -65,7 +72,7 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
         LeaseNumber <= long.MaxValue && Ranges.Count > 0 && Definitions?.IsWellFormed() != false
         && Ranges.TrueForAll(range => range is { Range: > 0, Revision: <= long.MaxValue })
         && Ranges.DistinctBy(range => range.Range).Count() == Ranges.Count && RangeLayouts.IsWellFormed(Ranges)
-        && Files.TrueForAll(file => file is not null && file.IsWellFormed()
+        && Files.Concat(UnorderedFiles ?? []).All(file => file is not null && file.IsWellFormed()
             && (file.Range == 0 || Ranges.Exists(range => range.Range == file.Range)));
 
     /// <summary>

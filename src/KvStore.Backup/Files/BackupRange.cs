@@ -15,4 +15,11 @@ internal sealed record BackupRange(ulong Range, string Keyspace, ulong Revision,
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public ulong KeyspaceId { get; init; }
+
+    /// <summary>
+    /// The token with which the read of an incomplete range continues after its stored files. It may contain a key, so
+    /// it is encrypted like a data file.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public byte[]? Resume { get; init; }
 }

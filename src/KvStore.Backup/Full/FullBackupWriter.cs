@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using KvStore.Backup.Catalog;
 using KvStore.Backup.Clusters;
+using KvStore.Backup.Concurrency;
 using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
@@ -231,29 +232,12 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         CancellationToken cancellationToken)
     {
         var complete = backup.Manifest.Ranges.Where(range => range.Complete).Select(range => range.Range).ToHashSet();
-        var waiting = new ConcurrentQueue<KvRangePlace>(ranges.Where(range => !complete.Contains(range.Id)));
+        var waiting = ranges.FindAll(range => !complete.Contains(range.Id));
         var bytes = waiting.Sum(range => survey.Ranges.GetValueOrDefault(range.Id)?.RangeBytes ?? 0);
         var meter = new ProgressMeter(time, bytes, options.BytesPerSecondMax, options.Progress);
         var writer = new RangeSnapshotWriter(cluster, backup, meter, time);
-        using var failure = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await Task.WhenAll(Enumerable.Range(0, options.Parallelism).Select(_ => ReadAsync())).ConfigureAwait(false);
-
-        async Task ReadAsync()
-        {
-            try
-            {
-                while (waiting.TryDequeue(out var range))
-                {
-                    failure.Token.ThrowIfCancellationRequested();
-                    await writer.WriteAsync(range, failure.Token).ConfigureAwait(false);
-                }
-            }
-            catch
-            {
-                await failure.CancelAsync().ConfigureAwait(false);
-                throw;
-            }
-        }
+        await ParallelLoop.RunAsync(waiting, options.Parallelism, writer.WriteAsync, cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>

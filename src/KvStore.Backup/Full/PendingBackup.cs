@@ -107,11 +107,11 @@ internal sealed class PendingBackup : IAsyncDisposable
     public Task RecordAsync(BackupRange range, BackupFile? file, CancellationToken cancellationToken) =>
         UpdateAsync(range, files => file is null ? files : [.. files, file], cancellationToken);
 
-    /// <summary>Discards what was stored of a range, so that it is read again from a new snapshot.</summary>
+    /// <summary>Discards what was stored of a range, so that it is read again at the given revision.</summary>
     public async Task RestartAsync(BackupRange range, CancellationToken cancellationToken)
     {
         var discarded = _manifest.Files.FindAll(file => file.Range == range.Range);
-        await UpdateAsync(range with { Revision = 0 }, files => [.. files.Except(discarded)], cancellationToken)
+        await UpdateAsync(range with { Resume = null }, files => [.. files.Except(discarded)], cancellationToken)
             .ConfigureAwait(false);
         foreach (var file in discarded)
             await Folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using KvStore.Backup.Clusters;
+using KvStore.Backup.Encryption;
 using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Client;
@@ -7,7 +8,7 @@ namespace KvStore.Backup.Full;
 
 /// <summary>
 /// Copies the snapshot of one range into data files. An interrupted copy resumes at the same revision after the last
-/// stored key. If the cluster has compacted that revision, a range with its own snapshot is copied again from a new
+/// stored file. If the cluster has compacted that revision, a range with its own snapshot is copied again from a new
 /// snapshot. If all ranges share a snapshot, the error is rethrown, because all ranges must be copied again.
 /// </summary>
 internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup backup, ProgressMeter meter,
@@ -28,26 +29,30 @@ internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup 
             }
             catch (KvCompactedException) when (backup.Manifest.Snapshot is null)
             {
-                await backup.RestartAsync(range, cancellationToken).ConfigureAwait(false);
+                await backup.RestartAsync(range with { Revision = 0 }, cancellationToken).ConfigureAwait(false);
             }
         }
     }
 
     private async Task CopyAsync(BackupRange range, KvRangePlace place, CancellationToken cancellationToken)
     {
-        var start = await FindResumeKeyAsync(range, cancellationToken).ConfigureAwait(false);
+        // Files without a resume token were stored by an earlier release, or through a client that provides none.
+        if (range.Resume is null && backup.Manifest.Files.Exists(file => file.Range == range.Range))
+            await backup.RestartAsync(range, cancellationToken).ConfigureAwait(false);
         using var writer = new BackupFileWriter(backup.Folder, backup.Key);
         var (keys, bytes) = (0L, 0L);
-        await foreach (var part in cluster.ReadRangeAsync(place, range.Revision, start, cancellationToken)
+        await foreach (var part in cluster
+            .ReadRangeUnorderedAsync(place, range.Revision, Decrypt(range.Resume), cancellationToken)
             .ConfigureAwait(false))
         {
             if (range.Revision == 0) range = range with { Revision = part.Revision, At = time.GetUtcNow() };
             var length = Write(writer, part.Entries, time.GetUtcNow());
             (keys, bytes) = (keys + part.Entries.Count, bytes + length);
             await meter.AddAsync(length, cancellationToken).ConfigureAwait(false);
-            if (bytes >= FileBytesMax) await StoreAsync(range).ConfigureAwait(false);
+            if (bytes >= FileBytesMax)
+                await StoreAsync(range with { Resume = Encrypt(part.Resume) }).ConfigureAwait(false);
         }
-        await StoreAsync(range with { Complete = true }).ConfigureAwait(false);
+        await StoreAsync(range with { Complete = true, Resume = null }).ConfigureAwait(false);
 
         async Task StoreAsync(BackupRange state)
         {
@@ -72,12 +77,18 @@ internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup 
         return length;
     }
 
-    /// <summary>Returns the first key after those that are already stored, or the empty key.</summary>
-    private async Task<KvBytes> FindResumeKeyAsync(BackupRange range, CancellationToken cancellationToken)
+    private byte[]? Encrypt(KvBytes token) =>
+        token.Length == 0 ? null : backup.Key is { } key ? FileCipher.Encrypt(token.Span, key) : token.ToArray();
+
+    private byte[] Decrypt(byte[]? token)
     {
-        if (backup.Manifest.Files.FindLast(file => file.Range == range.Range) is not { } last) return default;
-        var content = await backup.Folder.ReadFileAsync(last, cancellationToken).ConfigureAwait(false);
-        return KvRange.Single(content.ReadLines(backup.Key, json => BackupEntry.Read(json, range.Keyspace)).Last().Key)
-            .End;
+        try
+        {
+            return token is not null && backup.Key is { } key ? FileCipher.Decrypt(token, key) : token ?? [];
+        }
+        catch (Exception e) when (Corruption.IsDecodingFailure(e))
+        {
+            throw Corruption.Of(backup.Folder.PathOf(BackupFolder.ProgressName), "it cannot be decrypted", e);
+        }
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using KvStore.Backup.Files;
 using KvStore.Shared.Transfers;
 using KvStore.Shared.Writes;
@@ -6,7 +7,7 @@ namespace KvStore.Backup.Restores;
 
 /// <summary>
 /// Writes restored entries in batches, and adapts the number of batches in flight to the capacity of the connection to
-/// the cluster. The batches may be applied in any order, so a key must be added only once.
+/// the cluster. The batches may be applied in any order, so a key must be sent only once. Not thread-safe.
 /// </summary>
 internal sealed class EntryBatcher
 {
@@ -20,8 +21,6 @@ internal sealed class EntryBatcher
     private readonly TimeProvider _time;
     private readonly TransferWindow _capacity = new(BatchesMin);
     private readonly SlidingWindow _window;
-    private List<BackupEntry> _batch = [];
-    private long _batchBytes;
 
     /// <param name="write">Writes one batch, given the path of its file.</param>
     /// <param name="time">Measures the latency of a batch.</param>
@@ -31,36 +30,50 @@ internal sealed class EntryBatcher
     /// <summary>The number of entries in the batches that the cluster has acknowledged.</summary>
     public long Written { get; private set; }
 
-    /// <exception cref="KvBackupException">An entry could not be written.</exception>
-    public async ValueTask AddAsync(BackupEntry entry, string path, CancellationToken cancellationToken)
+    /// <summary>Divides entries into batches, lazily, and sorts each batch by key, as a bulk load requires.</summary>
+    public static IEnumerable<List<BackupEntry>> Split(IEnumerable<BackupEntry> entries)
     {
-        _batch.Add(entry);
-        _batchBytes += Math.Max(EntryBytesMin, entry.Key.Length + entry.Value.Length);
-        if (_batchBytes >= BatchBytes) await SendAsync(path, cancellationToken).ConfigureAwait(false);
+        var (batch, bytes) = (new List<BackupEntry>(), 0L);
+        foreach (var entry in entries)
+        {
+            batch.Add(entry);
+            if ((bytes += SizeOf(entry)) < BatchBytes) continue;
+            yield return Sorted(batch);
+            (batch, bytes) = (new List<BackupEntry>(batch.Count), 0);
+        }
+        if (batch.Count > 0) yield return Sorted(batch);
     }
 
     /// <summary>
-    /// Sends the entries that have been added. The call waits until the limit on batches in flight permits another
-    /// batch, but does not wait for the cluster's response. Call it after each file.
+    /// Sends a batch. The call waits until the limit on batches in flight permits another one, but does not wait for
+    /// the cluster's response.
     /// </summary>
     /// <exception cref="KvBackupException">An entry could not be written.</exception>
-    public async Task SendAsync(string path, CancellationToken cancellationToken)
+    public async Task SendAsync(List<BackupEntry> batch, string path, CancellationToken cancellationToken)
     {
-        if (_batch.Count == 0) return;
         await _window.WaitForRoomAsync().ConfigureAwait(false);
-        var (flight, entries) = (_capacity.Send(_batchBytes), _batch.Count);
-        var latency = MeasureAsync(_batch, path, cancellationToken);
-        _window.Add(latency, _batchBytes, () =>
+        var (flight, entries) = (_capacity.Send(batch.Sum(SizeOf)), batch.Count);
+        var latency = MeasureAsync(batch, path, cancellationToken);
+        _window.Add(latency, flight.Bytes, () =>
         {
             _capacity.Acknowledge(flight, latency.Result, distance: TimeSpan.MaxValue);
             Written += entries;
         });
-        (_batch, _batchBytes) = ([], 0);
     }
 
     /// <summary>Waits until every sent entry is written.</summary>
     /// <exception cref="KvBackupException">An entry could not be written.</exception>
     public Task DrainAsync() => _window.DrainAsync();
+
+    private static long SizeOf(BackupEntry entry) => Math.Max(EntryBytesMin, entry.Key.Length + entry.Value.Length);
+
+    /// <summary>Sorts the keys apart from the entries, because copying those for each comparison is slow.</summary>
+    private static List<BackupEntry> Sorted(List<BackupEntry> batch)
+    {
+        var keys = batch.Select(entry => entry.Key.Memory).ToArray();
+        keys.AsSpan().Sort(CollectionsMarshal.AsSpan(batch), static (a, b) => a.Span.SequenceCompareTo(b.Span));
+        return batch;
+    }
 
     private async Task<TimeSpan> MeasureAsync(List<BackupEntry> batch, string path, CancellationToken cancellationToken)
     {

@@ -1,4 +1,5 @@
 using KvStore.Backup.Clusters;
+using KvStore.Backup.Concurrency;
 using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Client;
@@ -9,7 +10,8 @@ namespace KvStore.Backup.Restores;
 /// <summary>
 /// Writes the keys of a backup into a cluster. It reads from the newest segment back to the full backup and uses the
 /// first entry that it finds for each key. Each key is therefore written once, no client sees an older value, and
-/// repeating the restore is harmless.
+/// repeating the restore is harmless. The files of the full backup have no key in common, so several are decoded in
+/// parallel. They share one limit on the batches in flight.
 /// </summary>
 internal sealed class Restorer
 {
@@ -88,9 +90,12 @@ internal sealed class Restorer
     private async Task RestoreAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,
         CancellationToken cancellationToken)
     {
-        var keyspaces = source.Full.Ranges.Where(range => source.Restores(range) && _target.Includes(range.Keyspace))
-            .ToDictionary(range => range.Range, range => range.Keyspace);
-        var files = source.Full.Files.FindAll(file => keyspaces.ContainsKey(file.Range));
+        var ranges = source.Full.Ranges.Where(range => source.Restores(range) && _target.Includes(range.Keyspace))
+            .ToDictionary(range => range.Range);
+        // Take the files from the ranges in turn, so that the groups of the target work at the same time.
+        var files = source.Full.Files.Where(file => ranges.ContainsKey(file.Range)).GroupBy(file => file.Range)
+            .SelectMany(ofRange => ofRange.Index()).OrderBy(each => each.Index).Select(each => each.Item).ToList();
+        using var sending = new SemaphoreSlim(1);
         var bytes = files.Sum(file => file.Bytes) + source.Segments.Sum(segment => segment.File.Bytes);
         var meter = new ProgressMeter(_time, bytes, bytesPerSecondMax: 0, progress);
         if (source.Full.LeasesFile is { } leases)
@@ -109,17 +114,37 @@ internal sealed class Restorer
                 .ConfigureAwait(false);
             await meter.AddAsync(segment.File.Bytes, cancellationToken).ConfigureAwait(false);
         }
-        await foreach (var (file, content) in source.Folder.ReadAheadAsync(files, cancellationToken)
-            .ConfigureAwait(false))
-        {
-            var keyspace = keyspaces[file.Range];
-            var restoredTime = _recoveryPoint ?? source.Full.Ranges.Single(range => range.Range == file.Range).At;
-            var entries = content.ReadLines(source.Key, json => BackupEntry.Read(json, keyspace).AsOf(restoredTime))
-                .Where(entry => !_decided.Contains((keyspace, entry.Key)));
-            await WriteAsync(entries, source.Folder.PathOf(file.Name), cancellationToken).ConfigureAwait(false);
-            await meter.AddAsync(file.Bytes, cancellationToken).ConfigureAwait(false);
-        }
+        await ParallelLoop.RunAsync(files, BackupFolder.FilesAtOnce, RestoreFileAsync, cancellationToken)
+            .ConfigureAwait(false);
         await _batcher.DrainAsync().ConfigureAwait(false);
+
+        async Task RestoreFileAsync(BackupFile file, CancellationToken stop)
+        {
+            var range = ranges[file.Range];
+            var entries = (await source.Folder.ReadFileAsync(file, stop).ConfigureAwait(false))
+                .ReadEntries(source.Key, range.Keyspace).Where(entry => !_decided.Contains((range.Keyspace, entry.Key)))
+                .Select(entry => entry.AsOf(_recoveryPoint ?? range.At));
+            await WriteAsync(entries, source.Folder.PathOf(file.Name), stop).ConfigureAwait(false);
+            await meter.AddAsync(file.Bytes, stop).ConfigureAwait(false);
+        }
+
+        async Task WriteAsync(IEnumerable<BackupEntry> entries, string path, CancellationToken stop)
+        {
+            foreach (var batch in EntryBatcher.Split(MapToTarget(entries)))
+            {
+                await sending.WaitAsync(stop).ConfigureAwait(false);
+                try
+                {
+                    // A batch stays in flight after its file is finished or another file has failed, so only the
+                    // caller may cancel it.
+                    await SendAsync(batch, path, cancellationToken).ConfigureAwait(false);
+                }
+                finally
+                {
+                    sending.Release();
+                }
+            }
+        }
     }
 
     /// <summary>
@@ -134,24 +159,28 @@ internal sealed class Restorer
         if (!_leases.TryGetValue(lease.Lease, out var known) || known.At < lease.At) _leases[lease.Lease] = lease;
     }
 
-    private async Task WriteAsync(IEnumerable<BackupEntry> entries, string path, CancellationToken cancellationToken)
+    private IEnumerable<BackupEntry> MapToTarget(IEnumerable<BackupEntry> entries)
+    {
+        foreach (var entry in entries)
+        {
+            var keyspace = _target.Into ?? entry.Keyspace;
+            if (_target.Map(entry.Key) is not { } key || _marker.Is(keyspace, key)) continue;
+            yield return entry with
+            {
+                Keyspace = keyspace, Key = key, Lease = entry.Lease is { } id ? NameOf(entry.Keyspace, id) : null,
+            };
+        }
+    }
+
+    /// <summary>Grants the new leases of a batch, and sends it. Only one call may run at a time.</summary>
+    private async Task SendAsync(List<BackupEntry> batch, string path, CancellationToken cancellationToken)
     {
         try
         {
-            foreach (var entry in entries)
-            {
-                var keyspace = _target.Into ?? entry.Keyspace;
-                if (_target.Map(entry.Key) is not { } key || _marker.Is(keyspace, key)) continue;
-                var restored = entry with
-                {
-                    Keyspace = keyspace, Key = key, Lease = entry.Lease is { } id ? NameOf(entry.Keyspace, id) : null,
-                };
-                if (restored.Lease is { } lease && !_granted.ContainsKey(lease))
-                    _granted[lease] = await GrantAsync(restored, isOrdinary: lease == entry.Lease, cancellationToken)
-                        .ConfigureAwait(false);
-                await _batcher.AddAsync(restored, path, cancellationToken).ConfigureAwait(false);
-            }
-            await _batcher.SendAsync(path, cancellationToken).ConfigureAwait(false);
+            foreach (var entry in batch)
+                if (entry.Lease is { } lease && !_granted.ContainsKey(lease))
+                    _granted[lease] = await GrantAsync(entry, cancellationToken).ConfigureAwait(false);
+            await _batcher.SendAsync(batch, path, cancellationToken).ConfigureAwait(false);
         }
         catch (KvException e)
         {
@@ -166,8 +195,9 @@ internal sealed class Restorer
     /// Grants the replacement for a saved lease. A lease of an etcd keyspace becomes an ordinary lease if the target
     /// keyspace has no leases of its own.
     /// </summary>
-    private async Task<KvLeaseId> GrantAsync(BackupEntry entry, bool isOrdinary, CancellationToken cancellationToken)
+    private async Task<KvLeaseId> GrantAsync(BackupEntry entry, CancellationToken cancellationToken)
     {
+        var isOrdinary = !BackupLease.IsInKeyspace(entry.Lease!);
         var ttl = RemainingTtl(entry.Lease!, entry.TimeToLive);
         if (!isOrdinary)
             _withLeases ??=
@@ -190,7 +220,7 @@ internal sealed class Restorer
     private async Task WriteBatchAsync(List<BackupEntry> batch, string path, CancellationToken cancellationToken)
     {
         var loads = batch.Where(entry => entry.Lease is null).GroupBy(entry => entry.Keyspace)
-            .Select(entries => _cluster.LoadAsync(entries.Key, Sorted(entries), cancellationToken));
+            .Select(entries => _cluster.LoadAsync(entries.Key, [.. entries.Select(ToLoad)], cancellationToken));
         var puts = batch.Where(entry => entry.Lease is not null).Select(entry => PutAsync(entry, cancellationToken));
         try
         {
@@ -202,17 +232,8 @@ internal sealed class Restorer
         }
     }
 
-    /// <summary>
-    /// Sorts entries by key. The files of a full backup are already sorted, but log segments are not.
-    /// </summary>
-    private static List<KvLoadEntry> Sorted(IEnumerable<BackupEntry> entries)
-    {
-        var sorted = entries.Select(entry =>
-            new KvLoadEntry(entry.Key, entry.Value) { Version = VersionOf(entry), TimeToLive = entry.TimeToLive })
-            .ToList();
-        sorted.Sort(static (a, b) => a.Key.Span.SequenceCompareTo(b.Key.Span));
-        return sorted;
-    }
+    private static KvLoadEntry ToLoad(BackupEntry entry) =>
+        new(entry.Key, entry.Value) { Version = VersionOf(entry), TimeToLive = entry.TimeToLive };
 
     private async Task PutAsync(BackupEntry entry, CancellationToken cancellationToken)
     {

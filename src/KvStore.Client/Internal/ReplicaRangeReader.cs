@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.Internal.Routing;
 using KvStore.Protocol.V1;
@@ -14,31 +13,40 @@ internal sealed class ReplicaRangeReader(Dispatcher dispatcher, KvRangePlace ran
 {
     private string What => $"read range {range.Id}";
 
-    public async IAsyncEnumerable<KvRangePart> ReadAsync(ulong revision, KvBytes start,
+    // Both reads are limited to the keys of the requested range, because it may have been merged with a neighbour.
+    public IAsyncEnumerable<KvRangePart> ReadInKeyOrderAsync(ulong revision, KvBytes start,
+        CancellationToken cancellationToken) =>
+        ReadAsync(revision, () => new(KeyIntervals.Clip(range.Keys, new KvRange(start, default))), byRevision: false,
+            cancellationToken);
+
+    public IAsyncEnumerable<KvRangePart> ReadUnorderedAsync(ulong revision, KvBytes resume,
+        CancellationToken cancellationToken) =>
+        ReadAsync(revision, () => resume.Length == 0 ? new(range.Keys) : new(range.Keys, resume), byRevision: true,
+            cancellationToken);
+
+    private async IAsyncEnumerable<KvRangePart> ReadAsync(ulong revision, Func<RangeReadCursor> begin, bool byRevision,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var deadline = dispatcher.DeadlineAfter(options.Timeout);
-        // Start no earlier than the first key of the requested range. The range may have been merged with its lower
-        // neighbour, and the read would otherwise return that neighbour's keys too.
-        if (start.Span.SequenceCompareTo(range.Keys.Start.Span) < 0) start = range.Keys.Start;
-        for (var attempt = 0; ; attempt++)
+        var (cursor, deadline) = (begin(), dispatcher.DeadlineAfter(options.Timeout));
+        for (var attempt = 0; !cursor.IsAtEnd; attempt++)
         {
-            var route = RouteFor(start, revision);
-            using var call = Call(route, attempt, revision, start, cancellationToken);
+            using var call = Call(cursor, attempt, revision, byRevision, cancellationToken);
             Failure? failure = null;
             while (call is not null)
             {
-                (var part, failure) = await NextAsync(call, cancellationToken).ConfigureAwait(false);
+                (var piece, failure) = await NextAsync(call, cancellationToken).ConfigureAwait(false);
                 if (failure is not null) break;
-                if (part is null)
+                if (piece is null)
                 {
-                    if (KeyIntervals.Behind(range.Keys with { Start = start }, route!.End) is not { } rest) yield break;
-                    start = rest.Start;
+                    if (cursor.EndCall() is { Count: > 0 } last)
+                        yield return new KvRangePart(revision, last) { Resume = cursor.ToToken() };
                     break;
                 }
-                if (part.Entries.Count > 0) start = KvRange.Single(part.Entries[^1].Key).End;
-                revision = part.Revision;
-                yield return part;
+                revision = piece.Header.Revision;
+                yield return new(revision, cursor.Advance(piece), (long)piece.RangeKeys, (long)piece.RangeBytes)
+                {
+                    DiscardedRevision = piece.DiscardedRevision, Resume = byRevision ? cursor.ToToken() : default,
+                };
                 deadline = dispatcher.DeadlineAfter(options.Timeout);
             }
             if (call is not null && failure is null) continue;
@@ -65,22 +73,19 @@ internal sealed class ReplicaRangeReader(Dispatcher dispatcher, KvRangePlace ran
             && (revision != 0 || route.RangeId == range.Id) ? route : null;
     }
 
-    private AsyncServerStreamingCall<ReadRangeResponse>? Call(RangeRoute? route, int attempt, ulong revision,
-        KvBytes start, CancellationToken cancellationToken)
+    private AsyncServerStreamingCall<ReadRangeResponse>? Call(RangeReadCursor cursor, int attempt, ulong revision,
+        bool byRevision, CancellationToken cancellationToken)
     {
-        if (route is null) return null;
+        if (RouteFor(cursor.Start, revision) is not { } route) return null;
         var replica = dispatcher.NodeFor(route, ReplicaChoice.Any, attempt);
         if (dispatcher.Paths.To(route.Group, replica, attempt)?.Connection is not { } node) return null;
-        var request = new ReadRangeRequest
-        {
-            Route = new Route { RangeId = route.RangeId, Epoch = route.Epoch }, Revision = revision,
-            Start = UnsafeByteOperations.UnsafeWrap(start.Memory),
-            End = route.RangeId == range.Id ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(range.Keys.End.Memory),
-        };
+        var request = cursor.BeginCall(route.End);
+        request.Route = new Route { RangeId = route.RangeId, Epoch = route.Epoch };
+        (request.Revision, request.ByRevision) = (revision, byRevision);
         return new Backup.BackupClient(node.Invoker).ReadRange(request, cancellationToken: cancellationToken);
     }
 
-    private async Task<(KvRangePart? Part, Failure? Failure)> NextAsync(
+    private async Task<(ReadRangeResponse? Piece, Failure? Failure)> NextAsync(
         AsyncServerStreamingCall<ReadRangeResponse> call, CancellationToken cancellationToken)
     {
         try
@@ -100,9 +105,6 @@ internal sealed class ReplicaRangeReader(Dispatcher dispatcher, KvRangePlace ran
             cancellationToken.ThrowIfCancellationRequested();
             return (null, FailureReader.Read(e, What));
         }
-        var piece = call.ResponseStream.Current;
-        var part = new KvRangePart(piece.Header.Revision, [.. piece.Kvs.Select(KvEntry.From)], (long)piece.RangeKeys,
-            (long)piece.RangeBytes) { DiscardedRevision = piece.DiscardedRevision };
-        return (part, null);
+        return (call.ResponseStream.Current, null);
     }
 }

@@ -53,5 +53,20 @@ public sealed class PinnedRange : IDisposable
         }
     }
 
+    /// <summary>Passes each page of <see cref="RangeSnapshot.ReadByRevision"/> to <paramref name="use"/>.</summary>
+    /// <exception cref="NodeException">The snapshot can no longer be read on this node.</exception>
+    public void ReadByRevision(Revision from, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, long bytesMax,
+        Action<List<KeyValue>> use)
+    {
+        try
+        {
+            foreach (var page in _snapshot.ReadByRevision(from, start, end, bytesMax)) use(page);
+        }
+        catch (Exception failure) when (ReadFailures.Translate(_replica, failure) is { } error)
+        {
+            throw new NodeException(error);
+        }
+    }
+
     public void Dispose() => _snapshot.Dispose();
 }

@@ -185,20 +185,32 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             new ReadRangeResponse
             {
                 Header = header, RangeKeys = (ulong)pinned.Keys, RangeBytes = (ulong)pinned.Bytes,
-                DiscardedRevision = pinned.DiscardedRevision.Value,
+                DiscardedRevision = pinned.DiscardedRevision.Value, ByRevision = request.ByRevision,
             }).ConfigureAwait(false);
         var start = request.Start.Memory;
         var clock = new TtlClock(node, range.Group);
+        if (request.ByRevision)
+        {
+            // Use a dedicated thread, because sorting and waiting for the disk would hold up the requests in the pool.
+            await Task.Factory.StartNew(
+                () => pinned.ReadByRevision(new Revision(request.MinModRevision), start, request.End.Memory,
+                    PieceBytesMax, values => SendAsync(PieceOf(values)).GetAwaiter().GetResult()),
+                cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+            return;
+        }
         for (var more = true; more;)
         {
             (var values, more) =
                 await pinned.ReadAsync(start, request.End.Memory, PieceKeysMax, PieceBytesMax).ConfigureAwait(false);
             if (values.Count == 0) return;
             start = (byte[])[.. values[^1].Key.Span, 0];
-            var piece = new ReadRangeResponse { Header = header };
-            foreach (var value in values) piece.Kvs.Add(ToProto(value, clock));
-            await SendAsync(piece).ConfigureAwait(false);
+            await SendAsync(PieceOf(values)).ConfigureAwait(false);
         }
+
+        ReadRangeResponse PieceOf(List<Storage.Engine.KeyValue> values) => new()
+        {
+            Header = header, ByRevision = request.ByRevision, Kvs = { values.Select(value => ToProto(value, clock)) },
+        };
 
         Task SendAsync(ReadRangeResponse response) =>
             responses.WriteAsync(response, cancellationToken).WaitAsync(ReaderTimeout, cancellationToken);

@@ -82,6 +82,34 @@ public sealed class RangeSnapshot : IDisposable
         return (values, false);
     }
 
+    /// <summary>
+    /// Returns the live keys of [start, end) that were last written at revision <paramref name="from"/> or later,
+    /// ordered by that revision. The record log has about the same order, so the disk is read sequentially. The calling
+    /// thread waits for the disk. Empty pages are returned while a large index is being read.
+    /// </summary>
+    /// <param name="bytesMax">The maximum size of the records of a page, unless it has only one.</param>
+    /// <exception cref="RecordCorruptException">A record is corrupt.</exception>
+    public IEnumerable<List<KeyValue>> ReadByRevision(Revision from, ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte> end, long bytesMax)
+    {
+        var (values, bytes) = (new List<KeyValue>(), 0L);
+        foreach (var ids in IdsAt(Revision, from, start, end))
+        {
+            if (ids.Length == 0) yield return [];
+            foreach (var (id, record) in Read([ids]))
+            {
+                if (values.Count > 0 && bytes + record.Length > bytesMax)
+                {
+                    yield return values;
+                    (values, bytes) = ([], 0);
+                }
+                values.Add(RangeStore.Read(record, id, StoredRecord.ViewHead(record).Key));
+                bytes += record.Length;
+            }
+        }
+        if (values.Count > 0) yield return values;
+    }
+
     /// <summary>The live keys of [start, end) without their values, from the index alone.</summary>
     internal IEnumerable<(KeyValue Entry, int ValueBytes)> KeysWithValueLengths(ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end, ScanOrder order)
@@ -204,7 +232,7 @@ public sealed class RangeSnapshot : IDisposable
         var compacted = Description.CompactRevision;
         Invariant.That(_pin.Revision <= compacted, "records are read under a pin on all history");
         if (from <= compacted)
-            foreach (var pair in Read(RecordsUpTo(compacted, from, start, end))) yield return pair;
+            foreach (var pair in Read(IdsAt(compacted, from, start, end))) yield return pair;
         var after = from <= compacted ? compacted : new Revision(from.Value - 1);
         foreach (var pair in ReadJournal(after, start, end)) yield return pair;
     }
@@ -244,47 +272,9 @@ public sealed class RangeSnapshot : IDisposable
         return record;
     }
 
-    /// <summary>
-    /// Returns the ids of the records up to the compaction revision, in order of revision. The index is ordered by key,
-    /// so the ids must be sorted. Each pass over the index yields the lowest remaining ids, as many as
-    /// <see cref="IndexBudget.SortBytesMax"/> allows.
-    /// </summary>
-    private IEnumerable<RecordId[]> RecordsUpTo(Revision compacted, Revision from, ReadOnlyMemory<byte> start,
-        ReadOnlyMemory<byte> end)
-    {
-        for ((ulong Revision, uint Sub)? position = (from.Value, 0); position is { } first;)
-        {
-            (var ids, position) = CollectIds(compacted, first, start, end);
-            using var reserved = new ReservedMemory(_index.Budget);
-            reserved.Add(ids.Count * sizeof(ulong));
-            foreach (var batch in ids.InOrder(Description).Chunk(Leaf.Capacity)) yield return batch;
-        }
-    }
-
-    /// <returns>The sorted ids from a position on, and the first position that did not fit, or null.</returns>
-    private (RecordIdSet Ids, (ulong Revision, uint Sub)? Next) CollectIds(Revision compacted,
-        (ulong Revision, uint Sub) first, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
-    {
-        var idsMax = Math.Max(Leaf.Capacity, _index.Budget.SortBytesMax / RecordIdSet.BytesPerIdMax);
-        var (page, ids) = (new IndexPage(), new RecordIdSet());
-        (ulong Revision, uint Sub)? rest = null;
-        byte[]? next = start.ToArray();
-        do
-        {
-            next = _index.ReadAscending(next, end.Span, compacted, page);
-            for (int i = 0; i < page.Count; i++)
-            {
-                var position = (page[i].Modified, page[i].Sub);
-                if (position.CompareTo(first) >= 0 && (rest is null || position.CompareTo(rest.Value) < 0))
-                    ids.Add(page[i]);
-            }
-            if (ids.Count > idsMax) rest = ids.KeepLowest(idsMax / 4 * 3);
-        }
-        while (next is not null);
-        ThrowIfEnded();
-        ids.Sort();
-        return (ids, rest);
-    }
+    private IEnumerable<RecordId[]> IdsAt(Revision at, Revision from, ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte> end) =>
+        new RevisionOrder(_index, Description, at, start, end, ThrowIfEnded).BatchesFrom(from);
 
     private IEnumerable<(RecordId Id, byte[] Record)> ReadJournal(Revision after, ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end)

@@ -77,7 +77,7 @@ public sealed class BackupMutationTests : IDisposable
             else if (name.StartsWith("log/", StringComparison.Ordinal))
                 SegmentLines.Read(content, key, source.Segments[^1], source.Full, _ => RecoveryPointFilter.Everything,
                     long.MaxValue);
-            else _ = content.ReadLines(key, json => BackupEntry.Read(json, "default")).Count();
+            else _ = content.ReadEntries(key, "default").Count();
         }
     }
 

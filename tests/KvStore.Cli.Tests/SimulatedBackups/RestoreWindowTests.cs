@@ -42,11 +42,8 @@ public sealed class RestoreWindowTests : TimeProvider
     private static async Task RestoreAsync(EntryBatcher batcher)
     {
         var entry = new BackupEntry("default", "key", new byte[ValueBytes], Lease: null, Version: 1);
-        for (var i = 1; i <= Entries; i++)
-        {
-            await batcher.AddAsync(entry, "file", default);
-            if (i % 16 == 0) await batcher.SendAsync("file", default);
-        }
+        foreach (var file in Enumerable.Repeat(entry, Entries).Chunk(16))
+            foreach (var batch in EntryBatcher.Split(file)) await batcher.SendAsync(batch, "file", default);
         await batcher.DrainAsync();
     }
 

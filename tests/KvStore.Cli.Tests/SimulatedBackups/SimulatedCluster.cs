@@ -73,10 +73,14 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         [.. Ranges.Where(range => range.Keyspace == keyspace).SelectMany(range => Read(range, 0, default).Entries)];
 
     public IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
+        CancellationToken cancellationToken) => AsyncEnumerable.Repeat(Read(range, revision, start), 1);
+
+    /// <summary>A simulated range fits into one file, so its read needs no resume token.</summary>
+    public IAsyncEnumerable<KvRangePart> ReadRangeUnorderedAsync(KvRangePlace range, ulong revision, KvBytes resume,
         CancellationToken cancellationToken)
     {
         if (revision != 0) BeforeReadingSnapshot?.Invoke(range);
-        return AsyncEnumerable.Repeat(Read(range, revision, start), 1);
+        return AsyncEnumerable.Repeat(Read(range, revision, default, byRevision: true), 1);
     }
 
     public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(ulong group, CancellationToken cancellationToken)
@@ -241,11 +245,13 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     private KvRangePlace RangeOf(string keyspace, KvBytes key) =>
         Ranges.Last(range => range.Keyspace == keyspace && range.Keys.Start.Span.SequenceCompareTo(key.Span) <= 0);
 
-    private KvRangePart Read(KvRangePlace range, ulong revision, KvBytes start) => Ask(async node =>
+    private KvRangePart Read(KvRangePlace range, ulong revision, KvBytes start, bool byRevision = false) =>
+        Ask(async node =>
     {
         using var pinned =
             await node.Reads.PinRangeAsync(RouteOf(range), revision == 0 ? null : new Revision(revision), default);
-        var (values, _) = await pinned.ReadAsync(start.Memory, default, 10_000, long.MaxValue);
+        var values = byRevision ? [] : (await pinned.ReadAsync(start.Memory, default, 10_000, long.MaxValue)).Values;
+        if (byRevision) pinned.ReadByRevision(Revision.Zero, start.Memory, default, long.MaxValue, values.AddRange);
         var entries = values.ConvertAll(value => EntryOf(range, value.WithLeaseDeadline()));
         return new KvRangePart(pinned.Revision.Value, entries, pinned.Keys, pinned.Bytes);
     });

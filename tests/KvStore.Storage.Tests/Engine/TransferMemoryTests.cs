@@ -30,6 +30,36 @@ public sealed class TransferMemoryTests
     }
 
     [Fact]
+    public void A_backup_reads_the_keys_of_its_revision_in_the_order_of_their_writes_within_the_budget()
+    {
+        const int Keys = 5000, Writes = 8000, From = 1000;
+        var budget = new IndexBudget(256 << 10);
+        using var twins = new StoreTwins("memory", index: budget);
+        using var store = twins.Open();
+        var range = store.CreateRange(new RangeIncarnation(1));
+        var (random, newest) = (new Random(1), new Dictionary<int, ulong>());
+        for (var revision = 1UL; revision <= 2 * Writes; revision++)
+        {
+            var key = random.Next(Keys);
+            range.Put(BitConverter.GetBytes(key), [], new Revision(revision), 0, 0);
+            if (revision <= Writes) newest[key] = revision;
+        }
+        range.Publish(new Revision(2 * Writes));
+        using var snapshot = range.Snapshot(new Revision(Writes));
+        range.Compact(range.Revision);
+
+        var pages = snapshot.ReadByRevision(new Revision(From), default, default, bytesMax: 1000)
+            .Select(values => (Values: values, budget.ReservedBytes)).ToList();
+
+        Assert.Equal(newest.Where(pair => pair.Value >= From).OrderBy(pair => pair.Value), pages
+            .SelectMany(page => page.Values)
+            .Select(value => KeyValuePair.Create(BitConverter.ToInt32(value.Key.Span), value.Modified.Value)));
+        Assert.InRange(pages.Max(page => page.Values.Count), 1, 1000 / StoredRecord.HeaderBytes);
+        Assert.InRange(pages.Max(page => page.ReservedBytes), 1, budget.LimitBytes / 8);
+        Assert.Equal(0, budget.ReservedBytes);
+    }
+
+    [Fact]
     public void A_large_state_is_copied_once_for_each_step_of_a_checkpoint()
     {
         using var twins = new StoreTwins("faster");
