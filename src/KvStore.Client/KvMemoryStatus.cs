@@ -19,8 +19,9 @@ public sealed class KvMemoryStatus
     public KvMemoryLevel Level { get; init; }
 
     /// <summary>
-    /// Estimates in bytes for <c>records</c>, <c>index</c>, <c>watches</c>, <c>sessions</c>, <c>leases</c> (with
-    /// locks), <c>transactions</c>, <c>queues</c>, <c>calls</c> and <c>other</c>. Later releases may add categories.
+    /// Estimates in bytes for <c>records</c>, <c>cache</c>, <c>index</c>, <c>watches</c>, <c>sessions</c>,
+    /// <c>leases</c> (with locks), <c>transactions</c>, <c>queues</c>, <c>calls</c> and <c>other</c>. Later releases
+    /// may add categories.
     /// </summary>
     public IReadOnlyDictionary<string, long> BytesByUse { get; init; } = ReadOnlyDictionary<string, long>.Empty;
 

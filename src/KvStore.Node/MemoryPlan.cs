@@ -40,6 +40,11 @@ internal sealed record MemoryPlan
     public long IndexBytes => Math.Max(IndexBytesMin, (LimitBytes - ProcessBytes - RecordBytes) / 2);
 
     /// <summary>
+    /// The capacity of the record cache. It is not a reservation: the cache uses only memory that is otherwise free.
+    /// </summary>
+    public long CacheBytes => LimitBytes / 2;
+
+    /// <summary>
     /// The separate budget for each of a group's write queue, client sessions, uncommitted entries and unapplied
     /// entries.
     /// </summary>

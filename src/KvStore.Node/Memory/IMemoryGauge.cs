@@ -13,6 +13,9 @@ internal interface IMemoryGauge
     /// </summary>
     double Fill { get; }
 
+    /// <summary>The <see cref="Fill"/> that would remain if this much native memory were freed.</summary>
+    double FillWithout(long nativeBytes) => Fill - (double)nativeBytes / LimitBytes;
+
     /// <summary>Collects all garbage and returns its memory to the operating system. It pauses the process.</summary>
     void Reclaim();
 }

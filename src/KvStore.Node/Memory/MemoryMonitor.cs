@@ -9,13 +9,16 @@ namespace KvStore.Node.Memory;
 /// <remarks>
 /// The level rises only after a forced garbage collection, so that garbage does not make the node refuse requests. The
 /// monitor forces a collection when usage exceeds the next level's threshold by a margin. That margin prevents
-/// back-to-back collections when the live data is just below the threshold.
+/// back-to-back collections when the live data is just below the threshold. The record cache never raises the level:
+/// its memory counts as free, and each sample shrinks it to the room that the other uses leave.
 /// </remarks>
 internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryPressure pressure,
     Func<List<MemoryUse>> estimate, Func<long> spareBytes, ITimeSource time, NodeFailure failure, ILogger logger)
     : NodeWorker("memory", failure)
 {
     private const double Tight = 0.70, NearlyFull = 0.80, Full = 0.88, Margin = 0.04;
+    /// <summary>The fraction of the limit up to which the record cache may fill the memory.</summary>
+    private const double CacheFillMax = 0.75;
     /// <summary>
     /// Memory that the indexes have freed but keep for reuse is subtracted from the used fraction of the memory limit.
     /// The amount subtracted is at most this value minus the used fraction, so it shrinks to zero near the limit.
@@ -45,8 +48,14 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     /// <summary>Returns the size of the largest group state, which a checkpoint or a snapshot must copy.</summary>
     public Func<long> LargestStateBytes { get; init; } = static () => 0;
 
+    private long CacheBytes => pressure.Cache?.Bytes ?? 0;
+
+    /// <summary>The used fraction of the limit, without the record cache.</summary>
     private double Fill => _reserved > 0
-        ? Math.Max(gauge.Fill, (double)gauge.ResidentBytes / gauge.LimitBytes + _reserved) : gauge.Fill;
+        ? Math.Max(gauge.FillWithout(CacheBytes), (double)ResidentBytesWithoutCache / gauge.LimitBytes + _reserved)
+        : gauge.FillWithout(CacheBytes);
+
+    private long ResidentBytesWithoutCache => gauge.ResidentBytes - CacheBytes;
 
     /// <summary>Thread-safe.</summary>
     public MemoryReport Report()
@@ -63,16 +72,21 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     {
         pressure.StateBytes = LargestStateBytes();
         _reserved = ReserveForCopies();
+        var ownBytes = plan.IsPartOfProcess ? estimate().Sum(use => use.Bytes) - CacheBytes : 0;
+        pressure.Cache?.Trim((long)Math.Min(CacheFillMax * plan.LimitBytes - ownBytes,
+            (CacheFillMax - _reserved) * gauge.LimitBytes - ResidentBytesWithoutCache));
         var fill = Measure();
         if (LevelOf(fill) < _level) SetLevel(fill);
         else if (fill >= _reclaimAtFill || (_level > MemoryLevel.Normal && time.Now >= _reclaimAtTime))
             fill = Reclaim();
         var own = plan.IsPartOfProcess
-            ? LevelOf((double)(estimate().Sum(use => use.Bytes) - spareBytes()) / plan.LimitBytes)
-            : MemoryLevel.Normal;
+            ? LevelOf((double)(ownBytes - spareBytes()) / plan.LimitBytes) : MemoryLevel.Normal;
         Publish(own > _level ? own : _level);
         pressure.FreeBytes = (long)((Full - Fill) * gauge.LimitBytes);
-        var seconds = (_reclaimAtFill - fill) * plan.LimitBytes / BytesPerSecondMax;
+        // The next sample must also come in time to shrink the cache before the process is full.
+        var nextFill = CacheBytes is > 0 and var cached
+            ? Math.Min(_reclaimAtFill, Full - (double)cached / gauge.LimitBytes) : _reclaimAtFill;
+        var seconds = (nextFill - fill) * plan.LimitBytes / BytesPerSecondMax;
         return time.Now + TimeSpan.FromSeconds(Math.Clamp(seconds, IntervalSecondsMin, IntervalSecondsMax));
     }
 

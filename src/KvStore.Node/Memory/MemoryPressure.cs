@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Storage.Engine.Caching;
 
 namespace KvStore.Node.Memory;
 
@@ -36,10 +37,14 @@ internal sealed class MemoryPressure(NodeId node)
     /// <summary>Null if the process is not measured.</summary>
     public IMemoryGauge? Gauge { get; init; }
 
+    /// <summary>The record cache, whose memory counts as free because it shrinks when others need it.</summary>
+    public RecordCache? Cache { get; init; }
+
     /// <summary>Whether one large allocation fits. The call may pause the process, so it must be rare.</summary>
     public bool HasRoomFor(long bytes)
     {
         var free = FreeBytes;
+        ShrinkCacheFor(bytes);
         if (bytes <= Math.Max(SmallBytes, free)) return true;
         if (Gauge is not { } gauge) return false;
         var before = gauge.Fill;
@@ -61,7 +66,13 @@ internal sealed class MemoryPressure(NodeId node)
     /// <summary>Collects garbage if a short-lived allocation would not fit otherwise.</summary>
     public void MakeRoomFor(long bytes)
     {
+        ShrinkCacheFor(bytes);
         if (!Fits(bytes)) Gauge!.Reclaim();
+    }
+
+    private void ShrinkCacheFor(long bytes)
+    {
+        if (Cache is { } cache && !Fits(bytes)) cache.Trim(cache.Bytes - bytes);
     }
 
     private bool Fits(long bytes) =>

@@ -31,6 +31,7 @@ internal sealed class MemoryUseEstimator(Func<NodeView> view, IRecordStoreFactor
         return
         [
             new("records", stores.RecordBytes),
+            new("cache", stores.Cache?.Bytes ?? 0),
             new("index", stores.Index?.UsedBytes ?? 0),
             new("watches", watches.Bytes),
             new("sessions", machines.Sum(machine => machine.SessionBytes)),

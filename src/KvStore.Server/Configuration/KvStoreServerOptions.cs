@@ -316,6 +316,15 @@ public sealed record KvStoreServerOptions
         + "written. Records that do not fit stay on disk.", Min = 16, Max = 1 << 20)]
     public int RecordMemoryMebibytes { get; init; } = 256;
 
+    /// <summary>
+    /// The most memory in MiB for caching records that were read from disk. With 0, the cache is off. With -1, it may
+    /// use half of the node's memory limit.
+    /// </summary>
+    [Setting("The most memory for caching records that were read from disk. The cache grows as records are read, and "
+        + "shrinks when the node needs the memory.", Min = -1, Max = 1 << 20,
+        DefaultText = "half of the memory limit", AllowedText = "0 (off) to 1TiB, or -1 for the default")]
+    public int RecordCacheMebibytes { get; init; } = -1;
+
     /// <summary>The memory in MiB for the key indexes of all groups, or 0 to derive it from the node's limit.</summary>
     [Setting("The memory for the key indexes of all groups. Index pages that do not fit are read from disk, and "
         + "history that needs more than a quarter of it is compacted early.", Min = 0, Max = 1 << 20,

@@ -32,6 +32,8 @@ internal sealed class HeapReserve(IMemoryGauge process) : IMemoryGauge
 
     public double Fill => process.Fill;
 
+    public double FillWithout(long nativeBytes) => process.FillWithout(nativeBytes);
+
     public void Open()
     {
         if (_raisedBytes is not null) SetLimit(_raisedBytes);

@@ -24,7 +24,9 @@ internal sealed class ProcessMemory : IMemoryGauge
 
     public long ResidentBytes => Environment.WorkingSet;
 
-    public double Fill => Math.Max((double)ResidentBytes / LimitBytes,
+    public double Fill => FillWithout(0);
+
+    public double FillWithout(long nativeBytes) => Math.Max((double)(ResidentBytes - nativeBytes) / LimitBytes,
         (double)GC.GetTotalMemory(forceFullCollection: false) / _heapBytesMax);
 
     /// <summary>Measures the process of an application, whose garbage collector settings stay as they are.</summary>

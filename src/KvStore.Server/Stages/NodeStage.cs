@@ -7,6 +7,7 @@ using KvStore.Server.Diagnostics;
 using KvStore.Server.Hosting.Workers;
 using KvStore.Server.Identity;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.Engine.Faster;
 using Microsoft.Extensions.Logging;
 
@@ -24,6 +25,7 @@ internal sealed class NodeStage : IDisposable
     private readonly EventJournal _journal;
     private readonly Action<string, Exception> _fail;
     private readonly ThreadWorkerHost _workers;
+    private readonly RecordCache _cache;
     private CopyDetection? _copies;
 
     public NodeStage(ServerEnvironment environment, PortsStage ports, NodeInstruments instruments, IMemoryGauge gauge,
@@ -40,6 +42,8 @@ internal sealed class NodeStage : IDisposable
         {
             var memory = PlanMemory(gauge.LimitBytes);
             ports.Transport.Queues.LimitBytes = memory.LimitBytes / PeerQueueShare;
+            _cache = new RecordCache(
+                _options.RecordCacheMebibytes >= 0 ? (long)_options.RecordCacheMebibytes << 20 : memory.CacheBytes);
             var stores = new FasterRecordStoreFactory(files, StoreOptions(memory)) { MemoryBytes = memory.RecordBytes };
             var seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8));
             reportProgress("reading the write-ahead log");
@@ -53,6 +57,7 @@ internal sealed class NodeStage : IDisposable
         catch
         {
             _workers.Stop();
+            _cache?.Dispose();
             throw;
         }
     }
@@ -86,6 +91,7 @@ internal sealed class NodeStage : IDisposable
         _ports.Transport.Dispose();
         _copies?.Dispose();
         _journal.Dispose();
+        _cache.Dispose();
         Node.Dispose();
     }
 
@@ -110,6 +116,7 @@ internal sealed class NodeStage : IDisposable
             // Give the storage engine a smaller disk reserve than client writes have. Checkpoints and log compaction
             // free disk space, so they must continue when the disk is already too full for client writes.
             ReserveBytes = Math.Min(defaults.ReserveBytes, ((long)_options.DiskReserveMebibytes << 20) / 4),
+            Cache = _cache,
             Index = new IndexBudget(indexBytes)
             {
                 DiskReserveBytes = (long)_options.DiskReserveMebibytes << 20, ReadsInBackground = true,

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.Engine.Index;
 using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Engine.Pieces;
@@ -15,20 +16,21 @@ namespace KvStore.Storage.Engine;
 public sealed class GroupStore : IDisposable
 {
     private readonly PiecewiseRecordStore _records;
+    private readonly CachedRecordReader _reader;
     private readonly IndexResources _space;
     /// <summary>The apply thread replaces the dictionary instead of changing it, so any thread may read it.</summary>
     private volatile SortedDictionary<RangeIncarnation, RangeStore> _ranges;
     private volatile bool _isDisposed;
 
-    private GroupStore(PiecewiseRecordStore records, IndexResources space,
+    private GroupStore(PiecewiseRecordStore records, RecordCache? cache, IndexResources space,
         IEnumerable<(RangeDescription, RangeIndex)> ranges, ReadOnlyMemory<byte>? state, ILogger logger,
         Func<long> verifyCurrent)
     {
-        (_records, _space, _ranges) = (records, space, []);
+        (_records, _reader, _space, _ranges) = (records, new CachedRecordReader(records, cache), space, []);
         (RecoveredState, RecoveredStateBytes) = (state, state?.Length ?? 0);
         (CompactionBacklog, TombstoneBacklog) = (new CompactionBacklog(), new TombstoneBacklog(records));
         foreach (var (range, index) in ranges)
-            _ranges.Add(range.Incarnation, new RangeStore(records, range, index, CompactionBacklog, TombstoneBacklog));
+            _ranges.Add(range.Incarnation, new RangeStore(_reader, range, index, CompactionBacklog, TombstoneBacklog));
         LogSweep = new LogSweep(records, () => _ranges, logger);
         CurrentScrub = new CheckpointScrub(verifyCurrent, () => this, () => _isDisposed);
         CheckpointScrub = records.ScrubCheckpoint();
@@ -107,7 +109,7 @@ public sealed class GroupStore : IDisposable
         Invariant.That(!_ranges.ContainsKey(description.Incarnation), "a range incarnation is never reused");
         var index = new RangeIndex(_space, new KeyBounds(description.Start, description.End),
             new KeyIndex(_space.NewTables()), loaded: null);
-        var range = new RangeStore(_records, description with { Revision = Revision.Zero }, index, CompactionBacklog,
+        var range = new RangeStore(_reader, description with { Revision = Revision.Zero }, index, CompactionBacklog,
             TombstoneBacklog);
         _ranges = new SortedDictionary<RangeIncarnation, RangeStore>(_ranges) { { description.Incarnation, range } };
         return range;
@@ -203,6 +205,7 @@ public sealed class GroupStore : IDisposable
     {
         _isDisposed = true;
         foreach (var range in _ranges.Values) range.End();
+        _reader.Dispose();
         _records.Dispose();
         _space.Dispose();
     }
@@ -235,7 +238,7 @@ public sealed class GroupStore : IDisposable
             var stored = state?.Ranges ?? [];
             var indexes = new StoreRecovery(directory, records, space, stored, logger).Run(state?.Catalog ?? default);
             records.CompleteRecovery();
-            return new GroupStore(records, space, stored.Select(range => range.Description).Zip(indexes),
+            return new GroupStore(records, factory.Cache, space, stored.Select(range => range.Description).Zip(indexes),
                 state?.NodeState, logger, () => CurrentStoreFile.Verify(fileSystem, directory));
         }
         catch

@@ -1,3 +1,4 @@
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.Engine.LogFiles;
 using KvStore.Storage.Scrubbing;
 using Microsoft.Extensions.Logging;
@@ -69,6 +70,14 @@ public interface IRecordStore : IDisposable
     /// such records one at a time with <see cref="TryRead"/>, because many of them would take too much memory.
     /// </summary>
     void ReadManySmall(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => ReadMany(ids, records);
+
+    /// <summary>
+    /// Reads the records that the store holds in memory, and never waits for the disk. It skips each position of
+    /// <paramref name="records"/> that is not null, and may leave out any record.
+    /// </summary>
+    void ReadResident(ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
+    {
+    }
 
     /// <summary>Like <see cref="ReadMany"/>, but does not block a thread during the disk reads.</summary>
     ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records);
@@ -177,6 +186,9 @@ public interface IRecordStoreFactory
 
     /// <summary>The node's budget for indexes. If it is null, no index page is evicted.</summary>
     IndexBudget? Index => null;
+
+    /// <summary>The node's cache of the records that were read from disk, or null if it has none.</summary>
+    RecordCache? Cache => null;
 
     /// <summary>A factory for stores with little data, which get the minimum amount of memory.</summary>
     IRecordStoreFactory ForFewRecords => this;

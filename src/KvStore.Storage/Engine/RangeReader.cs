@@ -1,3 +1,4 @@
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.Engine.Index;
 using KvStore.Storage.Engine.Index.Paging;
 
@@ -9,7 +10,7 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 public abstract class RangeReader
 {
-    private protected readonly IRecordStore _records;
+    private protected readonly CachedRecordReader _records;
     private protected readonly RevisionPins _pins = new();
     private protected readonly RangeIndex _index;
     private protected readonly RangeDescription _description;
@@ -40,7 +41,7 @@ public abstract class RangeReader
     /// <summary>Set while a compaction that could not free all history at once is waiting to free the rest.</summary>
     private protected volatile bool _isInBacklog;
 
-    private protected RangeReader(IRecordStore records, RangeDescription description, RangeIndex index)
+    private protected RangeReader(CachedRecordReader records, RangeDescription description, RangeIndex index)
     {
         (_records, _description, _index) = (records, description, index);
         _published = description.Revision.Value;
@@ -367,7 +368,7 @@ public abstract class RangeReader
             if (after < description.CompactRevision) throw new CompactedException(after, description.CompactRevision);
             return after;
         });
-        return new WriteCursor(_records, index!, description!, pin, index!.Resident.JournalStart);
+        return new WriteCursor(_records.Uncached, index!, description!, pin, index!.Resident.JournalStart);
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.Engine.Index;
 
 namespace KvStore.Storage.Engine;
@@ -14,11 +15,11 @@ public sealed class RangeSnapshot : IDisposable
     /// </summary>
     internal const int RecordOverheadBytes = 32;
 
-    private readonly IRecordStore _records;
+    private readonly CachedRecordReader _records;
     private readonly RangeIndex _index;
     private readonly Pin _pin;
 
-    internal RangeSnapshot(IRecordStore records, RangeIndex index, RangeDescription description, Pin pin) =>
+    internal RangeSnapshot(CachedRecordReader records, RangeIndex index, RangeDescription description, Pin pin) =>
         (_records, _index, Description, _pin) = (records, index, description, pin);
 
     public Revision Revision => Description.Revision;
@@ -173,7 +174,7 @@ public sealed class RangeSnapshot : IDisposable
     private byte[] ReadAlone(in RecordId id)
     {
         ThrowIfEnded();
-        bool isFound = _records.TryRead(id, out byte[] record);
+        bool isFound = _records.Uncached.TryRead(id, out byte[] record);
         ThrowIfEnded();
         return isFound ? record : throw RangeStore.Missing(id);
     }
@@ -259,7 +260,7 @@ public sealed class RangeSnapshot : IDisposable
             // Fail instead of reading from a closed store. A store releases its snapshots before it closes, so checking
             // the snapshot is sufficient.
             ThrowIfEnded();
-            _records.ReadManySmall(ids, records);
+            _records.Uncached.ReadManySmall(ids, records);
             ThrowIfEnded();
             for (int i = 0; i < ids.Length; i++)
                 yield return (ids[i], Checked(records[i] ?? ReadAlone(ids[i]), ids[i]));
@@ -292,7 +293,7 @@ public sealed class RangeSnapshot : IDisposable
             // Fail instead of reading from a closed store. A store releases its snapshots before it closes, so checking
             // the snapshot is sufficient.
             ThrowIfEnded();
-            var records = JournalRecords.Read(_records, Description, page, writes.AsSpan(0, count));
+            var records = JournalRecords.Read(_records.Uncached, Description, page, writes.AsSpan(0, count));
             ThrowIfEnded();
             for (int i = 0; i < count; i++)
             {

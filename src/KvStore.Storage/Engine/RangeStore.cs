@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.Engine.Index;
 using KvStore.Storage.Engine.Index.Paging;
 
@@ -30,7 +31,7 @@ public sealed class RangeStore : RangeReader
     private long _writesSinceStep;
     private bool _isSweepQueued;
 
-    internal RangeStore(IRecordStore records, RangeDescription description, RangeIndex index,
+    internal RangeStore(CachedRecordReader records, RangeDescription description, RangeIndex index,
         CompactionBacklog backlog, TombstoneBacklog tombstones) : base(records, description, index)
     {
         (_written, _backlog, _tombstones) = (description.Revision, backlog, tombstones);
@@ -230,7 +231,7 @@ public sealed class RangeStore : RangeReader
         int lineage = _description.LineageOf(id);
         Invariant.That(lineage >= 0, "a restored record belongs to the range's lineage");
         Invariant.That(id.Revision >= _written, "records are restored in order");
-        _records.Append(id, record);
+        _records.Uncached.Append(id, record);
         _index.Add(parsed.Key, _index.Find(parsed.Key), VersionSlot.Of(id, RecordHead.Of(parsed), lineage));
         _written = id.Revision;
         if (++_writesSinceStep < _index.Budget.StepKeys || id.Revision > DroppedThrough || id.Revision.Value == 0)
@@ -374,7 +375,7 @@ public sealed class RangeStore : RangeReader
         // Each write also stores one pending tombstone. This bounds the tombstone backlog, because a key must be
         // written before it can be deleted.
         if (!_tombstones.IsEmpty) _tombstones.Write(recordsMax: 1);
-        _records.Append(id, record);
+        _records.Uncached.Append(id, record);
         _index.Add(key, place, new VersionSlot
         {
             Modified = id.Revision.Value, Create = state.Create.Value, Version = state.Version,

@@ -112,6 +112,28 @@ public readonly ref struct StoredRecord
         return record;
     }
 
+    /// <summary>Copies a record into a new array, without zeroing the array first.</summary>
+    internal static byte[] Copy(ReadOnlySpan<byte> bytes)
+    {
+        var copy = GC.AllocateUninitializedArray<byte>(bytes.Length);
+        bytes.CopyTo(copy);
+        return copy;
+    }
+
+    /// <summary>Whether the record passes the checks of <see cref="Parse"/>.</summary>
+    internal static bool IsIntact(ReadOnlySpan<byte> bytes, in RecordId id)
+    {
+        try
+        {
+            Parse(bytes, id);
+            return true;
+        }
+        catch (RecordCorruptException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Reads a record of the log that is still in memory. Only the length of its key is checked.</summary>
     internal static bool TryView(ReadOnlySpan<byte> bytes, out StoredRecord record)
     {

@@ -25,7 +25,7 @@ internal sealed class TestCluster : IDisposable
 
     public TestCluster(ulong seed)
     {
-        _world = new VirtualCluster(seed, nodes: 1) { Configure = Configure };
+        _world = new VirtualCluster(seed, nodes: 1) { Configure = Configure, CachesRecords = seed % 2 == 1 };
         // All continuations go to the thread pool, as they do in a real process.
         SynchronizationContext.SetSynchronizationContext(null);
         _machine = _world.Nodes[0];

@@ -1,4 +1,5 @@
 using KvStore.Node.Memory;
+using KvStore.Storage.Engine.Caching;
 
 namespace KvStore.Node.Tests.Memory;
 
@@ -7,11 +8,13 @@ internal sealed class DrivenGauge : IMemoryGauge
 {
     public double Live { get; set; }
     public double Garbage { get; set; }
+    /// <summary>A cache whose memory is part of the process.</summary>
+    public RecordCache? Cache { get; set; }
     public int Collections { get; private set; }
 
     public long LimitBytes { get; init; } = 1L << 30;
     public long ResidentBytes => (long)(Fill * LimitBytes);
-    public double Fill => Live + Garbage;
+    public double Fill => Live + Garbage + (double)(Cache?.Bytes ?? 0) / LimitBytes;
 
     public void Reclaim() => (Garbage, Collections) = (0, Collections + 1);
 }

@@ -1,4 +1,5 @@
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -12,6 +13,8 @@ namespace KvStore.Simulation.MemoryStorage;
 public sealed class MemoryRecordStoreFactory(IFileSystem fileSystem, IndexBudget? index = null) : IRecordStoreFactory
 {
     public IndexBudget? Index => index;
+
+    public RecordCache? Cache { get; init; }
 
     /// <inheritdoc cref="MemoryRecordStore.SweepsSlowly"/>
     public bool SweepsSlowly { get; init; }

@@ -47,6 +47,7 @@ internal sealed class SimulationRun : IDisposable
             Configure = options.OnOneMachine
                 ? node => VirtualCluster.OnOneMachine(Shape.Configure(node)) : Shape.Configure,
             PagesIndex = options.PagesIndex, SweepsSlowly = reclaims, Compression = compresses ? new() : null,
+            CachesRecords = seed % 2 == 1,
         };
         if (options.HasRegions) Cluster.Network.Regions = RegionLayout.Of(seed);
         if (options.ChangesPolicies) _policies = new RandomPolicies(this);

@@ -98,6 +98,9 @@ internal sealed class VirtualCluster : IDisposable
     /// <summary>Whether the nodes start with a <see cref="MemoryStorage.TinyIndexBudget"/>.</summary>
     public bool PagesIndex { get; init; }
 
+    /// <summary>Whether the nodes have a record cache, which is so small that it evicts all the time.</summary>
+    public bool CachesRecords { get; init; }
+
     /// <inheritdoc cref="MemoryStorage.MemoryRecordStore.SweepsSlowly"/>
     public bool SweepsSlowly { get; init; }
 

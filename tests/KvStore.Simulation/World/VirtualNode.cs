@@ -3,6 +3,7 @@ using KvStore.Node.Startup;
 using KvStore.Raft;
 using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Simulation.World;
@@ -77,6 +78,7 @@ internal sealed class VirtualNode
         var stores = new MemoryRecordStoreFactory(disk, _cluster.PagesIndex ? TinyIndexBudget.Create() : null)
         {
             SweepsSlowly = _cluster.SweepsSlowly, Compression = _cluster.Compression,
+            Cache = _cluster.CachesRecords ? new RecordCache(capacityBytes: 4 << 10) : null,
         };
         var services =
             new NodeServices(disk, RecordStores(stores), Life, _cluster.Network.Join(Life),

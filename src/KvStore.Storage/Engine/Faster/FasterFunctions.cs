@@ -27,14 +27,14 @@ internal sealed class FasterFunctions : FunctionsBase<RecordId, SpanByte, int, b
     public override bool SingleReader(ref RecordId key, ref int input, ref SpanByte value, ref byte[]? dst,
         ref ReadInfo readInfo)
     {
-        dst = Bytes(ref value).ToArray();
+        dst = StoredRecord.Copy(Bytes(ref value));
         return true;
     }
 
     public override bool ConcurrentReader(ref RecordId key, ref int input, ref SpanByte value, ref byte[]? dst,
         ref ReadInfo readInfo)
     {
-        dst = Bytes(ref value).ToArray();
+        dst = StoredRecord.Copy(Bytes(ref value));
         return true;
     }
 

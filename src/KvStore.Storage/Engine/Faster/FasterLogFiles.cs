@@ -114,22 +114,9 @@ internal sealed class FasterLogFiles(LogFileSet files, FasterOptions options)
         // Verify the checksum even in memory if the header marks the record as skipped, because a write that FASTER
         // abandoned may be incomplete.
         if (StoredRecord.TryView(value, out var record)
-            && ((source == Source.Memory && !isSkipped) || IsIntact(value, id)))
+            && ((source == Source.Memory && !isSkipped) || StoredRecord.IsIntact(value, id)))
             visit?.Invoke(address, id, record, mark);
         else if (!isSkipped) throw Corrupt(address, $"the record of revision {id.Revision} fails its checksum");
         return (ValueAt + length + WordBytes - 1) & -WordBytes;
-    }
-
-    private static bool IsIntact(ReadOnlySpan<byte> record, in RecordId id)
-    {
-        try
-        {
-            StoredRecord.Parse(record, id);
-            return true;
-        }
-        catch (RecordCorruptException)
-        {
-            return false;
-        }
     }
 }

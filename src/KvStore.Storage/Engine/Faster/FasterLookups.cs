@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FASTER.core;
 using KvStore.Storage.FileSystem;
 using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTER.core.SpanByte, int, byte[]?, int,
@@ -44,6 +45,24 @@ internal static class FasterLookups
     }
 
     /// <summary>
+    /// Fills the empty positions of <paramref name="records"/> with the records at or above the log's head address,
+    /// which are in memory. FASTER still starts a disk read if a hash collision leads below that address, or if the
+    /// address has advanced. <paramref name="isPending"/> is then set.
+    /// </summary>
+    public static void ReadResident(Session session, long head, ReadOnlySpan<RecordId> ids, Span<byte[]?> records,
+        ref bool isPending)
+    {
+        var (input, options) = (0, default(ReadOptions));
+        SetStopAddress(ref options, head);
+        for (var i = 0; i < ids.Length; i++)
+        {
+            if (records[i] is not null) continue;
+            var key = ids[i];
+            isPending |= session.Read(ref key, ref input, ref records[i], ref options, out _, userContext: i).IsPending;
+        }
+    }
+
+    /// <summary>
     /// Stores the results of the reads that <see cref="BeginReads"/> left pending, each at the position of its id.
     /// </summary>
     public static void Take(CompletedOutputIterator<RecordId, SpanByte, int, byte[]?, int> outputs,
@@ -53,4 +72,8 @@ internal static class FasterLookups
             if (outputs.Current.Status.Found) records[outputs.Current.Context] = outputs.Current.Output;
         outputs.Dispose();
     }
+
+    /// <summary>FASTER 2.6.5 documents this option, but its setter is internal.</summary>
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_StopAddress")]
+    private static extern void SetStopAddress(ref ReadOptions options, long address);
 }

@@ -1,3 +1,4 @@
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.Engine.LogFiles;
 
 namespace KvStore.Storage.Engine.Faster;
@@ -26,6 +27,8 @@ public sealed record FasterOptions
     public long ReserveBytes { get; init; } = 64 << 20;
     /// <inheritdoc cref="IRecordStoreFactory.Index"/>
     public IndexBudget? Index { get; init; }
+    /// <inheritdoc cref="IRecordStoreFactory.Cache"/>
+    public RecordCache? Cache { get; init; }
     /// <summary>The time after which an unfinished checkpoint counts as failed.</summary>
     public TimeSpan CheckpointTimeout { get; init; } = TimeSpan.FromMinutes(2);
     /// <summary>Pauses a step of log compaction between two batches of records. The default sleeps for 1 ms.</summary>

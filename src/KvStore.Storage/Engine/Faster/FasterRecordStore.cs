@@ -259,6 +259,23 @@ internal sealed class FasterRecordStore : IRecordStore
         }
     }
 
+    public void ReadResident(ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
+    {
+        var session = TakeReader();
+        var isPending = false;
+        try
+        {
+            FasterLookups.ReadResident(session, _store.Log.HeadAddress, ids, records, ref isPending);
+        }
+        finally
+        {
+            // The session can be reused only when its disk reads have finished. Their results are not needed, because
+            // the caller reads these records again.
+            if (isPending) _ = ReadManyFromDiskAsync(session, default, new byte[]?[ids.Length]).AsTask();
+            else _readers.Add(session);
+        }
+    }
+
     public void ReadMany(ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
     {
         var session = TakeReader();

@@ -1,3 +1,4 @@
+using KvStore.Storage.Engine.Caching;
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
@@ -56,6 +57,8 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
     public long SpareIndexBytes => Sum(static store => store.SpareIndexBytes);
 
     public IndexBudget? Index => _options.Index;
+
+    public RecordCache? Cache => _options.Cache;
 
     public Action? WhenLogIsQuiet => UseQuiet;
 

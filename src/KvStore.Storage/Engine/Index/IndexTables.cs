@@ -205,6 +205,30 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
     public static bool IsInHistory(in VersionSlot target, in VersionSlot from) =>
         target.Owner == from.Owner && from.IsAfter(target);
 
+    /// <summary>Counts the entries whose keys are less than <paramref name="key"/>. They must be sorted.</summary>
+    public int CountBelow(ReadOnlySpan<int> entries, ReadOnlySpan<byte> key)
+    {
+        var (low, high) = (0, entries.Length);
+        while (low < high)
+        {
+            int middle = (low + high) / 2;
+            if (KeyOf(entries[middle]).SequenceCompareTo(key) < 0) low = middle + 1;
+            else high = middle;
+        }
+        return low;
+    }
+
+    /// <summary>Prefetches entries, and then their keys and newest versions, so that cache misses overlap.</summary>
+    public void Prefetch(ReadOnlySpan<int> entries)
+    {
+        foreach (int entry in entries) CacheLine.Fetch(ref Entries[entry]);
+        foreach (int entry in entries)
+        {
+            CacheLine.Fetch(ref Versions[Volatile.Read(ref Entries[entry].Newest)]);
+            Keys.Fetch(Volatile.Read(ref Entries[entry].Key));
+        }
+    }
+
     /// <summary>Returns the entry of a key, or 0 if there is none.</summary>
     public int Find(ReadOnlySpan<byte> key, ulong hash)
     {

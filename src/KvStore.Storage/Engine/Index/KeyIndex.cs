@@ -389,12 +389,10 @@ internal sealed class KeyIndex
             int reuses = Volatile.Read(ref _reuses);
             int count = _tables.Tree.CopyFrom(from, deletedBy, entries, out byte[]? next);
             page.Clear();
-            bool isPastEnd = false;
-            for (int i = 0; i < count && !isPastEnd; i++)
-            {
-                isPastEnd = end.Length > 0 && _tables.KeyOf(entries[i]).SequenceCompareTo(end) >= 0;
-                if (!isPastEnd) AddVisible(entries[i], at, page);
-            }
+            bool isPastEnd = count > 0 && !KeyBounds.IsBefore(_tables.KeyOf(entries[count - 1]), end);
+            if (isPastEnd) count = _tables.CountBelow(entries[..count], end);
+            _tables.Prefetch(entries[..count]);
+            for (int i = 0; i < count; i++) AddVisible(entries[i], at, page);
             if (!StillAt(reuses)) continue;
             if (isPastEnd || next is null) return null;
             if (page.Count == 0) next = _tables.Tree.SkipAscending(next, deletedBy);
@@ -423,12 +421,10 @@ internal sealed class KeyIndex
             int reuses = Volatile.Read(ref _reuses);
             int count = _tables.Tree.CopyBelow(before, deletedBy, entries, out byte[]? next);
             page.Clear();
-            bool isPastStart = false;
-            for (int i = count - 1; i >= 0 && !isPastStart; i--)
-            {
-                isPastStart = _tables.KeyOf(entries[i]).SequenceCompareTo(start) < 0;
-                if (!isPastStart) AddVisible(entries[i], at, page);
-            }
+            bool isPastStart = count > 0 && _tables.KeyOf(entries[0]).SequenceCompareTo(start) < 0;
+            int first = isPastStart ? _tables.CountBelow(entries[..count], start) : 0;
+            _tables.Prefetch(entries[first..count]);
+            for (int i = count - 1; i >= first; i--) AddVisible(entries[i], at, page);
             if (!StillAt(reuses)) continue;
             if (isPastStart || next is null) return null;
             if (page.Count == 0) next = _tables.Tree.SkipDescending(next, deletedBy);

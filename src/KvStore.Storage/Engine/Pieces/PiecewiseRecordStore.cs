@@ -99,6 +99,8 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
 
     public void ReadManySmall(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => log.ReadMany(ids, records);
 
+    public void ReadResident(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => log.ReadResident(ids, records);
+
     public async ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records)
     {
         await log.ReadManyAsync(ids, records).ConfigureAwait(false);

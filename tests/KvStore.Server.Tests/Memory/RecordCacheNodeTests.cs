@@ -1,0 +1,43 @@
+using KvStore.Node.Tests.Memory;
+using KvStore.Server.Tests.EndToEnd;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace KvStore.Server.Tests.Memory;
+
+/// <summary>A real node with more data than its record memory holds.</summary>
+public sealed class RecordCacheNodeTests : IAsyncLifetime
+{
+    private const int Keys = 128, ValueBytes = 128 << 10;
+
+    private readonly SingleNode _node = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _node.DisposeAsync();
+
+    [Theory, InlineData(-1, true), InlineData(0, false)]
+    public async Task The_status_and_the_metrics_show_the_cache(int mebibytes, bool isOn)
+    {
+        var options = _node.Options with { RecordMemoryMebibytes = 16, RecordCacheMebibytes = mebibytes };
+        await using var server = new KvStoreServer(options, NullLoggerFactory.Instance)
+        {
+            OwnProcess = new DrivenGauge { Live = 0.25 },
+        };
+        await server.StartAsync(CancellationToken.None);
+        await Patiently.UntilAsync(() => server.NotReadyReason is null, "the node is ready");
+        await using var client = await _node.ConnectAsync();
+        var value = new string('v', ValueBytes);
+        await client.PutAsync("a/old", value);
+        await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => client.PutAsync($"a/{i}", value).AsTask()));
+
+        for (var i = 0; i < 2; i++) Assert.Equal(value, (await client.GetAsync("a/old"))!.Value.ValueText);
+
+        using var http = new HttpClient { BaseAddress = new Uri($"http://{_node.Options.HttpAddress}") };
+        var metrics = await http.GetStringAsync(new Uri("/metrics", UriKind.Relative));
+        Assert.Matches(isOn ? "\nkvstore_record_cache_hits_total [1-9]" : "\nkvstore_record_cache_hits_total 0",
+            metrics);
+        Assert.Matches("\nkvstore_record_cache_misses_total [1-9]", metrics);
+        var memory = (await client.Cluster.StatusAsync(_node.Options.ClientAddress)).Memory!;
+        Assert.Equal(isOn, memory.BytesByUse["cache"] > ValueBytes);
+    }
+}
