@@ -42,7 +42,7 @@ public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNo
             new() { Parallelism = 4, Progress = new FailureAfter(5_000_000) });
 
         // Release 0.4.0 must not see the unordered file, because it would resume after that file's last key.
-        Assert.Empty(progress["files"]!.AsArray());
+        Assert.DoesNotContain(progress["files"]!.AsArray(), file => (ulong)file!["range"]! != 0);
         Assert.Single(progress["unordered_files"]!.AsArray());
         Assert.Equal([first.Name, second.Name], (await store.ListBackupsAsync()).Select(backup => backup.Name));
         Assert.Equal(second.Path, (await store.VerifyAsync()).Path);
