@@ -1,3 +1,4 @@
+using Grpc.Core;
 using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Client.Tests;
@@ -12,16 +13,25 @@ public sealed class BulkTimeoutTests
     {
         var clock = new ClientClock();
         await using var cluster = await FakeCluster.StartAsync(nodes: 1);
-        await using var client =
-            await cluster.ConnectAsync(KvTransport.Bulk, o => (o.TimeProvider, o.Timeout) = (clock, Timeout));
+        await using var client = await cluster.ConnectAsync(KvTransport.Bulk, o =>
+        {
+            (o.TimeProvider, o.Timeout) = (clock, Timeout);
+            // With a shorter backoff, the client might open a new stream before it fails the unsent writes.
+            o.BackoffMin = o.BackoffMax = TimeSpan.FromMilliseconds(500);
+        });
         await client.PutAsync("a", "0");
 
         // Each write fills a request. The node answers it a quarter of the timeout after the previous one has returned.
         using var returned = new SemaphoreSlim(0);
+        var answered = 0;
         cluster.Node(1).OnBatch = () =>
         {
             Assert.True(returned.Wait(TimeLimit));
             clock.Advance(Timeout / 4);
+            if (++answered < 16) return;
+            // The stream breaks while flow control still holds writes back. These writes must be retried.
+            cluster.Node(1).OnBatch = null;
+            throw new RpcException(new Status(StatusCode.Unavailable, "broken by the test"));
         };
         var puts = Enumerable.Range(0, 40).Select(async _ =>
         {

@@ -140,9 +140,7 @@ internal sealed class SessionSender : IOperationSender
                 var stream = OpenStream();
                 var next = stream is null
                     ? index : await stream.SendAsync(_taken, index, bytesMax).ConfigureAwait(false);
-                if (next == index)
-                    _dispatcher.OnFailure(_taken[index++],
-                        _connection.BackoffFailure is { } last ? last with { OutcomeUnknown = false } : NotSent);
+                if (next == index) FailUnsent(_taken[index++]);
                 else index = next;
             }
             _taken.Clear();
@@ -150,9 +148,14 @@ internal sealed class SessionSender : IOperationSender
         }
     }
 
-    private Failure NotSent =>
-        new(Protocol.V1.ErrorCode.Unavailable,
-            $"{_connection.Address}: the stream closed before the operation was sent");
+    private void FailUnsent(Operation operation)
+    {
+        _bulk?.ExtendUnsent(operation);
+        _dispatcher.OnFailure(operation, _connection.BackoffFailure is { } last
+            ? last with { OutcomeUnknown = false }
+            : new Failure(Protocol.V1.ErrorCode.Unavailable,
+                $"{_connection.Address}: the stream closed before the operation was sent"));
+    }
 
     private SessionStream? OpenStream()
     {

@@ -36,6 +36,8 @@ internal sealed class SessionStream
     private readonly SlotTable _slots = new();
     private readonly List<Operation> _ended = [];
     private readonly List<(Operation Operation, Failure Failure)> _failed = [];
+    /// <summary>Completes when the stream has closed and has handed its operations back.</summary>
+    private readonly TaskCompletionSource _closure = new();
     private Task<bool> _next = Task.FromResult(true);
     private bool _closed;
     private long _heardAt;
@@ -89,16 +91,8 @@ internal sealed class SessionStream
     public async ValueTask<int> SendAsync(List<Operation> operations, int from, int bytesMax)
     {
         var next = Fill(operations, from, bytesMax);
-        if (_request.IsEmpty) return next;
-        try
-        {
-            await _call.RequestStream.WriteAsync(_request).ConfigureAwait(false);
-        }
-        catch (Exception e)
-        {
-            // Any write error makes the stream unusable, so it is closed and its operations fail with the error.
-            End(e);
-        }
+        // A write that waits for flow control may never complete if the node closes the stream meanwhile.
+        if (!_request.IsEmpty) await Task.WhenAny(WriteAsync(), _closure.Task).ConfigureAwait(false);
         return next;
     }
 
@@ -125,6 +119,19 @@ internal sealed class SessionStream
     }
 
     public void Close() => End(new RpcException(Status.DefaultCancelled, "The client was disposed."));
+
+    private async Task WriteAsync()
+    {
+        try
+        {
+            await _call.RequestStream.WriteAsync(_request).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            // Any write error makes the stream unusable, so it is closed and its operations fail with the error.
+            End(e);
+        }
+    }
 
     private int Fill(List<Operation> operations, int from, int bytesMax)
     {
@@ -268,6 +275,11 @@ internal sealed class SessionStream
         Log.StreamEnded(_dispatcher.Log, _connection.Address, unanswered, failure.Message);
         _connection.Rest(failure, _dispatcher.Now);
         _call.Dispose();
-        foreach (var operation in _ended) _dispatcher.OnFailure(operation, failure);
+        foreach (var operation in _ended)
+        {
+            _bulk?.ExtendSent(operation);
+            _dispatcher.OnFailure(operation, failure);
+        }
+        _closure.SetResult();
     }
 }
