@@ -7,14 +7,17 @@ internal interface IMemoryGauge
 
     long ResidentBytes { get; }
 
+    /// <summary>The part of <see cref="ResidentBytes"/> in the record caches of all nodes in the process.</summary>
+    long CacheBytes { get; }
+
+    /// <summary>The unused part of the limit. If the limit is the machine's memory, other programs reduce it.</summary>
+    long AvailableBytes { get; }
+
     /// <summary>
-    /// The fraction of the memory limit that is in use, including uncollected garbage. The process is killed when the
-    /// value reaches 1.
+    /// The fraction of the memory limit that is in use, including uncollected garbage but not the record caches. The
+    /// process is killed when the value reaches 1.
     /// </summary>
     double Fill { get; }
-
-    /// <summary>The <see cref="Fill"/> that would remain if this much native memory were freed.</summary>
-    double FillWithout(long nativeBytes) => Fill - (double)nativeBytes / LimitBytes;
 
     /// <summary>Collects all garbage and returns its memory to the operating system. It pauses the process.</summary>
     void Reclaim();

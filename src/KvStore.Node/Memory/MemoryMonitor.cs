@@ -48,14 +48,9 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     /// <summary>Returns the size of the largest group state, which a checkpoint or a snapshot must copy.</summary>
     public Func<long> LargestStateBytes { get; init; } = static () => 0;
 
-    private long CacheBytes => pressure.Cache?.Bytes ?? 0;
-
-    /// <summary>The used fraction of the limit, without the record cache.</summary>
     private double Fill => _reserved > 0
-        ? Math.Max(gauge.FillWithout(CacheBytes), (double)ResidentBytesWithoutCache / gauge.LimitBytes + _reserved)
-        : gauge.FillWithout(CacheBytes);
-
-    private long ResidentBytesWithoutCache => gauge.ResidentBytes - CacheBytes;
+        ? Math.Max(gauge.Fill, (double)(gauge.ResidentBytes - gauge.CacheBytes) / gauge.LimitBytes + _reserved)
+        : gauge.Fill;
 
     /// <summary>Thread-safe.</summary>
     public MemoryReport Report()
@@ -72,9 +67,8 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     {
         pressure.StateBytes = LargestStateBytes();
         _reserved = ReserveForCopies();
-        var ownBytes = plan.IsPartOfProcess ? estimate().Sum(use => use.Bytes) - CacheBytes : 0;
-        pressure.Cache?.Trim((long)Math.Min(CacheFillMax * plan.LimitBytes - ownBytes,
-            (CacheFillMax - _reserved) * gauge.LimitBytes - ResidentBytesWithoutCache));
+        var ownBytes = plan.IsPartOfProcess ? estimate().Sum(use => use.Bytes) - (pressure.Cache?.Bytes ?? 0) : 0;
+        TrimCache(ownBytes);
         var fill = Measure();
         if (LevelOf(fill) < _level) SetLevel(fill);
         else if (fill >= _reclaimAtFill || (_level > MemoryLevel.Normal && time.Now >= _reclaimAtTime))
@@ -84,7 +78,7 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
         Publish(own > _level ? own : _level);
         pressure.FreeBytes = (long)((Full - Fill) * gauge.LimitBytes);
         // The next sample must also come in time to shrink the cache before the process is full.
-        var nextFill = CacheBytes is > 0 and var cached
+        var nextFill = gauge.CacheBytes is > 0 and var cached
             ? Math.Min(_reclaimAtFill, Full - (double)cached / gauge.LimitBytes) : _reclaimAtFill;
         var seconds = (nextFill - fill) * plan.LimitBytes / BytesPerSecondMax;
         return time.Now + TimeSpan.FromSeconds(Math.Clamp(seconds, IntervalSecondsMin, IntervalSecondsMax));
@@ -93,6 +87,15 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     /// <summary>Does nothing, because no caller waits for this worker.</summary>
     protected override void Abandon(NodeError error)
     {
+    }
+
+    /// <param name="ownBytes">The memory of an embedded node without its cache, or 0 for any other node.</param>
+    private void TrimCache(long ownBytes)
+    {
+        // A cache without misses is empty, so the cost of measuring the available memory is avoided.
+        if (pressure.Cache is not { Misses: > 0 } cache) return;
+        var growthBytes = gauge.AvailableBytes - (1 - CacheFillMax + _reserved) * gauge.LimitBytes;
+        cache.Trim((long)Math.Min(cache.Bytes + growthBytes, CacheFillMax * plan.LimitBytes - ownBytes));
     }
 
     /// <summary>

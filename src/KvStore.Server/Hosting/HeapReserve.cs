@@ -30,9 +30,11 @@ internal sealed class HeapReserve(IMemoryGauge process) : IMemoryGauge
 
     public long ResidentBytes => process.ResidentBytes;
 
-    public double Fill => process.Fill;
+    public long CacheBytes => process.CacheBytes;
 
-    public double FillWithout(long nativeBytes) => process.FillWithout(nativeBytes);
+    public long AvailableBytes => process.AvailableBytes;
+
+    public double Fill => process.Fill;
 
     public void Open()
     {

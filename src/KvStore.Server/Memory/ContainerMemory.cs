@@ -7,15 +7,21 @@ namespace KvStore.Server.Memory;
 internal sealed class ContainerMemory(string root = "/")
 {
     /// <summary>The machine's memory, or null on other systems.</summary>
-    public long? MachineBytes => Lines("proc/meminfo")
-        .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-        .Select(words => words is ["MemTotal:", var kibibytes, ..] ? Parse(kibibytes) << 10 : null).Max();
+    public long? MachineBytes => MachineFigure("MemTotal:");
+
+    /// <summary>The machine's memory that is free or that the kernel can free, or null on other systems.</summary>
+    public long? MachineAvailableBytes => MachineFigure("MemAvailable:");
 
     /// <summary>
     /// The lowest limit of the process's cgroup and its ancestors, or null if none is below the machine's memory.
     /// </summary>
     public long? LimitBytes =>
         LimitFiles().SelectMany(Lines).Select(Parse).Min() is { } limit && !(limit >= MachineBytes) ? limit : null;
+
+    private long? MachineFigure(string label) => Lines("proc/meminfo")
+        .Where(line => line.StartsWith(label, StringComparison.Ordinal))
+        .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        .Select(words => words is [_, var kibibytes, ..] ? (Parse(kibibytes) ?? 0) << 10 : (long?)null).Max();
 
     /// <summary>
     /// Returns the memory limit files of the process's cgroup and of all its ancestors. This also covers a container

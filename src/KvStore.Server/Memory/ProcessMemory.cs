@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Node.Memory;
+using KvStore.Storage.Engine.Caching;
 
 namespace KvStore.Server.Memory;
 
@@ -10,6 +11,8 @@ namespace KvStore.Server.Memory;
 internal sealed class ProcessMemory : IMemoryGauge
 {
     private readonly long _heapBytesMax = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+    /// <summary>Null unless the limit is the machine's memory, which other programs use too.</summary>
+    private readonly ContainerMemory? _sharedMachine;
 
     /// <param name="limitBytes">A limit for the whole process, in addition to those of the system.</param>
     private ProcessMemory(long? limitBytes)
@@ -18,15 +21,18 @@ internal sealed class ProcessMemory : IMemoryGauge
         // In a container, .NET limits the heap to 75% by default.
         var bySystem = Math.Min(system.LimitBytes ?? system.MachineBytes ?? _heapBytesMax, _heapBytesMax / 3 * 4 + 4);
         LimitBytes = Math.Min(limitBytes ?? bySystem, bySystem);
+        _sharedMachine = LimitBytes == system.MachineBytes ? system : null;
     }
 
     public long LimitBytes { get; }
 
     public long ResidentBytes => Environment.WorkingSet;
 
-    public double Fill => FillWithout(0);
+    public long CacheBytes => RecordCache.ProcessBytes;
 
-    public double FillWithout(long nativeBytes) => Math.Max((double)(ResidentBytes - nativeBytes) / LimitBytes,
+    public long AvailableBytes => _sharedMachine?.MachineAvailableBytes ?? (LimitBytes - ResidentBytes);
+
+    public double Fill => Math.Max((double)(ResidentBytes - CacheBytes) / LimitBytes,
         (double)GC.GetTotalMemory(forceFullCollection: false) / _heapBytesMax);
 
     /// <summary>Measures the process of an application, whose garbage collector settings stay as they are.</summary>
@@ -50,8 +56,11 @@ internal sealed class ProcessMemory : IMemoryGauge
         return new ProcessMemory(configured);
     }
 
-    public void Reclaim() =>
+    public void Reclaim()
+    {
+        RecordCache.ReleaseFreedMemory();
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+    }
 
     private static bool IsHeapLimitConfigured() => Environment.GetEnvironmentVariables().Keys.Cast<string>()
         .Any(name => name.StartsWith("DOTNET_GCHeapHardLimit", StringComparison.Ordinal)

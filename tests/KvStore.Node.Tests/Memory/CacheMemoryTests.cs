@@ -54,6 +54,23 @@ public sealed class CacheMemoryTests : ITimeSource, IDisposable
     }
 
     [Fact]
+    public void The_cache_of_another_node_in_the_process_raises_no_level()
+    {
+        _gauge.Live = 0.3;
+        var pressure = new MemoryPressure(new NodeId(2)) { Gauge = _gauge };
+        Sample(MemoryPlan.For(LimitBytes), indexBytes: 0, pressure);
+        Assert.Equal((MemoryLevel.Normal, 0), (pressure.Level, _gauge.Collections));
+    }
+
+    [Fact]
+    public void The_cache_leaves_memory_to_other_programs_on_the_machine()
+    {
+        (_gauge.Live, _gauge.OtherPrograms) = (0.1, 0.35);
+        Sample(MemoryPlan.For(LimitBytes), indexBytes: 0);
+        Assert.InRange((double)_cache.Bytes / LimitBytes, 0.25, 0.3);
+    }
+
+    [Fact]
     public void A_large_copy_takes_its_memory_from_the_cache()
     {
         _gauge.Live = 0.25;
@@ -61,7 +78,8 @@ public sealed class CacheMemoryTests : ITimeSource, IDisposable
         Assert.Equal(0, _gauge.Collections);
     }
 
-    private void Sample(MemoryPlan plan, long indexBytes) =>
-        new MemoryMonitor(_gauge, plan, _pressure, () => [new("index", indexBytes), new("cache", _cache.Bytes)],
-            () => 0, this, new NodeFailure(NullLogger.Instance), NullLogger.Instance).Run();
+    private void Sample(MemoryPlan plan, long indexBytes, MemoryPressure? pressure = null) =>
+        new MemoryMonitor(_gauge, plan, pressure ?? _pressure,
+            () => [new("index", indexBytes), new("cache", _cache.Bytes)], () => 0, this,
+            new NodeFailure(NullLogger.Instance), NullLogger.Instance).Run();
 }

@@ -10,11 +10,14 @@ internal sealed class DrivenGauge : IMemoryGauge
     public double Garbage { get; set; }
     /// <summary>A cache whose memory is part of the process.</summary>
     public RecordCache? Cache { get; set; }
+    public double OtherPrograms { get; set; }
     public int Collections { get; private set; }
 
     public long LimitBytes { get; init; } = 1L << 30;
-    public long ResidentBytes => (long)(Fill * LimitBytes);
-    public double Fill => Live + Garbage + (double)(Cache?.Bytes ?? 0) / LimitBytes;
+    public long ResidentBytes => (long)(Fill * LimitBytes) + CacheBytes;
+    public long CacheBytes => Cache?.Bytes ?? 0;
+    public long AvailableBytes => (long)((1 - OtherPrograms) * LimitBytes) - ResidentBytes;
+    public double Fill => Live + Garbage;
 
     public void Reclaim() => (Garbage, Collections) = (0, Collections + 1);
 }

@@ -18,12 +18,12 @@ public sealed class ContainerMemoryTests : IDisposable
     [InlineData("nonsense", "memory.max=1000", null)]
     public void The_limit_is_the_lowest_on_the_path_of_the_cgroup(string cgroup, string files, long? expected)
     {
-        Write("proc/meminfo", "MemTotal:       8 kB\nMemFree:        4 kB");
+        Write("proc/meminfo", "MemTotal:       8 kB\nMemFree:        4 kB\nMemAvailable:   6 kB");
         Write("proc/self/cgroup", cgroup);
         foreach (var file in files.Split(' ').Select(file => file.Split('=')))
             Write($"sys/fs/cgroup/{file[0]}", file[1]);
         var memory = new ContainerMemory(_root);
-        Assert.Equal((8192, expected), (memory.MachineBytes, memory.LimitBytes));
+        Assert.Equal((8192, 6144, expected), (memory.MachineBytes, memory.MachineAvailableBytes, memory.LimitBytes));
     }
 
     [Fact]

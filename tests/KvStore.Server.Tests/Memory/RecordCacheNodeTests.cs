@@ -1,5 +1,7 @@
 using KvStore.Node.Tests.Memory;
+using KvStore.Server.Memory;
 using KvStore.Server.Tests.EndToEnd;
+using KvStore.Storage.Engine.Caching;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Memory;
@@ -28,7 +30,9 @@ public sealed class RecordCacheNodeTests : IAsyncLifetime
         await using var client = await _node.ConnectAsync();
         var value = new string('v', ValueBytes);
         await client.PutAsync("a/old", value);
-        await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => client.PutAsync($"a/{i}", value).AsTask()));
+        // All of the puts together would exceed the group's write queue.
+        foreach (var batch in Enumerable.Range(0, Keys).Chunk(Keys / 4))
+            await Task.WhenAll(batch.Select(i => client.PutAsync($"a/{i}", value).AsTask()));
 
         for (var i = 0; i < 2; i++) Assert.Equal(value, (await client.GetAsync("a/old"))!.Value.ValueText);
 
@@ -39,5 +43,9 @@ public sealed class RecordCacheNodeTests : IAsyncLifetime
         Assert.Matches("\nkvstore_record_cache_misses_total [1-9]", metrics);
         var memory = (await client.Cluster.StatusAsync(_node.Options.ClientAddress)).Memory!;
         Assert.Equal(isOn, memory.BytesByUse["cache"] > ValueBytes);
+
+        var process = ProcessMemory.OfApplication();
+        RecordCache.ReleaseFreedMemory();
+        Assert.True(process.CacheBytes >= memory.BytesByUse["cache"]);
     }
 }

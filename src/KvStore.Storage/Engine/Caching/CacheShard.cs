@@ -36,6 +36,9 @@ internal sealed class CacheShard(int chunkBytes)
     /// <summary>An upper bound of the queues' memory, which falls with every eviction.</summary>
     private long QueueBytes => _probation.Bytes + _main.Bytes + 2L * CacheQueue.UnusedChunksMax * chunkBytes;
 
+    /// <summary>Even moving entries can exceed the limit, because it changes how they are packed into chunks.</summary>
+    private bool IsOverLimit => _table.Bytes + QueueBytes > _limitBytes;
+
     public void OpenStore(uint store)
     {
         lock (_lock) _entriesByStore.Add(store, 0);
@@ -78,7 +81,7 @@ internal sealed class CacheShard(int chunkBytes)
                 || !_table.Find(key, hash).IsNull) return;
             var queue = _table.WasEvicted(hash) ? _main : _probation;
             for (var moved = 0; _table.BytesAfterAdd + QueueBytes + bytes > _limitBytes; moved += EvictOrKeepOldest())
-                if (_table.Count == 0 || moved > MovedBytesPerAdd + bytes) return;
+                if (_table.Count == 0 || (moved > MovedBytesPerAdd + bytes && !IsOverLimit)) return;
             var entry = queue.Enqueue(bytes);
             entry.Write(key, record);
             _table.Add(entry, hash);
@@ -94,13 +97,13 @@ internal sealed class CacheShard(int chunkBytes)
             _limitBytes = limitBytes;
             // Evicting most entries one by one could be slower than the allocations that need their memory.
             if (limitBytes < QueueBytes / 2) Clear();
-            for (var moved = 0; _table.Count > 0 && _table.Bytes + QueueBytes > limitBytes;)
+            EvictClosed(_probation);
+            EvictClosed(_main);
+            for (var moved = 0; _table.Count > 0 && IsOverLimit;)
             {
                 if (moved < MovedBytesPerTrim) moved += EvictOrKeepOldest();
                 else EvictOldest(QueueToEvictFrom);
             }
-            EvictClosed(_probation);
-            EvictClosed(_main);
             if (_table.Count == 0) Clear();
             else _table.ShrinkIfSparse();
         }

@@ -83,7 +83,7 @@ internal sealed unsafe class CacheTable
 
     public void ShrinkIfSparse()
     {
-        if (_length > 2 * IdealLength) Rebuild();
+        if (_length / 2 > IdealLength) Rebuild();
     }
 
     /// <summary>Removes all entries, and frees the memory.</summary>
@@ -100,7 +100,6 @@ internal sealed unsafe class CacheTable
         var old = new ReadOnlySpan<Slot>(_slots, _length);
         (_memory, _length) = (memory, IdealLength);
         _slots = (Slot*)memory.Start;
-        new Span<Slot>(_slots, _length).Clear();
         foreach (var slot in old)
         {
             if (!slot.Entry.IsNull) Insert(slot.Entry, slot.Hash);

@@ -28,6 +28,9 @@ public sealed class RecordCache : IDisposable
         Trim(capacityBytes);
     }
 
+    /// <summary>The memory of all caches in the process, which can host several nodes.</summary>
+    public static long ProcessBytes => NativeBlock.TotalBytes;
+
     /// <summary>The allocated memory.</summary>
     public long Bytes => _shards.Sum(static shard => shard.Bytes);
 
@@ -36,6 +39,12 @@ public sealed class RecordCache : IDisposable
 
     /// <summary>The number of records that were looked for in memory and then read from a log file.</summary>
     public long Misses => Volatile.Read(ref _misses);
+
+    /// <summary>
+    /// Returns the C allocator's free pages to the operating system, if the allocator is glibc's. Without this call, it
+    /// keeps the pages that adjacent blocks shared, which can be a quarter of the memory that a cache has freed.
+    /// </summary>
+    public static void ReleaseFreedMemory() => NativeBlock.TrimAllocator();
 
     /// <summary>
     /// Limits the memory until the next call, and frees the excess at once. The limit never exceeds the capacity. Each
