@@ -14,12 +14,13 @@ fail() { echo "$1"; cat "$directory/err"; exit 1; }
 numbers() { sed -E 's/.*"key":"(.)[^"]*","value":"([0-9]+) .*/\1 \2/' "$1" | sort -u -k1,1 -k2,2n; }
 
 "$kvctl" local up --base-port "$base_port" >up
+# An import writes batches of up to 4096 keys and 4 MiB one after another, each in any order. Each round must be one batch.
 awk 'BEGIN {
-  pad = sprintf("%1900s", "")
+  pad = sprintf("%1000s", "")
   for (n = 1; ; n++) for (k = 0; k < 4096; k++) printf "{\"key\":\"%s%d\",\"value\":\"%d %s\"}\n", substr("ahou", k % 4 + 1, 1), k, n, pad
 }' 2>/dev/null | "$kvctl" import >import 2>&1 & writer=$!
-until before=$("$kvctl" get u4095 2>/dev/null); do kill -0 $writer || fail "the writer ended: $(cat import)"; done
-before=${before%% *}
+until round=$("$kvctl" get u4095 2>/dev/null) && [ "${round%% *}" -gt 1 ]; do kill -0 $writer || fail "the writer ended: $(cat import)"; done
+before=$((${round%% *} - 1))
 # So slow that others are written many times before the last key is read.
 "$kvctl" backup create backups --rate 1 --parallel 1 >created 2>err & backup=$!
 until [ -f backups/*/000001.jsonl.zst ]; do kill -0 $backup || fail "the backup ended"; sleep 0.02; done
@@ -38,4 +39,4 @@ awk -v before="$before" '
 "$kvctl" local down --wipe >down
 "$kvctl" local up --nodes 1 --base-port "$base_port" >up
 [ "$("$kvctl" restore backups 2>err)" = 4096 ] || fail "the restore failed"
-"$kvctl" export | cmp - <(sed 's/,"version":[0-9]*//' lines) || fail "what was restored is not what was saved"
+"$kvctl" export | cmp - <(sed 's/,"version":[0-9]*//' lines | LC_ALL=C sort) || fail "what was restored is not what was saved"
