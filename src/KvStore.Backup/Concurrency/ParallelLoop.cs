@@ -29,6 +29,10 @@ internal static class ParallelLoop
                     await process(item, failure.Token).ConfigureAwait(false);
                 }
             }
+            catch when (failure.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+            {
+                // Another worker reports the cause. An aborted download may fail with an I/O error that would hide it.
+            }
             catch
             {
                 await failure.CancelAsync().ConfigureAwait(false);

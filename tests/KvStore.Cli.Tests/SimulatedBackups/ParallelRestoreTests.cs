@@ -44,4 +44,17 @@ public sealed class ParallelRestoreTests
         await Assert.ThrowsAsync<IOException>(() => loop);
         Assert.Equal([false, true, true], started.Select(task => task.IsCanceled));
     }
+
+    [Fact]
+    public async Task The_error_of_an_aborted_download_does_not_hide_the_first_failure()
+    {
+        var aborted = new TaskCompletionSource();
+
+        await Assert.ThrowsAsync<InvalidDataException>(() => ParallelLoop.RunAsync([0, 1], workers: 2, (item, token) =>
+        {
+            if (item == 1) throw new InvalidDataException("the file is corrupt");
+            token.Register(() => aborted.SetException(new IOException("the connection was closed")));
+            return aborted.Task;
+        }, CancellationToken.None));
+    }
 }
