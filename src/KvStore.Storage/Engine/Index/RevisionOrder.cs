@@ -12,8 +12,11 @@ internal sealed class RevisionOrder(RangeIndex index, RangeDescription range, Re
     /// <summary>The limit on the total size of the values of a batch, unless it has only one record.</summary>
     private const int BatchBytesMax = 8 << 20;
 
-    /// <summary>The number of index reads between two empty batches. They take tens of milliseconds.</summary>
-    private const int ReadsPerEmptyBatch = 4096;
+    /// <summary>
+    /// The number of index reads between two empty batches. They must finish within a client's timeout, even if each
+    /// of them waits for the disk.
+    /// </summary>
+    private const int ReadsPerEmptyBatch = 256;
 
     /// <summary>
     /// Returns the ids from a revision on, in batches. A pass over a large index takes many seconds and yields empty
