@@ -1,5 +1,3 @@
-using KvStore.Client.Internal.Operations;
-
 namespace KvStore.Client.Internal.Transport;
 
 /// <summary>
