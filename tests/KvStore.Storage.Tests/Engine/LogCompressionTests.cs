@@ -243,7 +243,8 @@ public sealed class LogCompressionTests : IDisposable
         var store = OpenFilled();
         for (var i = 0; i < 3; i++) store.Compressor!.Step();
         store.Dispose();
-        Assert.Equal(new CompressionStep(CompressionOutcome.Ended), store.Compressor!.Step());
+        Assert.False(store.Compressor!.HasWork());
+        Assert.Equal(new CompressionStep(CompressionOutcome.Ended), store.Compressor.Step());
         Assert.Equal(["hlog.log.0", "hlog.log.1", "hlog.log.2"], LogFiles());
         Assert.Empty(_twins.OpenLogFiles);
     }

@@ -15,6 +15,10 @@ internal sealed class CompressedLogFile(IFile file, int number, LogFileSizes siz
     public override bool TryRead(Span<byte> buffer, long at, ReadMode mode)
     {
         if ((_offsets ?? LoadTable(mode)) is not { } offsets) return false;
+        // FASTER may read beyond the end of the file, because it guesses a record's length from another record.
+        var contentBytes = (int)Math.Clamp(sizes.FileBytes - at, 0, buffer.Length);
+        buffer[contentBytes..].Clear();
+        buffer = buffer[..contentBytes];
         while (!buffer.IsEmpty)
         {
             var length = (int)Math.Min(buffer.Length, FramesPerReadMax * BlockBytes - at % BlockBytes);

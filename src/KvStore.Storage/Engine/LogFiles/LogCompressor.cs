@@ -23,7 +23,7 @@ public sealed class LogCompressor : IDisposable
     /// <summary>Held during a step. It guards the next two fields.</summary>
     private readonly Lock _stepping = new();
     private FileCompression? _compression;
-    private bool _isDisposed;
+    private volatile bool _isDisposed;
 
     /// <param name="files">The files of the log.</param>
     /// <param name="log">The addresses and the record format of the log.</param>
@@ -52,7 +52,7 @@ public sealed class LogCompressor : IDisposable
     {
         lock (_stepping)
         {
-            if (_compression is null && !_isDisposed && NextFile(skippedFiles) is { } number)
+            if (_compression is null && NextFile(skippedFiles) is { } number)
                 _compression = new FileCompression(_files, number, _log, _reserveBytes);
             return _compression is null ? new(CompressionOutcome.Ended) : Advance(_compression);
         }
@@ -137,6 +137,7 @@ public sealed class LogCompressor : IDisposable
 
     private int? NextFile(int skippedFiles)
     {
+        if (_isDisposed) return null;
         var finished = _files.Sizes.FileOf(_log.FinishedEnd);
         var first = _files.Sizes.FileOf(_log.LogStart) + skippedFiles;
         return PendingFiles().Where(number => number >= first && number < finished).Max(number => (int?)number);
