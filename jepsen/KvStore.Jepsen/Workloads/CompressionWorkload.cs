@@ -27,7 +27,11 @@ internal sealed class CompressionWorkload : IWorkload
     {
         _site = site;
         for (var number = 0; number < InitialValues; number++)
-            await site.Client.Current.PutAsync(KeyOf(number), ValueOf(number), cancellationToken: cancellationToken);
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (!await FinalReads.RepeatAsync(() => TryPutAsync(number)))
+                throw new TimeoutException($"{KeyOf(number)} could not be written; last error: {_lastError}");
+        }
         _writing = Task.Run(WriteAsync, CancellationToken.None);
     }
 
@@ -71,12 +75,14 @@ internal sealed class CompressionWorkload : IWorkload
     {
         for (var number = InitialValues; number < Values && !_isStopping;)
         {
-            if (await TryAsync(async () => await _site.Client.Current.PutAsync(KeyOf(number), ValueOf(number))))
-                number++;
+            if (await TryPutAsync(number)) number++;
             await TryAsync(() => CheckAsync(number % InitialValues));
             await Task.Delay(Pause);
         }
     }
+
+    private Task<bool> TryPutAsync(int number) =>
+        TryAsync(async () => await _site.Client.Current.PutAsync(KeyOf(number), ValueOf(number)));
 
     private async Task CheckAsync(int number)
     {
