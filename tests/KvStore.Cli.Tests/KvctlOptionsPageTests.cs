@@ -16,8 +16,8 @@ public sealed partial class KvctlOptionsPageTests
         # kvctl commands and options
 
         This reference lists every `kvctl` command with its arguments, its options (flags) and an example. It is
-        generated from the same definitions as `kvctl COMMAND --help`. [kvctl.md](kvctl.md) has a one-line summary of
-        each command, the exit codes, the format of durations and the environment variables.
+        generated from the same definitions as `kvctl COMMAND --help`. [kvctl.md](kvctl.md) has the exit codes, the
+        format of durations and the environment variables.
 
         ## Global options
 

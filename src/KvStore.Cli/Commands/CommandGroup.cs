@@ -26,7 +26,7 @@ internal sealed partial class CommandGroup(RootCommand root, string heading)
     }
 
     /// <summary>Returns the first sentence of a command's description.</summary>
-    public static string Summary(Command command) => FirstSentence().Match(command.Description ?? "").Value;
+    private static string Summary(Command command) => FirstSentence().Match(command.Description ?? "").Value;
 
     private static string HeadingOf(Command command) => Headings.TryGetValue(command, out var found) ? found
         : throw new InvalidOperationException(
