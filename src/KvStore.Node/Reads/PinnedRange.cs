@@ -26,6 +26,9 @@ public sealed class PinnedRange : IDisposable
 
     public Revision Revision => _snapshot.Revision;
 
+    /// <inheritdoc cref="IndexBudget.ReadsInBackground"/>
+    public bool ReadsInBackground => _snapshot.ReadsInBackground;
+
     /// <inheritdoc cref="OwnedRange.DiscardedRevision"/>
     public Revision DiscardedRevision { get; }
 
@@ -54,13 +57,14 @@ public sealed class PinnedRange : IDisposable
     }
 
     /// <summary>Passes each page of <see cref="RangeSnapshot.ReadByRevision"/> to <paramref name="use"/>.</summary>
+    /// <remarks>The calling thread sorts the records and waits for the disk.</remarks>
     /// <exception cref="NodeException">The snapshot can no longer be read on this node.</exception>
-    public void ReadByRevision(Revision from, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, long bytesMax,
-        Action<List<KeyValue>> use)
+    public async Task ReadByRevisionAsync(Revision from, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
+        long bytesMax, Func<List<KeyValue>, Task> use)
     {
         try
         {
-            foreach (var page in _snapshot.ReadByRevision(from, start, end, bytesMax)) use(page);
+            foreach (var page in _snapshot.ReadByRevision(from, start, end, bytesMax)) await use(page);
         }
         catch (Exception failure) when (ReadFailures.Translate(_replica, failure) is { } error)
         {

@@ -192,10 +192,11 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         if (request.ByRevision)
         {
             // Use a dedicated thread, because sorting and waiting for the disk would hold up the requests in the pool.
-            await Task.Factory.StartNew(
-                () => pinned.ReadByRevision(new Revision(request.MinModRevision), start, request.End.Memory,
-                    PieceBytesMax, values => SendAsync(PieceOf(values)).GetAwaiter().GetResult()),
-                cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+            var reading = pinned.ReadsInBackground
+                ? Task.Factory.StartNew(() => ReadByRevisionAsync(SendAndWait), cancellationToken,
+                    TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap()
+                : ReadByRevisionAsync(SendAsync);
+            await reading.ConfigureAwait(false);
             return;
         }
         for (var more = true; more;)
@@ -205,6 +206,17 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             if (values.Count == 0) return;
             start = (byte[])[.. values[^1].Key.Span, 0];
             await SendAsync(PieceOf(values)).ConfigureAwait(false);
+        }
+
+        Task ReadByRevisionAsync(Func<ReadRangeResponse, Task> send) => pinned.ReadByRevisionAsync(
+            new Revision(request.MinModRevision), start, request.End.Memory, PieceBytesMax,
+            values => send(PieceOf(values)));
+
+        // The task is already complete, so the read continues on the dedicated thread.
+        Task SendAndWait(ReadRangeResponse response)
+        {
+            SendAsync(response).GetAwaiter().GetResult();
+            return Task.CompletedTask;
         }
 
         ReadRangeResponse PieceOf(List<Storage.Engine.KeyValue> values) => new()

@@ -27,8 +27,8 @@ public sealed class IndexBudget(long limitBytes)
     public long DiskReserveBytes { get; init; }
 
     /// <summary>
-    /// Whether gets read uncached index pages on background threads. It is false in the simulator, which has only one
-    /// thread.
+    /// Whether backups, and gets of uncached index pages, read on background threads. It is false in the simulator,
+    /// which has only one thread.
     /// </summary>
     public bool ReadsInBackground { get; init; }
 

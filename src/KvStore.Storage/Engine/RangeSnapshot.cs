@@ -22,6 +22,9 @@ public sealed class RangeSnapshot : IDisposable
     internal RangeSnapshot(CachedRecordReader records, RangeIndex index, RangeDescription description, Pin pin) =>
         (_records, _index, Description, _pin) = (records, index, description, pin);
 
+    /// <inheritdoc cref="IndexBudget.ReadsInBackground"/>
+    public bool ReadsInBackground => _index.Budget.ReadsInBackground;
+
     public Revision Revision => Description.Revision;
     /// <summary>
     /// The range's metadata when the snapshot was taken. A Raft snapshot sends it before the records.

@@ -251,7 +251,12 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         using var pinned =
             await node.Reads.PinRangeAsync(RouteOf(range), revision == 0 ? null : new Revision(revision), default);
         var values = byRevision ? [] : (await pinned.ReadAsync(start.Memory, default, 10_000, long.MaxValue)).Values;
-        if (byRevision) pinned.ReadByRevision(Revision.Zero, start.Memory, default, long.MaxValue, values.AddRange);
+        if (byRevision)
+            await pinned.ReadByRevisionAsync(Revision.Zero, start.Memory, default, long.MaxValue, page =>
+            {
+                values.AddRange(page);
+                return Task.CompletedTask;
+            });
         var entries = values.ConvertAll(value => EntryOf(range, value.WithLeaseDeadline()));
         return new KvRangePart(pinned.Revision.Value, entries, pinned.Keys, pinned.Bytes);
     });
