@@ -132,6 +132,8 @@ internal sealed class FasterLogMemory
     /// <summary>Reports the log's current end, so that the memory after it is touched in the background.</summary>
     public void Reach(long end)
     {
+        // A nearly empty log may never grow, and touching its first page would waste that memory in every idle group.
+        if (end < _stepBytes / 8) return;
         while (end + _stepBytes > _taken)
         {
             if (!_ahead.TryPeek(out var page))
