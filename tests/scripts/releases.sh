@@ -88,6 +88,8 @@ for release in ${*:-$(cd "$root/tests/releases" && basename -a ./*/)}; do
   export KVCOMPAT_PROGRAM=$work/programs/bin/$configuration/net10.0/compat.dll
   if [ -f "$folder/open" ]; then open_data; else open_first_release; fi
   run kvctl bash "$folder/programs/kvctl.sh"
+  [ ! -f "$folder/programs/http.sh" ] || run "HTTP API" bash "$folder/programs/http.sh"
+  [ ! -f "$folder/programs/sdks.sh" ] || run "Python and TypeScript" bash "$folder/programs/sdks.sh" "$root"
   [ ${#pids[@]} -gt 0 ] || start_new_cluster
   run SDK dotnet "$KVCOMPAT_PROGRAM"
   stop
