@@ -1,5 +1,4 @@
 extern alias sdk;
-using System.Buffers;
 using System.Text.Json;
 using Grpc.Core;
 using KvStore.Node;
@@ -37,34 +36,8 @@ internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBacke
     /// <summary>Whether a change to the caller's user has invalidated the token and cancelled this request.</summary>
     public bool IsTokenRevoked => _tokenRevoked is { IsCancellationRequested: true };
 
-    /// <summary>Reads the whole body. A large body is counted against the memory budget.</summary>
-    public async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync()
-    {
-        const int smallBytes = EarlyAuthenticator.OpenRequestBytesMax;
-        var (reader, length) = (http.Request.BodyReader, http.Request.ContentLength);
-        var body = new ArrayBufferWriter<byte>((int)Math.Clamp(length ?? 1, 1, smallBytes));
-        Reservation? memory = null;
-        for (var isComplete = false; ;)
-        {
-            if (Math.Max(length ?? 0, body.WrittenCount) > bodyBytesMax)
-                throw ProblemException.Invalid($"the request body exceeds the limit of {bodyBytesMax} bytes",
-                    StatusCodes.Status413PayloadTooLarge);
-            if (isComplete) break;
-            if (memory is null && (length ?? body.WrittenCount) > smallBytes)
-            {
-                memory = CallMemory.Of(http).NewRequest();
-                await memory.HoldAsync(length ?? bodyBytesMax, http.RequestAborted).ConfigureAwait(false);
-                memory.Transfer(length ?? bodyBytesMax);
-            }
-            var read = await reader.ReadAsync().ConfigureAwait(false);
-            foreach (var segment in read.Buffer)
-                if (!segment.IsEmpty) body.Write(segment.Span);
-            reader.AdvanceTo(read.Buffer.End);
-            isComplete = read.IsCompleted;
-        }
-        memory?.Keep(body.WrittenCount);
-        return _body = body.WrittenMemory;
-    }
+    public async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync() =>
+        _body = await RequestBody.ReadAsync(http, bodyBytesMax).ConfigureAwait(false);
 
     /// <summary>Reads a JSON object, whatever the content type is, because <c>curl -d</c> declares a form.</summary>
     public async Task<T> ReadJsonAsync<T>(Func<JsonInput, T> read) =>
