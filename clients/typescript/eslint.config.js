@@ -3,12 +3,12 @@ import { defineConfig } from "eslint/config";
 import typescript from "typescript-eslint";
 
 export default defineConfig(
-  { ignores: ["dist"] },
+  { ignores: ["dist", "reference"] },
   js.configs.recommended,
   typescript.configs.strict,
   {
     files: ["src/**"],
     extends: [typescript.configs.recommendedTypeChecked],
-    languageOptions: { parserOptions: { projectService: true } },
+    languageOptions: { parserOptions: { project: "tsconfig.node.json" } },
   },
 );

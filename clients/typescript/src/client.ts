@@ -1,20 +1,31 @@
-import { readBytes, toBytes, toJson, type Bytes } from "./bytes.js";
+import { copy, readBytes, type Bytes } from "./bytes.js";
+import { parseConnectionString } from "./connection-string.js";
 import { Election } from "./election.js";
 import { Entry, type EntryJson } from "./entry.js";
+import { encodeJson, type CodecOptions } from "./json.js";
 import { Lease, type LeaseOptions } from "./lease.js";
 import { claim, Lock, type LockOptions } from "./lock.js";
 import {
-  readResult, type Commit, type CommitResult, type Integer, type ResultJson, type Update,
+  readResult, type Commit, type CommitJson, type CommitResult, type Integer, type Update,
 } from "./operations.js";
 import type {
-  CallOptions, ClientOptions, Expiry, FenceOptions, PutOptions, Range, ReadOptions, ScanOptions, WatchOptions,
-  WriteOptions,
+  CallOptions, ClientOptions, Expiry, FenceOptions, KeyspaceOptions, PageOptions, PutOptions, Range, ReadOptions,
+  ScanOptions, WatchOptions, WriteOptions,
 } from "./options.js";
+import { environmentVariable } from "./platform.js";
 import { Queue } from "./queue.js";
-import { getEntry, keyPath, readCall, readPages, revisionOf } from "./reads.js";
-import { Transaction } from "./transaction.js";
-import { keyQuery, segment, Transport, type Call } from "./transport.js";
+import { checkRange, getEntry, keyPath, readCall, readPage, readPages, revisionOf } from "./reads.js";
+import { Transaction, ttlChange } from "./transaction.js";
+import { Transport } from "./transport.js";
 import { Watch } from "./watch.js";
+import { keyQuery, segment, type Call } from "./wire.js";
+
+/** A part of a range. It can be shorter than its limit, or empty, although more entries follow. */
+export interface Page {
+  entries: Entry[];
+  /** The option `cursor` for the next page, or undefined after the last page. It works in any process. */
+  cursor: string | undefined;
+}
 
 /** The decision of a rate limiter. */
 export interface Permits {
@@ -26,12 +37,31 @@ export interface Permits {
 }
 
 /** A client of one keyspace. Share one instance in a process. Failed requests throw a `KvError`. */
-export class Client {
+export class Client implements AsyncDisposable {
   readonly #transport: Transport;
 
-  /** @param endpoints The URLs of the nodes in the order of preference, as an array or separated by commas. */
-  constructor(endpoints: string | readonly string[], options: ClientOptions = {}) {
-    this.#transport = new Transport(endpoints, options);
+  /**
+   * @param connection A connection string such as `kv1:7101,kv2:7101;DefaultKeyspace=shop`, or an array of endpoints.
+   * The default is the environment variable `ConnectionStrings__KvStore`.
+   */
+  constructor(connection?: string | readonly string[], options: ClientOptions = {}) {
+    connection ??= environmentVariable("ConnectionStrings__KvStore") ?? "";
+    const [endpoints, settings] = typeof connection === "string"
+      ? parseConnectionString(connection) : [connection.join(","), {}];
+    const overrides = Object.entries(options).filter(([, value]) => value !== undefined);
+    this.#transport = new Transport(endpoints, { ...settings, ...Object.fromEntries(overrides) });
+  }
+
+  /**
+   * Closes all connections, so that calls and watches fail with `CLOSED`. Leases, locks and jobs that are still
+   * held expire after their TTL. A process can also exit without this call.
+   */
+  close(): Promise<void> {
+    return Promise.resolve(this.#transport.close());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   /** Returns the key's entry, or undefined if it is missing. */
@@ -39,9 +69,9 @@ export class Client {
     return getEntry(this.#transport, key, options);
   }
 
-  /** Returns the key's value parsed as JSON, or undefined if it is missing. The type is not checked. */
-  async getJson<T = unknown>(key: Bytes, options: ReadOptions = {}): Promise<T | undefined> {
-    return (await this.get(key, options))?.json<T>();
+  /** Returns the key's value parsed as JSON, or undefined if it is missing. Only a codec checks the type. */
+  async getJson<T = unknown>(key: Bytes, options: ReadOptions & CodecOptions<T> = {}): Promise<T | undefined> {
+    return (await this.get(key, options))?.json(options.codec);
   }
 
   /** Returns the entries of several keys from one snapshot, with undefined for each missing key. */
@@ -53,22 +83,28 @@ export class Client {
 
   /** Stores a value and returns the key's new `modRevision`. */
   async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<bigint> {
-    const call = { ...this.#write("PUT", key, options), body: toBytes(value) };
-    return BigInt(await this.#transport.send(call, response => Promise.resolve(revisionOf(response))));
+    return BigInt(await this.#transport.send(this.#write("put", "PUT", key, options, copy(value)), revisionOf));
   }
 
-  async putJson(key: Bytes, value: unknown, options: PutOptions = {}): Promise<bigint> {
-    return this.put(key, toJson(value), options);
+  /** Stores a value as JSON and returns the key's new `modRevision`. */
+  async putJson<T>(key: Bytes, value: T, options: PutOptions & CodecOptions<T> = {}): Promise<bigint> {
+    return this.put(key, encodeJson(value, options.codec), options);
+  }
+
+  /** Changes only the key's TTL, or removes it for null. Returns false if the key is missing. */
+  async setTtl(key: Bytes, ttlMs: number | null, options: FenceOptions = {}): Promise<boolean> {
+    const commit = { if: [{ key, exists: true }], then: [{ setTtl: ttlChange(key, ttlMs) }] };
+    return (await this.commit(commit, options)).succeeded;
   }
 
   /** Deletes a key and returns whether it existed. To delete a range, use `commit`. */
   async delete(key: Bytes, options: WriteOptions = {}): Promise<boolean> {
-    return (await this.#transport.json<{ deleted: number }>(this.#write("DELETE", key, options))).deleted > 0;
+    return (await this.#transport.json<{ deleted: number }>(this.#write("delete", "DELETE", key, options))).deleted > 0;
   }
 
-  /** Applies an atomic update and returns the new value. For `append`, it returns the new key and the counter. */
+  /** Applies an atomic update and returns the new value. `numberedPut` returns the new key and the counter. */
   async update(key: Bytes, update: Update, options: WriteOptions & Expiry = {}): Promise<Entry> {
-    return new Entry(await this.#transport.json<EntryJson>({ ...this.#write("PATCH", key, options), body: update }));
+    return new Entry(await this.#transport.json<EntryJson>(this.#write("update", "PATCH", key, options, update)));
   }
 
   /** Adds to a counter and returns the sum. A missing key counts as 0. */
@@ -76,30 +112,42 @@ export class Client {
     return BigInt((await this.update(key, { increment: delta }, options)).text);
   }
 
-  /** Yields the entries of a range in key order. The pages are not one snapshot; use a transaction for that. */
-  async *scan(range: Range = {}, options: ScanOptions = {}): AsyncGenerator<Entry, void> {
-    for await (const page of readPages(this.#transport, range, options))
+  /**
+   * Yields the entries of a range in key order, or all entries if there is no argument. The pages are not one
+   * snapshot; use a transaction for that.
+   */
+  async *scan(...args: [range?: Range, options?: ScanOptions]): AsyncGenerator<Entry, void> {
+    for await (const page of readPages(this.#transport, rangeOf(args), args[1] ?? {}))
       for (const item of page.items) yield new Entry(item);
+  }
+
+  /** Returns one page of a range, for example for an API that its own callers page through. */
+  async page(range: Range, options: PageOptions = {}): Promise<Page> {
+    const { items, cursor } = await readPage(this.#transport, checkRange(range), options);
+    return { entries: items.map(item => new Entry(item)), cursor };
   }
 
   /** Yields the distinct prefixes that end at the first delimiter after `prefix`, like subdirectories. */
   async *prefixes(prefix: Bytes, delimiter: Bytes = "/", options: ReadOptions = {}): AsyncGenerator<Uint8Array, void> {
-    for await (const page of readPages(this.#transport, { prefix }, { ...options, keysOnly: true }, delimiter))
+    const range = checkRange({ prefix });
+    for await (const page of readPages(this.#transport, range, { ...options, keysOnly: true }, delimiter))
       for (const item of page.prefixes ?? []) yield readBytes(item, "prefix");
   }
 
-  async count(range: Range = {}, options: ReadOptions = {}): Promise<number> {
-    const call = readCall(`${this.#transport.keyspace}/count`, range, options);
+  /** Returns the number of keys in a range, or of all keys if there is no argument. */
+  async count(...args: [range?: Range, options?: ReadOptions]): Promise<number> {
+    const call = readCall("count", `${this.#transport.keyspace}/count`, keyQuery({ ...rangeOf(args) }), args[1] ?? {});
     return (await this.#transport.json<{ count: number }>(call)).count;
   }
 
   /** Commits conditions and operations over any keys in one request. */
   async commit(commit: Commit, { fence, signal }: FenceOptions = {}): Promise<CommitResult> {
-    const { succeeded, results } = await this.#transport.json<{ succeeded: boolean; results: ResultJson[] }>({
-      method: "POST", path: `${this.#transport.keyspace}/transactions`, body: { ...commit, fence }, signal,
+    const { succeeded, results, warning } = await this.#transport.json<CommitJson>({
+      operation: "transaction", method: "POST", path: `${this.#transport.keyspace}/transactions`,
+      body: { ...commit, fence }, signal,
       isWrite: [...commit.then ?? [], ...commit.else ?? []].some(operation => !("get" in operation)),
     });
-    return { succeeded, results: results.map(readResult) };
+    return { succeeded, results: results.map(readResult), ...warning && { warning } };
   }
 
   /**
@@ -108,12 +156,14 @@ export class Client {
    */
   transaction<T>(body: (transaction: Transaction) => T | Promise<T>, { fence, signal }: FenceOptions = {}): Promise<T> {
     const path = `${this.#transport.keyspace}/transactions`;
-    return Transaction.run(this.#transport, { method: "POST", path, body: { fence }, signal }, body);
+    const commit = { operation: "transaction", method: "POST", path, body: { fence }, signal };
+    return Transaction.run(this.#transport, commit, body);
   }
 
   /** Starts a watch of a key or a range. It misses no change that is made after the promise has resolved. */
   async watch(keys: Range | { key: Bytes }, { after, previous, signal }: WatchOptions = {}): Promise<Watch> {
-    const call = readCall(`${this.#transport.keyspace}/watch`, keys as Range, { signal }, { previous });
+    const query = { ...keyQuery({ ...checkRange(keys) }), previous };
+    const call = readCall("watch", `${this.#transport.keyspace}/watch`, query, { signal });
     return Watch.open(this.#transport, call, after);
   }
 
@@ -124,13 +174,17 @@ export class Client {
 
   /** Waits for a lock, in the order of arrival. */
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
-    return new Lock(...await claim(this.#transport, `locks/${segment(name)}/acquire`, name, options));
+    const lock = this.#transport.lockName(name);
+    const call = { operation: "lock.acquire", method: "POST", path: `locks/${segment(lock)}/acquire` };
+    return new Lock(...await claim(this.#transport, call, lock, options));
   }
 
+  /** Returns the election of this name. */
   election(name: string): Election {
     return new Election(this.#transport, name);
   }
 
+  /** Returns the work queue of this name, which needs no creation. */
   queue(name: string): Queue {
     return new Queue(this.#transport, name);
   }
@@ -139,14 +193,35 @@ export class Client {
   async acquirePermits(name: string, request: { limit: number; windowMs: number; permits?: number },
     { signal }: CallOptions = {}): Promise<Permits> {
     const path = `${this.#transport.keyspace}/rate-limiters/${segment(name)}/acquire`;
-    return this.#transport.json({ method: "POST", path, body: request, isWrite: true, signal });
+    const operation = "rate_limiter.acquire";
+    return this.#transport.json({ operation, method: "POST", path, body: request, isWrite: true, signal });
   }
 
-  #write(method: string, key: Bytes, { ifRevision, fence, ttlMs, keepTtl, lease, signal }: PutOptions): Call {
+  /** Creates a keyspace, which needs the permission `admin` on the cluster. */
+  async createKeyspace(name: string, { signal, ...settings }: KeyspaceOptions = {}): Promise<void> {
+    await this.#transport.json({
+      operation: "keyspace.create", method: "POST", path: "keyspaces", body: { name, ...settings }, isWrite: true,
+      signal,
+    });
+  }
+
+  /** Deletes a keyspace with all its keys. Only a backup can bring them back. */
+  async dropKeyspace(name: string, { signal }: CallOptions = {}): Promise<void> {
+    const path = `keyspaces/${segment(name)}/drop`;
+    await this.#transport.json({ operation: "keyspace.drop", method: "POST", path, isWrite: true, signal });
+  }
+
+  #write(operation: string, method: string, key: Bytes, options: PutOptions, body?: Call["body"]): Call {
+    const { ifRevision, fence, ttlMs, keepTtl, lease, signal } = options;
     return {
-      method, path: keyPath(this.#transport, key), isWrite: true, signal,
-      query: { ...keyQuery({}), ttlMs, keepTtl, lease, fenceLock: fence?.lock, fenceToken: fence?.token },
-      headers: ifRevision === undefined ? {} : { "If-Match": `"${ifRevision}"` },
+      operation, method, path: keyPath(this.#transport, key), body, isWrite: true, signal,
+      query: { keyEncoding: "base64url", ttlMs, keepTtl, lease, fenceLock: fence?.lock, fenceToken: fence?.token },
+      headers: ifRevision === undefined ? undefined : { "If-Match": `"${ifRevision}"` },
     };
   }
+}
+
+/** An omitted range selects all keys, also as a placeholder before the options. A lone undefined is a slip. */
+function rangeOf(args: unknown[]): Range {
+  return args[0] === undefined && args.length !== 1 ? {} : checkRange(args[0]);
 }

@@ -1,9 +1,10 @@
-import { readBytes, type Bytes, type BytesMember } from "./bytes.js";
+import { copy, readBytes, type Bytes, type BytesMember } from "./bytes.js";
 import { follow } from "./events.js";
 import type { Lease } from "./lease.js";
 import { claim, Lock, type LockOptions } from "./lock.js";
 import type { CallOptions, Fence } from "./options.js";
-import { segment, type Transport } from "./transport.js";
+import type { Transport } from "./transport.js";
+import { segment } from "./wire.js";
 
 export interface Leader {
   /** The fencing token, which is higher for each new leader. */
@@ -24,24 +25,25 @@ export class Election {
   /** @internal */
   constructor(transport: Transport, name: string) {
     this.#transport = transport;
-    this.#name = name;
-    this.#path = `elections/${segment(name)}`;
+    this.#name = transport.lockName(name);
+    this.#path = `elections/${segment(this.#name)}`;
   }
 
   /** Waits until this process is the leader, and publishes the value. */
   async campaign(value: Bytes, options: LockOptions = {}): Promise<Leadership> {
-    const [lease, fence] = await claim(this.#transport, `${this.#path}/campaign`, this.#name, options, value);
-    return new Leadership(this.#transport, lease, fence);
+    const call = { operation: "election.campaign", method: "POST", path: `${this.#path}/campaign` };
+    return new Leadership(this.#transport, ...await claim(this.#transport, call, this.#name, options, copy(value)));
   }
 
   async leader({ signal }: CallOptions = {}): Promise<Leader | undefined> {
-    return readLeader(await this.#transport.json({ method: "GET", path: this.#path, signal }));
+    const call = { operation: "election.leader", method: "GET", path: this.#path, signal };
+    return readLeader(await this.#transport.json(call));
   }
 
   /** Yields the current leader, and then the newest one after each change. Undefined means that there is none. */
   async *observe({ signal }: CallOptions = {}): AsyncGenerator<Leader | undefined, void> {
     let last: string | undefined;
-    const call = { method: "GET", path: `${this.#path}/watch`, signal };
+    const call = { operation: "election.observe", method: "GET", path: `${this.#path}/watch`, signal };
     for await (const { name, data } of follow(this.#transport, call)) {
       // A new connection starts with the current leader, which may have been reported already.
       if (name !== "leader" || JSON.stringify(data) === last) continue;
@@ -66,7 +68,7 @@ export class Leadership extends Lock {
   async proclaim(value: Bytes, { signal }: CallOptions = {}): Promise<void> {
     const body = { token: this.fence.token, value, number: ++this.#proclamations };
     const path = `elections/${segment(this.fence.lock)}/proclaim`;
-    await this.#transport.json({ method: "POST", path, body, signal });
+    await this.#transport.json({ operation: "election.proclaim", method: "POST", path, body, signal });
   }
 }
 

@@ -1,4 +1,5 @@
-import { readBytes, toText, type BytesMember } from "./bytes.js";
+import { lenientDecoder, readBytes, toText, type BytesMember } from "./bytes.js";
+import { decodeJson, type Codec } from "./json.js";
 
 export type EntryJson = BytesMember<"key"> & BytesMember<"value"> &
   { modRevision?: string; createRevision?: string; version?: string; lease?: string; ttlMs?: number };
@@ -37,12 +38,8 @@ export class Entry {
     return toText(this.value);
   }
 
-  /** Parses the value as JSON. The type is not checked. */
-  json<T = unknown>(): T {
-    try {
-      return JSON.parse(this.text) as T;
-    } catch (cause) {
-      throw new SyntaxError(`The value of '${new TextDecoder().decode(this.key)}' is not valid JSON.`, { cause });
-    }
+  /** Parses the value as JSON. Without a codec, the type is not checked. */
+  json<T = unknown>(codec?: Codec<T>): T {
+    return decodeJson(this.value, codec, () => `The value of '${lenientDecoder().decode(this.key)}'`);
   }
 }

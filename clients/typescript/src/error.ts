@@ -9,10 +9,15 @@ export interface Problem {
   currentValue?: string;
 }
 
+const brand = Symbol.for("@kvstore/client.KvError");
+
 /** A request has failed. The client has already retried a transient error until its timeout. */
 export class KvError extends Error {
   override readonly name = "KvError";
-  /** The server's error code, such as `FENCED`, or the client's own `CONFLICT` or `LOCK_TIMEOUT`. */
+  /**
+   * The server's error code, such as `FENCED`. The client's own codes are `CONFLICT`, `LOCK_TIMEOUT`,
+   * `UNTRUSTED_CERTIFICATE` and `CLOSED`.
+   */
   readonly code: string;
   /** A more specific cause, such as `OUT_OF_BOUNDS`. */
   readonly reason: string | undefined;
@@ -34,6 +39,19 @@ export class KvError extends Error {
     this.outcomeUnknown = problem.outcomeUnknown ?? false;
   }
 
+  /**
+   * A process can load both the ES module and the CommonJS module, and `instanceof` accepts the errors of both.
+   * @internal
+   */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return this === KvError ? brand in Object(value) : super[Symbol.hasInstance](value);
+  }
+
+  /** @internal */
+  get [brand](): boolean {
+    return true;
+  }
+
   /** Whether the same request can succeed later. */
   get isTransient(): boolean {
     return ["UNAVAILABLE", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED"].includes(this.code);
@@ -42,4 +60,8 @@ export class KvError extends Error {
 
 export function isTransient(error: unknown): error is KvError {
   return error instanceof KvError && error.isTransient;
+}
+
+export function hasCode(error: unknown, code: string): error is KvError {
+  return error instanceof KvError && error.code === code;
 }

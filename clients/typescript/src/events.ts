@@ -1,9 +1,13 @@
+import { lenientDecoder } from "./bytes.js";
+import type { ByteStream, Reply } from "./connector.js";
 import { isTransient, KvError, type Problem } from "./error.js";
-import { backoff, sleep, startTimer } from "./time.js";
-import type { Call, Transport } from "./transport.js";
+import { linkedController, onAbort } from "./signals.js";
+import { backoff, startNetworkTimer } from "./time.js";
+import type { Transport } from "./transport.js";
+import type { Call } from "./wire.js";
 
-/** A healthy node sends an event about every 5 s. */
-const silenceMaxMs = 20_000;
+/** A healthy node sends an event about every 5 s, so this is three missed events. */
+const silenceMaxMs = 15_000;
 
 export interface ServerEvent {
   name: string;
@@ -11,16 +15,21 @@ export interface ServerEvent {
   data: unknown;
 }
 
-/** Yields server-sent events. After the first event, it reconnects for as long as the errors are transient. */
+/** Yields server-sent events. After the first event, it moves to the next node for as long as errors are transient. */
 export async function* follow(transport: Transport, call: Call): AsyncGenerator<ServerEvent, void> {
   let headers = call.headers;
   let hasStarted = false;
   for (let failures = 0; ; failures++) {
-    let isConnected = false;
+    const connection = linkedController(call.signal, transport.closed);
+    let reply: Reply | undefined;
+    let delayMs = 0;
     try {
-      const response = await transport.send({ ...call, headers }, opened => Promise.resolve(opened));
-      isConnected = true;
-      for await (const event of parse(response, call.signal)) {
+      reply = await transport.send({ ...call, headers, isStream: true }, opened => opened);
+      if (!reply.stream) throw new KvError({ code: "INTERNAL", detail: `${reply.endpoint.url} sent no event stream.` });
+      const { stream } = reply;
+      onAbort(connection.signal, () => stream.cancel());
+      for await (const event of parse(stream)) {
+        connection.signal.throwIfAborted();
         if (event.name === "error") throw new KvError(event.data as Problem);
         if (event.id !== undefined) headers = { "Last-Event-ID": event.id };
         hasStarted = true;
@@ -28,37 +37,48 @@ export async function* follow(transport: Transport, call: Call): AsyncGenerator<
         yield event;
       }
     } catch (error) {
-      const hasTokenExpired = isConnected && error instanceof KvError && error.status === 401;
-      if (!hasTokenExpired && !(isTransient(error) && (hasStarted || isConnected))) throw error;
+      connection.signal.throwIfAborted();
+      const hasTokenExpired = reply && error instanceof KvError && error.status === 401;
+      if (isTransient(error) && (hasStarted || reply)) {
+        // The node's own message can contain keys.
+        if (reply) transport.endpoints.failOver(reply.endpoint, error.status ? error.code : error.message);
+        delayMs = error.retryAfterMs ?? 0;
+      } else if (!hasTokenExpired) throw error;
+    } finally {
+      connection.abort();
     }
-    await sleep(backoff(failures), call.signal);
+    await transport.pause(delayMs + backoff(failures), call.signal);
   }
 }
 
-/** Yields the events of one response until it ends or falls silent. An incomplete event is dropped. */
-async function* parse(response: Response, signal: AbortSignal | undefined): AsyncGenerator<ServerEvent, void> {
-  const reader = (response.body as ReadableStream<BufferSource>).pipeThrough(new TextDecoderStream()).getReader();
-  // Cancelling a broken stream fails with the error that its reader has already received.
-  const cancel = (): void => void Promise.allSettled([reader.cancel()]);
-  signal?.addEventListener("abort", cancel);
-  try {
-    for (let rest = ""; !signal?.aborted;) {
-      const timer = startTimer(cancel, silenceMaxMs);
-      const { value } = await reader.read().catch((cause: unknown) => {
-        throw new KvError({ code: "UNAVAILABLE", detail: "The event stream broke off." }, { cause });
-      }).finally(() => clearTimeout(timer));
-      if (value === undefined) return;
-      const blocks = (rest + value).split("\n\n");
-      rest = blocks.pop() ?? "";
-      for (const block of blocks) {
-        const lines = block.split("\n");
-        const field = (name: string): string | undefined =>
-          lines.find(line => line.startsWith(`${name}: `))?.slice(name.length + 2);
-        yield { name: field("event") ?? "", id: field("id"), data: JSON.parse(field("data") ?? "{}") };
-      }
+/** Yields the events of one response, and throws when it ends or falls silent. An incomplete event is dropped. */
+async function* parse(stream: ByteStream): AsyncGenerator<ServerEvent, never> {
+  const decoder = lenientDecoder();
+  let fields: Partial<Record<string, string>> = {};
+  for (let rest = ""; ;) {
+    // Only the new text is searched, because a large event arrives in many chunks.
+    const lines = decoder.decode(await readChunk(stream), { stream: true }).split("\n");
+    lines[0] = rest + (lines[0] ?? "");
+    rest = lines.pop() ?? "";
+    for (const line of lines) {
+      const colon = line.indexOf(": ");
+      if (colon > 0) fields[line.slice(0, colon)] = line.slice(colon + 2);
+      if (line !== "" || fields.data === undefined) continue;
+      yield { name: fields.event ?? "", id: fields.id, data: JSON.parse(fields.data) };
+      fields = {};
     }
-  } finally {
-    signal?.removeEventListener("abort", cancel);
-    cancel();
   }
+}
+
+async function readChunk(stream: ByteStream): Promise<Uint8Array> {
+  let detail = "The event stream broke off.";
+  const stopTimer = startNetworkTimer(() => {
+    detail = `The event stream was silent for ${silenceMaxMs / 1000} s.`;
+    stream.cancel();
+  }, silenceMaxMs);
+  const chunk = await stream.read().catch((cause: unknown) => {
+    throw new KvError({ code: "UNAVAILABLE", detail }, { cause });
+  }).finally(stopTimer);
+  if (!chunk) throw new KvError({ code: "UNAVAILABLE", detail });
+  return chunk;
 }

@@ -1,5 +1,6 @@
-import { isTransient, KvError } from "./error.js";
+import { hasCode, KvError } from "./error.js";
 import type { CallOptions } from "./options.js";
+import { linkedController, refreshOnRead } from "./signals.js";
 import { backoff, sleep, startTimer } from "./time.js";
 import type { Transport } from "./transport.js";
 
@@ -8,41 +9,92 @@ export interface LeaseOptions extends CallOptions {
   ttlMs?: number;
 }
 
+/** @internal */
+export interface LeaseJson {
+  lease: string;
+  ttlMs: number;
+}
+
+/** The part of the TTL for which a holder trusts its lease. The rest allows for clock drift. */
+const safeShare = 0.95;
+
 /** A lease that is renewed in the background until it is revoked or lost. */
 export class Lease implements AsyncDisposable {
   /** The option `lease` of a put, which deletes the key with this lease. */
   readonly id: string;
   readonly #transport: Transport;
-  readonly #ended = new AbortController();
+  readonly #ttlMs: number;
+  readonly #ended: AbortController;
+  /** When the last confirmed grant or renewal was sent. The server has restarted the TTL at some later time. */
+  #confirmedAt: number;
+  #lastFailure: unknown;
+  /** Whether the deadline has passed. Aborting the signal can read the signal, which checks the deadline again. */
+  #isOverdue = false;
 
-  /** @internal */
-  constructor(transport: Transport, id: string, ttlMs: number) {
-    this.id = id;
+  private constructor(transport: Transport, { lease, ttlMs }: LeaseJson, confirmedAt: number) {
+    this.id = lease;
     this.#transport = transport;
-    this.#keepAlive(ttlMs).catch((error: unknown) => this.#ended.abort(error));
+    this.#ttlMs = ttlMs;
+    this.#confirmedAt = confirmedAt;
+    this.#ended = linkedController(transport.closed);
+    // No timer runs while the event loop is blocked, so the signal itself has to look at the clock.
+    refreshOnRead(this.signal, () => this.#checkDeadline());
+    this.#keepAlive().catch((error: unknown) => this.#ended.abort(error));
   }
 
   /** @internal */
   static async grant(transport: Transport, options: LeaseOptions, lock?: string): Promise<Lease> {
     const { ttlMs = 10_000, signal } = options;
-    const granted = await transport.json<{ lease: string; ttlMs: number }>(
-      { method: "POST", path: "leases", body: { ttlMs, lock }, signal });
-    return new Lease(transport, granted.lease, granted.ttlMs);
+    const call = { operation: "lease.grant", method: "POST", path: "leases", body: { ttlMs, lock }, signal };
+    for (const deadline = performance.now() + transport.timeoutMs; ;) {
+      const sentAt = performance.now();
+      try {
+        return await Lease.hold(transport, await transport.json(call), sentAt, signal);
+      } catch (error) {
+        if (!hasCode(error, "LEASE_NOT_FOUND") || signal?.aborted || performance.now() >= deadline) throw error;
+      }
+    }
   }
 
-  /** Aborted when the lease has been revoked, has expired, or could not be renewed within its TTL. */
+  /**
+   * Starts to renew a lease that was requested at `sentAt`. A late answer may have used up any part of the TTL, so its
+   * lease is renewed first. Throws `LEASE_NOT_FOUND` if the lease has not lasted until now.
+   * @internal
+   */
+  static async hold(transport: Transport, json: LeaseJson, sentAt: number, signal?: AbortSignal): Promise<Lease> {
+    const now = performance.now();
+    const isLate = now - sentAt > json.ttlMs / 3;
+    if (isLate) await renew(transport, json, signal);
+    const lease = new Lease(transport, json, isLate ? now : sentAt);
+    lease.signal.throwIfAborted();
+    return lease;
+  }
+
+  /** Aborted when the lease has been revoked or lost, and always before the cluster can expire the lease. */
   get signal(): AbortSignal {
     return this.#ended.signal;
+  }
+
+  /** The time for which the lease is certain to last without another renewal. */
+  get safeForMs(): number {
+    return this.signal.aborted ? 0 : Math.max(this.#deadline - performance.now(), 0);
   }
 
   /** Deletes the lease's keys and releases its locks. It is safe to call again. */
   async revoke(): Promise<void> {
     this.stopRenewing();
-    await this.#transport.json({ method: "DELETE", path: `leases/${this.id}` });
+    await this.#transport.json({ operation: "lease.revoke", method: "DELETE", path: `leases/${this.id}` });
   }
 
+  /** Like `revoke`, but a failure is only logged, because the lease then expires. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.revoke();
+    return this.dispose();
+  }
+
+  /** @internal */
+  async dispose(): Promise<void> {
+    await this.revoke().catch((error: unknown) =>
+      this.#transport.warn(`Lease ${this.id} could not be revoked, and will expire after its TTL. ${String(error)}`));
   }
 
   /** @internal */
@@ -50,25 +102,48 @@ export class Lease implements AsyncDisposable {
     this.#ended.abort(new KvError({ code: "LEASE_NOT_FOUND", detail: `Lease ${this.id} has been revoked.` }));
   }
 
-  async #keepAlive(ttlMs: number): Promise<void> {
+  get #deadline(): number {
+    return this.#confirmedAt + this.#ttlMs * safeShare;
+  }
+
+  #checkDeadline(): void {
+    if (!this.#isOverdue && performance.now() >= this.#deadline) this.#expire();
+  }
+
+  #expire(): void {
+    this.#isOverdue = true;
+    // The timer for the deadline can be this late only if the process was unable to run it.
+    const wasBlocked = performance.now() - this.#confirmedAt > this.#ttlMs;
+    const explanation = wasBlocked
+      ? "The event loop was probably blocked, or the process was paused. Use a worker thread, or a longer ttlMs."
+      : "No node confirmed a renewal in time.";
+    const detail = `Lease ${this.id} could not be renewed within its TTL, so it may have expired. ${explanation}`;
+    this.#ended.abort(new KvError({ code: "LEASE_NOT_FOUND", detail }, { cause: this.#lastFailure }));
+  }
+
+  async #keepAlive(): Promise<void> {
     const { signal } = this;
-    const detail = `Lease ${this.id} could not be renewed within its TTL, so it may have expired.`;
-    const expire = (): void => this.#ended.abort(new KvError({ code: "LEASE_NOT_FOUND", detail }));
-    for (let renewedAt = performance.now(); ;) {
-      const expiry = startTimer(expire, renewedAt + ttlMs - performance.now());
+    for (;;) {
+      const stopTimer = startTimer(() => this.#expire(), this.#deadline - performance.now());
       try {
-        await sleep(renewedAt + ttlMs / 3 - performance.now(), signal);
-        // The server restarts the TTL at some time after this one.
+        await sleep(this.#confirmedAt + this.#ttlMs / 3 - performance.now(), signal);
         const sentAt = performance.now();
-        const attemptTimeoutMs = Math.min(ttlMs / 4, 5000);
-        await this.#transport.json({ method: "POST", path: `leases/${this.id}/renew`, attemptTimeoutMs, signal });
-        renewedAt = sentAt;
+        await renew(this.#transport, { lease: this.id, ttlMs: this.#ttlMs }, signal);
+        signal.throwIfAborted();
+        [this.#confirmedAt, this.#lastFailure] = [sentAt, undefined];
       } catch (error) {
-        if (!isTransient(error)) throw error;
-        await sleep(backoff(5), signal);
+        if (hasCode(error, "LEASE_NOT_FOUND")) throw error;
+        // Even a refusal can pass before the deadline, for example while a password is being rotated.
+        this.#lastFailure = error;
+        await sleep(backoff(7), signal);
       } finally {
-        clearTimeout(expiry);
+        stopTimer();
       }
     }
   }
+}
+
+function renew(transport: Transport, { lease, ttlMs }: LeaseJson, signal: AbortSignal | undefined): Promise<void> {
+  const attemptTimeoutMs = Math.min(ttlMs / 4, 5000);
+  return transport.json({ method: "POST", path: `leases/${lease}/renew`, attemptTimeoutMs, signal });
 }

@@ -13,20 +13,27 @@ export type Condition = Keys & { op?: "eq" | "ne" | "lt" | "le" | "gt" | "ge" } 
   | { value: Bytes } | { integer: Integer } | { exists: boolean } | { lease: string }
   | { modRevision: Integer } | { createRevision: Integer } | { version: Integer });
 
-/** A change that the server computes from the stored value, so that it never conflicts. */
+/**
+ * A change that the server computes from the stored value, so that it never conflicts. `numberedPut` increments the
+ * key, and stores the value under the prefix and the new number. `append` is its earlier name.
+ */
 export type Update = { initialTtlMs?: number } & (
   | { increment: Integer; min?: Integer; max?: Integer }
   | { keepMin: Integer }
   | { keepMax: Integer }
+  | { numberedPut: { prefix: Bytes; value: Bytes } }
   | { append: { prefix: Bytes; value: Bytes } }
   | { jsonPatch: readonly object[] }
   | { mergePatch: object });
 
+/** A step of a commit. `setTtl` needs an existing key, and removes its TTL if `ttlMs` is absent. */
 export type Operation =
   | { get: Keys & { limit?: number; reverse?: boolean; keysOnly?: boolean; countOnly?: boolean } }
   | { put: { key: Bytes; value: Bytes; keepTtl?: boolean } & Expiry }
   | { delete: Keys }
-  | { update: { key: Bytes } & Update & Expiry };
+  | { update: { key: Bytes } & Update & Expiry }
+  | { setTtl: { key: Bytes; ttlMs?: number } }
+  | { enqueue: { queue: string; payload: Bytes; notBeforeMs?: number } };
 
 /** Runs `then` if all conditions in `if` hold, and otherwise `else`. */
 export interface Commit {
@@ -40,6 +47,8 @@ export interface CommitResult {
   succeeded: boolean;
   /** One result for each operation that ran. */
   results: OperationResult[];
+  /** Explains a surprising result, such as a condition on an integer that found other text. */
+  warning?: string;
 }
 
 export interface OperationResult {
@@ -47,13 +56,20 @@ export interface OperationResult {
   entries: Entry[];
   /** The number of keys that a get matched, a delete removed or an update changed. */
   count: number;
+  /** The id of the job that an enqueue added. */
+  id?: string;
 }
 
 /** @internal */
-export type ResultJson = EntryJson & { items?: EntryJson[]; count?: number; deleted?: number; changed?: boolean };
+export type ResultJson = EntryJson &
+  { items?: EntryJson[]; count?: number; deleted?: number; changed?: boolean; id?: string };
+
+/** @internal */
+export type CommitJson = Omit<CommitResult, "results"> & { results: ResultJson[] };
 
 /** @internal */
 export function readResult(json: ResultJson): OperationResult {
+  if (json.id !== undefined) return { entries: [], count: 1, id: json.id };
   return json.changed === undefined
     ? { entries: json.items?.map(item => new Entry(item)) ?? [], count: json.count ?? json.deleted ?? 0 }
     : { entries: [new Entry({}, readBytes(json, "key"), readBytes(json, "value"))], count: Number(json.changed) };

@@ -1,16 +1,35 @@
 import type { Bytes } from "./bytes.js";
+import type { Tracer } from "./tracing.js";
 
+/** The settings of a client. They override those of the connection string. */
 export interface ClientOptions {
   /** The default is `default`. */
   keyspace?: string;
-  /** The client signs in with these credentials, and again when its token expires. They require TLS. */
-  credentials?: { name: string; password: string };
+  /**
+   * The client signs in with these credentials, and again when its token is refused. They require TLS. A function is
+   * called for each sign-in, so that the password can be rotated.
+   */
+  credentials?: { name: string; password: string | (() => string | Promise<string>) };
+  /** The PEM file of the certificate authority (CA) to trust. The TLS files are read for each new connection. */
+  authorityFile?: string;
+  /** The PEM file of the client certificate. */
+  certificateFile?: string;
+  /** The PEM file of the client certificate's private key. The default is `certificateFile`. */
+  keyFile?: string;
+  /** With `keyspace`, each keyspace has its own locks, elections and job claims. The default is `cluster`. */
+  lockScope?: "cluster" | "keyspace";
+  /** By default, each client tries the nodes in its own random order. With false, it keeps the given order. */
+  spread?: boolean;
+  /** Receives a line when a node starts to fail, or when a cleanup fails. The default is `console`. */
+  logger?: { warn(message: string): void };
+  /** An OpenTelemetry tracer, which receives one span per request. Spans contain no keys and no values. */
+  tracer?: Tracer;
   /** The time limit of a request with all its retries. The default is 30,000. */
   timeoutMs?: number;
   /** The time after which a request moves to the next node. It doubles with each use. The default is 5,000. */
   attemptTimeoutMs?: number;
   /**
-   * Replaces the platform's `fetch`, for example to present a client certificate. It must return a whole `Response`.
+   * Sends the requests instead of `node:http`, for example through a proxy. It must return a whole `Response`.
    * The type is looser, because the declarations of `Response` differ between implementations.
    */
   fetch?: (url: string, init: FetchInit) => Promise<Pick<Response, "ok" | "status" | "arrayBuffer">>;
@@ -54,6 +73,13 @@ export interface ScanOptions extends ReadOptions {
   pageSize?: number;
 }
 
+export interface PageOptions extends Omit<ScanOptions, "pageSize"> {
+  /** The greatest number of entries. The default is 100, and the maximum is 10,000. */
+  limit?: number;
+  /** The cursor of the previous page, which had the same range and direction. */
+  cursor?: string;
+}
+
 /** Identifies a holder of a lock. A write with a fence fails with `FENCED` once the lock has a newer holder. */
 export interface Fence {
   lock: string;
@@ -86,4 +112,18 @@ export interface WatchOptions extends CallOptions {
   after?: string;
   /** Includes the entry that each change replaced. */
   previous?: boolean;
+}
+
+export interface EnqueueOptions {
+  /** The time before which no worker takes the job. */
+  notBefore?: Date;
+}
+
+export interface KeyspaceOptions extends CallOptions {
+  /** Accepts a keyspace that already exists. */
+  ifNotExists?: boolean;
+  /** Where the keyspace may split into ranges. */
+  sharding?: "anywhere" | "prefix" | "never";
+  /** The limit for the size of all keys and values. */
+  quotaBytes?: number;
 }

@@ -1,22 +1,22 @@
-import { readBytes, toBytes, toText, type Bytes, type BytesMember } from "./bytes.js";
-import { isTransient } from "./error.js";
+import { copy, type Bytes } from "./bytes.js";
+import { DeadLetter, type DeadLetterJson } from "./dead-letter.js";
+import { hasCode, isTransient } from "./error.js";
+import { finishCall, Job, type JobJson, type RetryOptions } from "./job.js";
+import { encodeJson, type CodecOptions } from "./json.js";
 import { Lease, type LeaseOptions } from "./lease.js";
-import { pollMs } from "./lock.js";
-import type { CallOptions, Fence } from "./options.js";
-import { anySignal, sleep } from "./time.js";
-import { Transaction } from "./transaction.js";
-import { segment, type Transport } from "./transport.js";
+import type { CallOptions, EnqueueOptions } from "./options.js";
+import { linkedController } from "./signals.js";
+import { nextWait, sleep } from "./time.js";
+import type { Transport } from "./transport.js";
+import { segment, type Call } from "./wire.js";
 
-export interface TakeOptions extends LeaseOptions {
+/** The wait of one request. It is short, because an aborted call lets its request finish. */
+const pollMs = 1000;
+
+export interface TakeOptions extends LeaseOptions, RetryOptions {
   /** How long to wait for a job. By default, the call waits without a limit. */
   waitMs?: number;
-  /** The number of attempts after which a job becomes a dead letter. The default is 10. */
-  maxAttempts?: number;
-  /** The delay after the first failure, which then doubles. The default is 1,000. */
-  retryDelayMs?: number;
-  /** The default is 300,000. */
-  maxRetryDelayMs?: number;
-  /** Set this if the queue's .NET workers use `KvLockScope.Keyspace`. */
+  /** Whether the queue's workers use the lock scope `keyspace`. The default is the client's `lockScope`. */
   keyspaceLocks?: boolean;
 }
 
@@ -27,11 +27,16 @@ export interface WorkOptions extends Omit<TakeOptions, "waitMs"> {
   onError?: (error: unknown, job?: Job) => void;
 }
 
-type JobJson = BytesMember<"payload"> & {
-  id: string; attempt: number; lease: string; ttlMs: number; receipt: string; fence: { lock: string; token: string };
-};
+/** The number of jobs in each state. */
+export interface QueueStatus {
+  /** The jobs that are due, including those that are running. */
+  ready: number;
+  /** The jobs that wait for their time or for a retry. */
+  delayed: number;
+  deadLetters: number;
+}
 
-/** A work queue, which .NET clients share under the same name. Each job is delivered at least once. */
+/** A work queue, which all SDKs share under the same name. Each job is delivered at least once. */
 export class Queue {
   readonly #transport: Transport;
   readonly #path: string;
@@ -42,136 +47,133 @@ export class Queue {
     this.#path = `${transport.keyspace}/queues/${segment(name)}`;
   }
 
-  /** Adds a job and returns its id. */
-  async enqueue(payload: Bytes, { notBefore, signal }: CallOptions & { notBefore?: Date } = {}): Promise<string> {
-    return (await this.#transport.json<{ id: string }>({
-      method: "POST", path: `${this.#path}/jobs`, query: { notBeforeMs: notBefore?.getTime() },
-      body: toBytes(payload), isWrite: true, signal,
-    })).id;
+  /** Adds a job and returns its id. To add it together with other writes, use `Transaction.enqueue`. */
+  async enqueue(payload: Bytes, { notBefore, signal }: CallOptions & EnqueueOptions = {}): Promise<string> {
+    const call = { query: { notBeforeMs: notBefore?.getTime() }, body: copy(payload), isWrite: true, signal };
+    return (await this.#send<{ id: string }>("enqueue", "POST", "/jobs", call)).id;
   }
 
+  /** Like `enqueue`, with a JSON payload. */
+  async enqueueJson<T>(value: T, options: CallOptions & EnqueueOptions & CodecOptions<T> = {}): Promise<string> {
+    return this.enqueue(encodeJson(value, options.codec), options);
+  }
+
+  /** Returns the number of jobs, without the dead letters. */
   async count({ signal }: CallOptions = {}): Promise<number> {
-    return (await this.#transport.json<{ count: number }>({ method: "GET", path: this.#path, signal })).count;
+    return (await this.#send<{ count: number }>("count", "GET", "", { signal })).count;
   }
 
-  /** Claims the next job, or returns undefined after `waitMs`. Complete, fail or dispose the job. */
+  status({ signal }: CallOptions = {}): Promise<QueueStatus> {
+    return this.#send("status", "GET", "/status", { signal });
+  }
+
+  /**
+   * Claims the next job, or returns undefined after `waitMs`. Complete, fail or dispose the job. Aborting the signal
+   * takes about a second, because a job that is already on its way is returned to the queue with its attempt.
+   */
   async take(options: TakeOptions = {}): Promise<Job | undefined> {
-    const { signal, ttlMs, keyspaceLocks, maxAttempts, retryDelayMs, maxRetryDelayMs } = options;
+    const { signal, ttlMs, maxAttempts, retryDelayMs, maxRetryDelayMs } = options;
+    const { keyspaceLocks = this.#transport.hasKeyspaceLocks } = options;
     const retries = { maxAttempts, retryDelayMs, maxRetryDelayMs };
     const deadline = performance.now() + (options.waitMs ?? Infinity);
     do {
-      const waitMs = Math.ceil(Math.min(Math.max(deadline - performance.now(), 0), pollMs));
-      const body = { ...retries, ttlMs, keyspaceLocks, waitMs };
-      const json = await this.#transport.json<JobJson | undefined>(
-        { method: "POST", path: `${this.#path}/take`, body, waitMs, signal });
-      if (json) return new Job(this.#transport, this.#path, json, retries);
+      const [sentAt, waitMs] = [performance.now(), nextWait(deadline, pollMs)];
+      const call = { body: { ...retries, ttlMs, keyspaceLocks, waitMs }, waitMs, signal, finishesAttempt: true };
+      const json = await this.#send<JobJson | undefined>("take", "POST", "/take", call);
+      try {
+        signal?.throwIfAborted();
+        const lease = json && await Lease.hold(this.#transport, json, sentAt, signal);
+        if (lease) return new Job(this.#transport, this.#path, json, retries, lease);
+      } catch (error) {
+        if (json) await this.#release(json);
+        if (signal?.aborted || !hasCode(error, "LEASE_NOT_FOUND")) throw error;
+      }
     } while (performance.now() < deadline);
     return undefined;
   }
 
   /**
    * Runs the handler for each job. A job is completed when the handler returns, and retried when it throws. After the
-   * signal is aborted, the call returns as soon as the running handlers have finished.
+   * signal is aborted, the call returns when the running handlers have finished. No other job loses an attempt.
    */
   async work(handler: (job: Job) => unknown, options: WorkOptions = {}): Promise<void> {
     const { concurrency = 1, onError = (error: unknown) => console.error(error) } = options;
     if (!(concurrency >= 1)) throw new RangeError("The concurrency must be at least 1.");
-    const failed = new AbortController();
+    const report = (error: unknown, job?: Job): void => {
+      try {
+        onError(error, job);
+      } catch (failure) {
+        this.#transport.warn(`The worker's onError threw an exception: ${String(failure)}`);
+      }
+    };
+    const stop = linkedController(options.signal, this.#transport.closed);
+    const { signal } = stop;
     await Promise.all(Array.from({ length: concurrency }, async () => {
-      const signal = anySignal(options.signal, failed.signal);
       try {
         while (!signal.aborted) {
           const job = await this.take({ ...options, signal }).catch(async (error: unknown) => {
-            if (!isTransient(error)) throw error;
-            onError(error);
+            if (signal.aborted || !isTransient(error)) throw error;
+            report(error);
             await sleep(1000, signal);
           });
-          if (job) await job.run(handler, onError);
+          if (job) await job.run(handler, report);
         }
       } catch (error) {
-        if (!signal.aborted) failed.abort(error);
+        stop.abort(error);
       }
     }));
-    failed.signal.throwIfAborted();
-  }
-}
-
-/** A job that this process has claimed. Its lease is renewed until the job is completed, failed or disposed. */
-export class Job implements AsyncDisposable {
-  readonly id: string;
-  readonly payload: Uint8Array;
-  /** The number of this attempt, from 1. */
-  readonly attempt: number;
-  /** Refuses writes once another worker has claimed the job. */
-  readonly fence: Fence;
-  /** Aborted when the job is finished or its claim may have been lost. */
-  readonly signal: AbortSignal;
-  readonly #transport: Transport;
-  readonly #path: string;
-  readonly #receipt: string;
-  readonly #retries: object;
-  readonly #lease: Lease;
-  #isFinished = false;
-
-  /** @internal */
-  constructor(transport: Transport, path: string, json: JobJson, retries: object) {
-    this.#transport = transport;
-    this.#path = path;
-    this.#receipt = json.receipt;
-    this.#retries = retries;
-    this.#lease = new Lease(transport, json.lease, json.ttlMs);
-    this.id = json.id;
-    this.payload = readBytes(json, "payload");
-    this.attempt = json.attempt;
-    this.fence = { lock: json.fence.lock, token: BigInt(json.fence.token) };
-    this.signal = this.#lease.signal;
+    if (signal.reason !== options.signal?.reason) throw signal.reason;
   }
 
-  /** The payload as text. */
-  get text(): string {
-    return toText(this.payload);
+  /** Yields the jobs that have used all their attempts, in the order of their ids. */
+  async *deadLetters({ signal }: CallOptions = {}): AsyncGenerator<DeadLetter, void> {
+    let page: { items?: DeadLetterJson[]; cursor?: string } = {};
+    do {
+      page = await this.#send("list_dead_letters", "GET", "/dead-letters", { query: { cursor: page.cursor }, signal });
+      for (const item of page.items ?? []) yield new DeadLetter(item);
+    } while (page.cursor !== undefined);
   }
 
-  /** Parses the payload as JSON. The type is not checked. */
-  json<T = unknown>(): T {
-    return JSON.parse(this.text) as T;
+  /** Returns a dead letter to the queue with all its attempts. Returns false if there is no such dead letter. */
+  async retryDeadLetter(id: string, { signal }: CallOptions = {}): Promise<boolean> {
+    const [path, call] = [`/dead-letters/${segment(id)}/retry`, { isWrite: true, signal }];
+    return (await this.#send<{ count: number }>("retry_dead_letter", "POST", path, call)).count > 0;
   }
 
-  /** Deletes the job. The writes of the transaction function commit with it, so they take effect exactly once. */
-  async complete(effects?: (transaction: Transaction) => unknown): Promise<void> {
-    const commit = { method: "POST", path: `${this.#path}/complete`, body: { receipt: this.#receipt } };
-    await Transaction.run(this.#transport, commit, transaction => effects?.(transaction));
-    this.#finish();
+  /** Deletes a dead letter and returns whether it existed. */
+  async deleteDeadLetter(id: string, { signal }: CallOptions = {}): Promise<boolean> {
+    const [path, call] = [`/dead-letters/${segment(id)}`, { isWrite: true, signal }];
+    return (await this.#send<{ count: number }>("delete_dead_letter", "DELETE", path, call)).count > 0;
   }
 
-  /** Schedules another attempt, or makes the job a dead letter after its last attempt. */
-  async fail(reason: string): Promise<void> {
-    const body = { ...this.#retries, receipt: this.#receipt, reason: reason.slice(0, 1000).toWellFormed() };
-    await this.#transport.json({ method: "POST", path: `${this.#path}/fail`, body, isWrite: true });
-    this.#finish();
+  /** Returns all dead letters to the queue. The result is their number, which can be too low after a failover. */
+  retryDeadLetters({ signal }: CallOptions = {}): Promise<number> {
+    return this.#changeDeadLetters("retry", signal);
   }
 
-  /** Returns an unfinished job to the queue at once. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.#isFinished) await this.#lease.revoke();
+  /** Deletes all dead letters. The result is their number, which can be too low after a failover. */
+  deleteDeadLetters({ signal }: CallOptions = {}): Promise<number> {
+    return this.#changeDeadLetters("delete", signal);
   }
 
-  /** @internal */
-  async run(handler: (job: Job) => unknown, onError: (error: unknown, job: Job) => void): Promise<void> {
-    try {
-      await handler(this);
-      if (!this.#isFinished) await this.complete();
-    } catch (error) {
-      onError(error, this);
-      if (!this.#isFinished) await this.fail(String(error)).catch((failure: unknown) => onError(failure, this));
-    } finally {
-      // If the job could not be failed, it returns to the queue when its lease expires.
-      this.#finish();
-    }
+  async #changeDeadLetters(action: string, signal: AbortSignal | undefined): Promise<number> {
+    let batch: { count: number; cursor?: string } = { count: 0 };
+    let total = 0;
+    do {
+      const call = { body: { cursor: batch.cursor }, signal };
+      batch = await this.#send(`${action}_dead_letters`, "POST", `/dead-letters/${action}-all`, call);
+      total += batch.count;
+    } while (batch.cursor !== undefined);
+    return total;
   }
 
-  #finish(): void {
-    this.#isFinished = true;
-    this.#lease.stopRenewing();
+  /** Returns a job that has reached no handler. If that fails, the job returns when its lease expires. */
+  async #release({ id, receipt }: JobJson): Promise<void> {
+    await this.#transport.json(finishCall(this.#path, "release", { receipt })).catch((error: unknown) =>
+      this.#transport.warn(`Job ${id} reached no handler, but has lost an attempt. ${String(error)}`));
+  }
+
+  #send<T>(operation: string, method: string, path: string, call: Partial<Call>): Promise<T> {
+    return this.#transport.json({ ...call, operation: `queue.${operation}`, method, path: this.#path + path });
   }
 }

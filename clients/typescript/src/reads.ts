@@ -1,10 +1,12 @@
-import { toBase64Url, toBytes, type Bytes, type BytesMember } from "./bytes.js";
+import { copy, toBase64Url, toBytes, type Bytes, type BytesMember } from "./bytes.js";
+import type { Reply } from "./connector.js";
 import { Entry, type EntryJson } from "./entry.js";
-import { KvError } from "./error.js";
-import type { Range, ReadOptions, ScanOptions } from "./options.js";
-import { keyQuery, type Call, type Transport } from "./transport.js";
+import type { PageOptions, Range, ReadOptions, ScanOptions } from "./options.js";
+import { classOf } from "./platform.js";
+import type { Transport } from "./transport.js";
+import { keyQuery, type Call, type Query } from "./wire.js";
 
-export interface Page {
+export interface PageJson {
   items: EntryJson[];
   prefixes?: BytesMember<"prefix">[];
   cursor?: string;
@@ -13,44 +15,59 @@ export interface Page {
 }
 
 export function keyPath(transport: Transport, key: Bytes): string {
-  if (key.length === 0) throw new TypeError("A key must not be empty.");
-  return `${transport.keyspace}/keys/${toBase64Url(key)}`;
+  const encoded = toBase64Url(key);
+  if (encoded === "") throw new TypeError("A key must not be empty.");
+  return `${transport.keyspace}/keys/${encoded}`;
 }
 
-export function readCall(path: string, range: Range, options: ReadOptions, query: Call["query"] = {}): Call {
-  if (typeof range !== "object" || range instanceof Uint8Array)
-    throw new TypeError("Expected a range of keys, such as { prefix: 'orders/' }.");
+/** Returns a copy of a range. It refuses the slips that would select all keys, such as an undefined prefix. */
+export function checkRange(range: unknown): Range {
+  const bounds = classOf(range) === "Object" ? Object.entries(range as Record<string, Bytes | undefined>) : undefined;
+  const defined = bounds?.filter((bound): bound is [string, Bytes] => bound[1] !== undefined);
+  if (!defined) throw new TypeError("Expected a range of keys, such as { prefix: 'orders/' }, or {} for all keys.");
+  if (bounds?.[0] && defined.length === 0)
+    throw new TypeError(`The range's ${bounds[0][0]} is undefined. To select all keys, pass {}.`);
+  return Object.fromEntries(defined.map(([name, key]) => [name, copy(key)]));
+}
+
+export function readCall(operation: string, path: string, query: Query, options: ReadOptions): Call {
   const { consistency, maxStalenessMs, signal } = options;
-  return { method: "GET", path, signal, query: { ...keyQuery({ ...range }), consistency, maxStalenessMs, ...query } };
+  return { operation, method: "GET", path, signal, query: { ...query, consistency, maxStalenessMs } };
 }
 
 export async function getEntry(transport: Transport, key: Bytes, options: ReadOptions): Promise<Entry | undefined> {
-  try {
-    return await transport.send(readCall(keyPath(transport, key), {}, options), async response => {
-      const header = (name: string): string | undefined => response.headers.get(`KvStore-${name}`) ?? undefined;
-      const ttlMs = header("Ttl-Ms");
-      return new Entry({
-        modRevision: revisionOf(response), createRevision: header("Create-Revision"), version: header("Version"),
-        lease: header("Lease"), ttlMs: ttlMs === undefined ? undefined : Number(ttlMs),
-      }, toBytes(key), new Uint8Array(await response.arrayBuffer()));
-    });
-  } catch (error) {
-    if (error instanceof KvError && error.reason === "KEY_NOT_FOUND") return undefined;
-    throw error;
-  }
+  const ownKey = copy(key);
+  return transport.send(readCall("get", keyPath(transport, ownKey), keyQuery({}), options), reply => {
+    if (reply.status === 404) return undefined;
+    const ttlMs = reply.header("kvstore-ttl-ms");
+    return new Entry({
+      modRevision: revisionOf(reply), createRevision: reply.header("kvstore-create-revision"),
+      version: reply.header("kvstore-version"), lease: reply.header("kvstore-lease"),
+      ttlMs: ttlMs === undefined ? undefined : Number(ttlMs),
+    }, toBytes(ownKey), reply.body);
+  });
 }
 
-export function revisionOf(response: Response): string {
-  return response.headers.get("ETag")?.replace(/\D/g, "") ?? "0";
+export function revisionOf(reply: Reply): string {
+  const revision = /\d+/.exec(reply.header("etag") ?? "")?.[0];
+  if (revision === undefined) throw new TypeError("The response has no ETag, so it did not come from KvStore.");
+  return revision;
+}
+
+export function readPage(transport: Transport, range: Range, options: PageOptions, delimiter?: Bytes):
+  Promise<PageJson> {
+  const { reverse, keysOnly, cursor, limit } = options;
+  const query = { ...keyQuery({ ...range, delimiter }), reverse, keysOnly, cursor, limit };
+  return transport.json(readCall("scan", `${transport.keyspace}/keys`, query, options));
 }
 
 export async function* readPages(transport: Transport, range: Range, options: ScanOptions, delimiter?: Bytes):
-  AsyncGenerator<Page, void> {
-  const { reverse, keysOnly, pageSize = 1000 } = options;
+  AsyncGenerator<PageJson, void> {
+  const { limit = Infinity, pageSize = 1000 } = options;
+  if (!(limit >= 0)) throw new RangeError(`The limit is ${limit}. Expected 0 or more.`);
   let cursor: string | undefined;
-  for (let left = options.limit ?? Infinity; left > 0;) {
-    const query = { ...keyQuery({ delimiter }), reverse, keysOnly, cursor, limit: Math.min(left, pageSize) };
-    const page: Page = await transport.json(readCall(`${transport.keyspace}/keys`, range, options, query));
+  for (let left = limit; left > 0;) {
+    const page = await readPage(transport, range, { ...options, cursor, limit: Math.min(left, pageSize) }, delimiter);
     yield page;
     cursor = page.cursor;
     left = cursor === undefined ? 0 : left - page.items.length;

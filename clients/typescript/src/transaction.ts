@@ -1,11 +1,16 @@
-import { toBinary, toBytes, toJson, type Bytes } from "./bytes.js";
+import { copy, toBinary, toBytes, type Bytes } from "./bytes.js";
 import { Entry } from "./entry.js";
 import { KvError } from "./error.js";
+import { encodeJson, parseJson, stringifyJson, type CodecOptions } from "./json.js";
 import type { Operation, Update } from "./operations.js";
-import type { Expiry, Range, ScanOptions } from "./options.js";
-import { getEntry, readPages } from "./reads.js";
-import { backoff, sleep } from "./time.js";
-import type { Call, Transport } from "./transport.js";
+import type { EnqueueOptions, Expiry, PutOptions, Range, ScanOptions } from "./options.js";
+import { checkRange, getEntry, readPages } from "./reads.js";
+import { backoff } from "./time.js";
+import type { Transport } from "./transport.js";
+import type { Call } from "./wire.js";
+
+/** When a key that a transaction puts is deleted. By default, the put removes the key's TTL. */
+export type PutExpiry = Pick<PutOptions, "ttlMs" | "lease" | "keepTtl">;
 
 /** One attempt of a transaction function. Reads see the attempt's own writes, which are buffered until the commit. */
 export class Transaction {
@@ -15,6 +20,7 @@ export class Transaction {
   readonly #conditions: object[] = [];
   readonly #reads = new Map<string, Promise<Entry | undefined>>();
   readonly #writes = new Map<string, Operation>();
+  readonly #jobs: Operation[] = [];
   #isFinished = false;
 
   private constructor(transport: Transport, signal: AbortSignal | undefined) {
@@ -30,7 +36,9 @@ export class Transaction {
   static async run<T>(transport: Transport, commit: Call & { body: object },
     body: (transaction: Transaction) => T | Promise<T>): Promise<T> {
     const deadline = performance.now() + transport.timeoutMs;
-    const check = { method: "POST", path: `${transport.keyspace}/transactions`, signal: commit.signal };
+    const path = `${transport.keyspace}/transactions`;
+    const check = { operation: "transaction", method: "POST", path, signal: commit.signal };
+    const headers = { Prefer: "return=minimal" };
     const succeeds = async (call: Call): Promise<boolean> =>
       (await transport.json<{ succeeded: boolean }>(call)).succeeded;
     for (let conflicts = 0; ; conflicts++) {
@@ -39,19 +47,20 @@ export class Transaction {
       attempt.#isFinished = true;
       const reads = { if: attempt.#conditions };
       if (outcome.status === "fulfilled") {
-        const request = { ...commit.body, ...reads, then: [...attempt.#writes.values()] };
+        const request = { ...commit.body, ...reads, then: [...attempt.#writes.values(), ...attempt.#jobs] };
         // The server refuses an empty transaction, but completing a job needs no other writes.
-        if (commit.path === check.path && request.if.length + request.then.length === 0) return outcome.value;
-        if (await succeeds({ ...commit, isWrite: true, body: request })) return outcome.value;
+        if (commit.path === path && request.if.length + request.then.length === 0) return outcome.value;
+        if (await succeeds({ ...commit, headers, isWrite: true, body: request })) return outcome.value;
       } else {
         // The reads are no snapshot, so the error counts only if the function has seen a consistent state.
         if (reads.if.length === 0 || await succeeds({ ...check, body: reads })) throw outcome.reason;
       }
       if (performance.now() >= deadline) {
-        const detail = `The transaction conflicted ${conflicts + 1} times. Read fewer keys, or use atomic updates.`;
+        const detail = `The transaction conflicted ${conflicts + 1} times. Read fewer keys or use atomic updates, `
+          + "and check that the function writes through its transaction and not through the client.";
         throw new KvError({ code: "CONFLICT", detail });
       }
-      await sleep(backoff(conflicts), commit.signal);
+      await transport.pause(backoff(conflicts), commit.signal);
     }
   }
 
@@ -59,7 +68,7 @@ export class Transaction {
   async get(key: Bytes): Promise<Entry | undefined> {
     const id = toBinary(key);
     const write = this.#writes.get(id);
-    if (write) return entryAfter(write);
+    if (write && !("setTtl" in write)) return entryAfter(write);
     const ownKey = copy(key);
     const read = this.#reads.get(id) ?? getEntry(this.#transport, ownKey, { signal: this.#signal }).then(entry => {
       this.#conditions.push({ key: copy(ownKey), modRevision: entry?.modRevision ?? 0 });
@@ -69,19 +78,22 @@ export class Transaction {
     return read;
   }
 
-  async getJson<T = unknown>(key: Bytes): Promise<T | undefined> {
-    return (await this.get(key))?.json<T>();
+  /** Returns the key's value parsed as JSON, or undefined if it is missing. */
+  async getJson<T = unknown>(key: Bytes, { codec }: CodecOptions<T> = {}): Promise<T | undefined> {
+    return (await this.get(key))?.json(codec);
   }
 
   /** Returns the entries of a range. The transaction also conflicts with keys that others add to the range. */
   async scan(range: Range, options: Pick<ScanOptions, "limit" | "reverse"> = {}): Promise<Entry[]> {
     const { limit = Infinity, reverse } = options;
-    const [prefix, start, end] = [toBinary(range.prefix ?? ""), toBinary(range.start ?? ""), toBinary(range.end ?? "")];
-    const writes = [...this.#writes].filter(([id]) => id.startsWith(prefix) && id >= start && (!end || id < end));
+    const keys = checkRange(range);
+    const [prefix, start, end] = [toBinary(keys.prefix ?? ""), toBinary(keys.start ?? ""), toBinary(keys.end ?? "")];
+    const writes = [...this.#writes].filter(([id, write]) =>
+      !("setTtl" in write) && id.startsWith(prefix) && id >= start && (!end || id < end));
     const entries = new Map<string, Entry | undefined>();
     // Each buffered write can hide one stored entry.
     const stored = { reverse, limit: limit + writes.length, signal: this.#signal };
-    for await (const page of readPages(this.#transport, range, stored)) {
+    for await (const page of readPages(this.#transport, keys, stored)) {
       this.#conditions.push({ unchanged: page.readToken });
       for (const entry of page.items.map(item => new Entry(item))) entries.set(toBinary(entry.key), entry);
     }
@@ -90,27 +102,57 @@ export class Transaction {
     return (reverse ? ids.reverse() : ids).flatMap(id => entries.get(id) ?? []).slice(0, limit);
   }
 
-  put(key: Bytes, value: Bytes, expiry: Expiry = {}): void {
-    this.#write(key, { put: { key: copy(key), value: copy(value), ...expiry } });
+  /** Stores a value at the commit. */
+  put(key: Bytes, value: Bytes, expiry: PutExpiry = {}): void {
+    const earlier = this.#writes.get(toBinary(key));
+    // The server sees only the last write of each key, so the TTL to keep may be that of an earlier write.
+    const { ttlMs, lease, keepTtl } = earlier && expiry.keepTtl ? { ...expiry, ...ttlAfter(earlier) } : expiry;
+    this.#write(key, { put: { key: copy(key), value: copy(value), ttlMs, lease, keepTtl } });
   }
 
-  putJson(key: Bytes, value: unknown, expiry: Expiry = {}): void {
-    this.put(key, toJson(value), expiry);
+  /** Stores a value as JSON at the commit. */
+  putJson<T>(key: Bytes, value: T, options: PutExpiry & CodecOptions<T> = {}): void {
+    this.put(key, encodeJson(value, options.codec), options);
   }
 
+  /** Changes only the key's TTL at the commit, or removes it for null. Returns false if the key is missing. */
+  async setTtl(key: Bytes, ttlMs: number | null): Promise<boolean> {
+    const change = ttlChange(key, ttlMs);
+    const entry = await this.get(change.key);
+    const earlier = this.#writes.get(toBinary(change.key));
+    if (!entry) return false;
+    const isPut = earlier && "put" in earlier;
+    this.#write(change.key, isPut ? { put: { ...earlier.put, ...change, keepTtl: undefined } } : { setTtl: change });
+    return true;
+  }
+
+  /** Adds a job to a queue of the same keyspace, if and only if the transaction commits. */
+  enqueue(queue: string, payload: Bytes, { notBefore }: EnqueueOptions = {}): void {
+    this.#checkOpen();
+    this.#jobs.push({ enqueue: { queue, payload: copy(payload), notBeforeMs: notBefore?.getTime() } });
+  }
+
+  /** Like `enqueue`, with a JSON payload. */
+  enqueueJson<T>(queue: string, value: T, options: EnqueueOptions & CodecOptions<T> = {}): void {
+    this.enqueue(queue, encodeJson(value, options.codec), options);
+  }
+
+  /** Deletes a key at the commit. */
   delete(key: Bytes): void {
     this.#write(key, { delete: { key: copy(key) } });
   }
 
   /** Applies an atomic update at the commit. It must be the key's only write, and the key cannot be read after it. */
   update(key: Bytes, update: Update, expiry: Expiry = {}): void {
-    const ownUpdate = "append" in update
-      ? { ...update, append: { prefix: copy(update.append.prefix), value: copy(update.append.value) } } : update;
-    this.#write(key, { update: { key: copy(key), ...ownUpdate, ...expiry } });
+    this.#write(key, { update: { key: copy(key), ...copyUpdate(update), ...expiry } });
+  }
+
+  #checkOpen(): void {
+    if (this.#isFinished) throw new TypeError("The transaction function has returned. Await all its work inside it.");
   }
 
   #write(key: Bytes, write: Operation): void {
-    if (this.#isFinished) throw new TypeError("The transaction function has returned. Await all its work inside it.");
+    this.#checkOpen();
     const id = toBinary(key);
     const earlier = this.#writes.get(id);
     if (earlier && ("update" in earlier || "update" in write))
@@ -119,9 +161,26 @@ export class Transaction {
   }
 }
 
-/** Copies bytes that are kept until the commit, because the caller may reuse its buffer before then. */
-function copy(data: Bytes): Bytes {
-  return data instanceof Uint8Array ? new Uint8Array(data) : data;
+/**
+ * Returns the operand of `setTtl`. An undefined TTL is refused, because it would make the key permanent by mistake.
+ * @internal
+ */
+export function ttlChange(key: Bytes, ttlMs: number | null): { key: Bytes; ttlMs: number | undefined } {
+  if (ttlMs === undefined) throw new TypeError("The TTL is undefined. To remove a key's TTL, pass null.");
+  return { key: copy(key), ttlMs: ttlMs ?? undefined };
+}
+
+/** Copies the parts of an update that the caller can change before the commit. */
+function copyUpdate(update: Update): Update {
+  const copyPut = (put: { prefix: Bytes; value: Bytes }) => ({ prefix: copy(put.prefix), value: copy(put.value) });
+  if ("append" in update) return { ...update, append: copyPut(update.append) };
+  if ("numberedPut" in update) return { ...update, numberedPut: copyPut(update.numberedPut) };
+  return "mergePatch" in update || "jsonPatch" in update ? parseJson(stringifyJson(update)) as Update : update;
+}
+
+function ttlAfter(write: Operation): PutExpiry {
+  const { ttlMs, keepTtl }: PutExpiry = "put" in write ? write.put : "setTtl" in write ? write.setTtl : {};
+  return { ttlMs, keepTtl };
 }
 
 function entryAfter(write: Operation): Entry | undefined {

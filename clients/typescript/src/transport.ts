@@ -1,186 +1,202 @@
-import { toBase64Url, toBytes, toWire, type Bytes } from "./bytes.js";
-import { KvError, type Problem } from "./error.js";
+import { toText } from "./bytes.js";
+import type { Connector, HttpRequest, Reply } from "./connector.js";
+import { Endpoints, type Endpoint } from "./endpoints.js";
+import { KvError } from "./error.js";
+import { connectionError, replyError, withRefusal } from "./failures.js";
+import { FetchConnector } from "./fetch-connector.js";
+import { NodeConnector } from "./node-connector.js";
 import type { ClientOptions } from "./options.js";
-import { anySignal, backoff, sleep, startTimer } from "./time.js";
+import { builtin, randomUuid } from "./platform.js";
+import { SignIn } from "./sign-in.js";
+import { linkedController, onAbort } from "./signals.js";
+import { backoff, sleep, startNetworkTimer } from "./time.js";
+import { CallSpan } from "./tracing.js";
+import { bodyOf, segment, targetOf, type Call } from "./wire.js";
 
 /** Nodes remember a result for five minutes. A later retry could apply the write again. */
 const writeTimeoutMaxMs = 240_000;
 const sequenceMax = 1_000_000;
 
-export interface Call {
-  method: string;
-  /** The path after `/v1/`. */
-  path: string;
-  query?: Record<string, string | number | bigint | boolean | undefined>;
-  headers?: Record<string, string>;
-  /** The body, either as raw bytes or as an object for `toWire`. */
-  body?: Bytes | object;
-  /** Whether the call needs an idempotency key to be safe to repeat. */
-  isWrite?: boolean;
-  /** How long the server may wait for a lock or a job, which extends the time limits. */
-  waitMs?: number;
-  attemptTimeoutMs?: number;
-  signal?: AbortSignal;
-}
+/** Converts a reply to the call's result. It is part of each attempt, so a malformed reply is retried too. */
+type Reader<T> = (reply: Reply) => T;
 
-/** Encodes the name of a keyspace, lock, election, queue or rate limiter as a path segment. */
-export function segment(name: string): string {
-  if (["", ".", ".."].includes(name)) throw new TypeError(`'${name}' is not a valid name, because URLs omit it.`);
-  return encodeURIComponent(name);
-}
-
-/** Returns the query parameters that select keys, in the encoding that reaches every key. */
-export function keyQuery(keys: Record<string, Bytes | undefined>): Record<string, string> {
-  const query: Record<string, string> = { keyEncoding: "base64url" };
-  for (const [name, key] of Object.entries(keys)) if (key !== undefined) query[name] = toBase64Url(key);
-  return query;
-}
-
-/** Sends requests to the first node that works. It signs in, retries, and applies each write exactly once. */
+/** Sends requests to a node that works. It signs in, retries, and applies each write exactly once. */
 export class Transport {
   readonly timeoutMs: number;
   /** The path of the client's keyspace. */
   readonly keyspace: string;
-  readonly #endpoints: string[];
+  readonly hasKeyspaceLocks: boolean;
+  readonly endpoints: Endpoints;
+  readonly #keyspaceName: string;
   readonly #options: ClientOptions;
+  readonly #connector: Connector;
+  readonly #signIn: SignIn | undefined;
+  readonly #closed = new AbortController();
   /** Idempotency keys that no request is using, with the last sequence number of each. */
   readonly #idleKeys: { key: string; sequence: number }[] = [];
-  /** Counts the failovers. The current node is this number modulo the number of endpoints. */
-  #node = 0;
-  #token: Promise<string> | undefined;
 
-  constructor(endpoints: string | readonly string[], options: ClientOptions) {
-    this.#endpoints = (typeof endpoints === "string" ? endpoints.split(",") : endpoints).map(endpoint => {
-      const url = endpoint.trim().replace(/\/$/, "");
-      if (!/^https?:\/\//.test(url) || !URL.canParse(url))
-        throw new TypeError(`'${endpoint}' is not a valid endpoint. Expected http://HOST:PORT or https://HOST:PORT.`);
-      if (options.credentials && !url.startsWith("https:"))
-        throw new TypeError(`A password cannot be sent to '${endpoint}' without TLS. Use https://.`);
-      return url;
-    });
-    if (this.#endpoints.length === 0) throw new TypeError("The client needs at least one endpoint.");
+  constructor(endpoints: string, options: ClientOptions) {
+    const { keyspace = "default", timeoutMs = 30_000, attemptTimeoutMs = 5000, credentials } = options;
+    if (!(timeoutMs > 0 && attemptTimeoutMs > 0)) throw new RangeError("A timeout must be a positive number.");
     this.#options = options;
-    this.timeoutMs = options.timeoutMs ?? 30_000;
-    this.keyspace = `keyspaces/${segment(options.keyspace ?? "default")}`;
+    this.timeoutMs = timeoutMs;
+    this.#keyspaceName = keyspace;
+    this.keyspace = `keyspaces/${segment(keyspace)}`;
+    this.hasKeyspaceLocks = options.lockScope === "keyspace";
+    this.endpoints = new Endpoints(endpoints, options, this.warn);
+    const [http, https] = options.fetch ? [] : [builtin("node:http"), builtin("node:https")];
+    this.#connector = http && https ? new NodeConnector(http, https, options) : new FetchConnector(options);
+    // A busy node hashes passwords slowly, and a second attempt would add to its load.
+    const signIn = { method: "POST", path: "tokens", attemptTimeoutMs: Math.max(timeoutMs / 2, attemptTimeoutMs) };
+    this.#signIn = credentials && new SignIn(credentials, body => this.json({ ...signIn, body }));
+  }
+
+  /** Aborted when the client is closed. */
+  get closed(): AbortSignal {
+    return this.#closed.signal;
+  }
+
+  /** Logs a line. It never throws, because background work calls it. */
+  readonly warn = (message: string): void => {
+    try {
+      (this.#options.logger ?? console).warn(`KvStore: ${message}`);
+    } catch (error) {
+      console.error(`KvStore: The logger threw an exception for this line: ${message}`, error);
+    }
+  };
+
+  /** Returns the name that a lock or an election has in the cluster. */
+  lockName(name: string): string {
+    segment(name);
+    return this.hasKeyspaceLocks && this.#keyspaceName !== "default" ? `${name}@${this.#keyspaceName}` : name;
+  }
+
+  close(): void {
+    this.#closed.abort(closedError(false));
+    this.#connector.close();
+  }
+
+  /** Waits before a retry, unless the signal is aborted or the client is closed. */
+  async pause(milliseconds: number, signal: AbortSignal | undefined): Promise<void> {
+    const stop = linkedController(signal, this.closed);
+    await sleep(milliseconds, stop.signal).finally(() => stop.abort());
   }
 
   /** Returns the response's JSON, or undefined if it has no content. */
   json<T>(call: Call): Promise<T> {
-    return this.send(call, async response => (response.status === 204 ? undefined : await response.json()) as T);
+    return this.send(call, reply => (reply.status === 204 ? undefined : JSON.parse(toText(reply.body))) as T);
   }
 
-  /** Sends a request. `read` is part of each attempt, so a response that breaks off is retried too. */
-  async send<T>(call: Call, read: (response: Response) => Promise<T>): Promise<T> {
-    if (!call.isWrite) return this.#retry(call, read);
-    const lent = this.#idleKeys.pop() ?? { key: crypto.randomUUID(), sequence: 0 };
-    const headers = { ...call.headers, "Idempotency-Key": lent.key, "Idempotency-Sequence": `${++lent.sequence}` };
+  async send<T>(call: Call, read: Reader<T>): Promise<T> {
+    const headers: Record<string, string> = { "Sec-KvStore-Client": "1", ...call.headers };
+    const request = {
+      endpoint: this.endpoints.current, method: call.method, target: targetOf(call), headers, body: bodyOf(call),
+      isStream: call.isStream ?? false,
+    };
+    const lent = call.isWrite ? this.#idleKeys.pop() ?? { key: randomUuid(), sequence: 0 } : undefined;
+    if (lent) [headers["Idempotency-Key"], headers["Idempotency-Sequence"]] = [lent.key, `${++lent.sequence}`];
     try {
-      return await this.#retry({ ...call, headers }, read);
+      const { tracer } = this.#options;
+      if (!tracer || !call.operation) return await this.#retry(call, request, read);
+      const span = new CallSpan(tracer, call.operation, this.#keyspaceName, this.warn);
+      Object.assign(headers, span.headers);
+      return await span.around(this.#retry(call, request, read, span));
     } finally {
-      if (lent.sequence < sequenceMax) this.#idleKeys.push(lent);
+      if (lent && lent.sequence < sequenceMax) this.#idleKeys.push(lent);
     }
   }
 
-  async #retry<T>(call: Call, read: (response: Response) => Promise<T>): Promise<T> {
-    const { body: content, waitMs = 0 } = call;
-    const isRaw = typeof content === "string" || content instanceof Uint8Array;
-    // The copy keeps all attempts equal, even if the caller reuses its buffer.
-    const body = content === undefined ? undefined
-      : new Uint8Array(toBytes(isRaw ? content : JSON.stringify(toWire(content))));
+  async #retry<T>(call: Call, request: HttpRequest, read: Reader<T>, span?: CallSpan): Promise<T> {
+    const { waitMs = 0, signal } = call;
+    const signIn = call.path === "tokens" ? undefined : this.#signIn;
     const deadline = performance.now() + waitMs + Math.min(this.timeoutMs, call.isWrite ? writeTimeoutMaxMs : Infinity);
     let attemptMs = call.attemptTimeoutMs ?? this.#options.attemptTimeoutMs ?? 5000;
-    let mayHaveApplied = false;
-    let hasNewToken = false;
+    let [mayHaveApplied, hasNewToken] = [false, false];
+    let refusal: KvError | undefined;
+    let distrust: KvError | undefined;
     for (let failures = 0; ; failures++) {
-      let node = this.#node;
-      const token = call.path === "tokens" ? undefined : this.#signIn();
+      let endpoint: Endpoint | undefined;
+      let token: string | undefined;
       try {
-        const bearer = token && await abortable(token, call.signal);
-        node = this.#node;
+        signal?.throwIfAborted();
+        if (signIn) token = signIn.token ?? await signIn.wait(deadline, signal);
         // A pause or a slow sign-in can outlast the time for which the nodes remember an earlier attempt.
         if (mayHaveApplied && performance.now() >= deadline) {
           const detail = "The request's time limit passed before it could be retried.";
           throw new KvError({ code: "DEADLINE_EXCEEDED", detail });
         }
+        endpoint = this.endpoints.current;
+        span?.attempt(endpoint);
+        const headers = token ? { ...request.headers, Authorization: `Bearer ${token}` } : request.headers;
         const limitMs = Math.min(waitMs + attemptMs, deadline - performance.now());
-        return await this.#attempt(call, body, bearer, limitMs, read);
+        return await this.#attempt(call, { ...request, endpoint, headers }, limitMs, read);
       } catch (error) {
-        if (!(error instanceof KvError)) throw error;
+        if (!(error instanceof KvError) || error === signal?.reason) throw error;
         mayHaveApplied ||= error.outcomeUnknown;
         // These statuses report the write's result, which is the same for all attempts.
         if (![404, 409, 412].includes(error.status ?? 0)) error.outcomeUnknown = mayHaveApplied;
         if (error.status === 401 && token && !hasNewToken) {
-          if (this.#token === token) this.#token = undefined;
+          signIn?.discard(token);
           hasNewToken = true;
           continue;
         }
-        if (!error.isTransient) throw error;
-        // Concurrent requests that fail on one node cause a single failover.
-        if (this.#node === node) this.#node++;
+        if (endpoint && error.code === "UNTRUSTED_CERTIFICATE") distrust = error;
+        else if (!error.isTransient) throw error;
+        if (error.status !== undefined) refusal = error;
+        if (endpoint) this.endpoints.failOver(endpoint, causeToLog(error));
+        // Retries cannot repair a certificate. They are useful only while another node is trusted and answers.
+        if (distrust && !refusal && failures + 1 >= this.endpoints.count)
+          throw Object.assign(distrust, { outcomeUnknown: mayHaveApplied });
         if (error.code === "DEADLINE_EXCEEDED") attemptMs *= 2;
         const delayMs = (error.retryAfterMs ?? 0) + backoff(failures);
-        if (performance.now() + delayMs >= deadline) throw error;
-        await sleep(delayMs, call.signal);
+        if (performance.now() + delayMs >= deadline) throw withRefusal(error, refusal);
+        await this.pause(delayMs, signal).catch((reason: unknown) => {
+          throw reason === this.closed.reason ? closedError(mayHaveApplied) : reason;
+        });
       }
     }
   }
 
-  async #attempt<T>(call: Call, body: Uint8Array<ArrayBuffer> | undefined, token: string | undefined, limitMs: number,
-    read: (response: Response) => Promise<T>): Promise<T> {
-    const endpoint = this.#endpoints[this.#node % this.#endpoints.length] as string;
-    const query = new URLSearchParams();
-    for (const [name, value] of Object.entries(call.query ?? {})) if (value !== undefined) query.set(name, `${value}`);
-    const url = `${endpoint}/v1/${call.path}${query.size > 0 ? "?" : ""}${query.toString()}`;
-    const headers = { ...call.headers, "Sec-KvStore-Client": "1", ...token && { Authorization: `Bearer ${token}` } };
+  #attempt<T>(call: Call, request: HttpRequest, limitMs: number, read: Reader<T>): Promise<T> {
+    const { endpoint } = request;
     const mayWrite = call.method !== "GET" && call.path !== "tokens";
-    const expiry = new AbortController();
-    const timer = startTimer(() => expiry.abort(), limitMs);
-    try {
-      const signal = anySignal(expiry.signal, call.signal);
-      const send = this.#options.fetch ?? fetch;
-      const response = await send(url, { method: call.method, headers, body, signal, redirect: "manual" }) as Response;
-      if (response.ok) return await read(response);
-      const [text, { status }] = [await response.text(), response];
-      if (response.headers.get("Content-Type") === "application/problem+json")
-        throw new KvError(JSON.parse(text) as Problem);
-      throw new KvError({
-        code: status >= 500 || status === 429 ? "UNAVAILABLE" : "INTERNAL", status, outcomeUnknown: mayWrite,
-        detail: `${endpoint} returned the status ${status} without an error of KvStore's HTTP API.`,
-      });
-    } catch (cause) {
-      call.signal?.throwIfAborted();
-      if (cause instanceof KvError) throw cause;
-      const origin = (cause as { cause?: Error & { code?: string } }).cause;
-      throw new KvError({
-        code: expiry.signal.aborted ? "DEADLINE_EXCEEDED" : "UNAVAILABLE",
-        detail: `${endpoint} did not answer${expiry.signal.aborted ? " in time." : `: ${String(origin ?? cause)}`}`,
-        outcomeUnknown: mayWrite && origin?.code !== "ECONNREFUSED",
-      }, { cause });
-    } finally {
-      clearTimeout(timer);
-    }
-  }
-
-  /** Returns the bearer token. Concurrent requests share one sign-in, and a failed sign-in is not remembered. */
-  #signIn(): Promise<string> | undefined {
-    const body = this.#options.credentials;
-    return body && (this.#token ??= this.json<{ token: string }>({ method: "POST", path: "tokens", body }).then(
-      result => result.token,
-      (error: unknown) => {
-        this.#token = undefined;
-        throw error;
-      }));
+    return new Promise((resolve, reject) => {
+      if (this.closed.aborted) throw closedError(false);
+      const stops: (() => void)[] = [];
+      const finish = (): void => stops.forEach(stop => stop());
+      const fail = (cause: unknown): void => {
+        finish();
+        reject(connectionError(endpoint, cause, mayWrite));
+      };
+      const cancel = this.#connector.send(request, reply => {
+        finish();
+        try {
+          const error = reply.status >= 300 ? replyError(reply, mayWrite) : undefined;
+          if (!error?.isTransient) this.endpoints.markWorking(endpoint);
+          if (!error || error.reason === "KEY_NOT_FOUND" && !mayWrite) resolve(read(reply));
+          else reject(error);
+        } catch (cause) {
+          fail(cause);
+        }
+      }, fail);
+      const abandon = (reason: unknown): void => {
+        finish();
+        reject(reason as Error);
+        cancel();
+      };
+      const timeOut = (): void => abandon(new KvError(
+        { code: "DEADLINE_EXCEEDED", detail: `${endpoint.url} did not answer in time.`, outcomeUnknown: mayWrite }));
+      stops.push(startNetworkTimer(timeOut, limitMs), onAbort(this.closed, () => abandon(closedError(mayWrite))));
+      if (!call.finishesAttempt) stops.push(onAbort(call.signal, abandon));
+    });
   }
 }
 
-/** Waits for a promise that others share, so that aborting the signal only stops this wait. */
-function abortable<T>(shared: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (!signal) return shared;
-  return new Promise((resolve, reject) => {
-    const own = anySignal(signal);
-    const abort = (): void => reject(signal.reason as Error);
-    if (own.aborted) abort();
-    own.addEventListener("abort", abort);
-    void shared.then(resolve, reject).finally(() => own.removeEventListener("abort", abort));
-  });
+function closedError(outcomeUnknown: boolean): KvError {
+  return new KvError({ code: "CLOSED", detail: "The client has been closed.", outcomeUnknown });
+}
+
+/** A node's own message can contain keys, so only its code is logged. A node that throttles has not failed. */
+function causeToLog({ code, status, message }: KvError): string | undefined {
+  return code === "RESOURCE_EXHAUSTED" ? undefined : status === undefined ? message : code;
 }

@@ -1,8 +1,10 @@
-import { toBytes, toText, type Bytes } from "./bytes.js";
+import { checkText, isUint8Array, toText, type Bytes } from "./bytes.js";
+import { classOf } from "./platform.js";
 
 /**
  * A value in a tuple key. A number must be an integer, because integers, doubles and decimals do not sort among each
- * other. `date` is `YYYY-MM-DD`. `time` is `YYYY-MM-DDThh:mm:ss.fffffffZ`, for times that are finer than a `Date`.
+ * other. `date` is `YYYY-MM-DD`. `time` is an ISO 8601 time with an offset and up to seven decimal places. Use it for
+ * a time that Python or .NET has written, because a `Date` drops everything after the milliseconds.
  */
 export type TupleElement = string | boolean | number | bigint | Date | Uint8Array
   | { double: number } | { decimal: string } | { uuid: string } | { date: string } | { time: string };
@@ -13,7 +15,7 @@ const allBits = (1n << 64n) - 1n;
 /** Returns a key that sorts by its values, and is a prefix of the keys that extend it. It equals .NET's `KvKey.Of`. */
 export function tupleKey(name: string, ...elements: TupleElement[]): string {
   if (!name || name.includes("/")) throw new RangeError("The name of a tuple key must not be empty or contain '/'.");
-  return toText(toBytes(`${name}/${elements.map(element => `${encode(element)}#`).join("")}`));
+  return checkText(`${name}/${elements.map(element => `${encode(element)}#`).join("")}`);
 }
 
 /** Returns the name and the values of a key. Integers are numbers and times are dates, unless that loses digits. */
@@ -37,8 +39,9 @@ function encode(value: TupleElement): string {
     check(value >= -signBit && value <= allBits, value, "an integer of at most 64 bits");
     return `i:${encodeInteger(BigInt(value))}`;
   }
-  if (value instanceof Uint8Array) return `x:${Array.from(value, hex).join("")}`;
-  if (value instanceof Date) return encode({ time: value.toISOString().replace("Z", "0000Z") });
+  check(typeof value === "object" && value !== null, value, "a value");
+  if (isUint8Array(value)) return `x:${Array.from(value, hex).join("")}`;
+  if (isDate(value)) return `t:${encodeTime(value.toISOString())}`;
   if ("double" in value) {
     check(!Number.isNaN(value.double), value.double, "a number");
     const bits = new BigUint64Array(Float64Array.of(value.double + 0).buffer)[0] as bigint;
@@ -50,11 +53,10 @@ function encode(value: TupleElement): string {
     return `g:${value.uuid.toLowerCase()}`;
   }
   if ("date" in value) {
-    check(isTime(`${value.date}T00:00:00.0000000Z`), value.date, "YYYY-MM-DD in the years 1 to 9999");
+    check(isUtcSecond(`${value.date}T00:00:00`), value.date, "YYYY-MM-DD in the years 1 to 9999");
     return `d:${value.date}`;
   }
-  check(isTime(value.time), value.time, "YYYY-MM-DDThh:mm:ss.fffffffZ in the years 1 to 9999");
-  return `t:${value.time}`;
+  return `t:${encodeTime(value.time)}`;
 }
 
 /** Malformed text can decode to any value, because the caller encodes the value again and compares. */
@@ -109,9 +111,20 @@ function decodeDecimal(text: string): string {
   return `${units < 0n ? "-" : ""}${digits.slice(0, point)}${places && "."}${digits.slice(point)}`;
 }
 
-function isTime(text: string): boolean {
-  const milliseconds = `${text.slice(0, 23)}Z`;
-  return /^(?!0000)\d{4}-.{15}\d{7}Z$/.test(text) && new Date(milliseconds).toJSON() === milliseconds;
+function encodeTime(text: string): string {
+  const [, second = "", places = "", offset = ""] = /^(.{19})(?:\.(\d{1,7})0*)?(Z|[+-]\d\d:\d\d)$/.exec(text) ?? [];
+  const utc = (new Date(second + offset).toJSON() as string | null)?.slice(0, -5) ?? "";
+  check(isUtcSecond(second) && isUtcSecond(utc), text,
+    "a time with an offset in the years 1 to 9999, such as 2026-03-01T12:00:00.123456+00:00");
+  return `${utc}.${places.padEnd(7, "0")}Z`;
+}
+
+function isUtcSecond(text: string): boolean {
+  return /^(?!0000)\d{4}-/.test(text) && new Date(`${text}Z`).toJSON() === `${text}.000Z`;
+}
+
+function isDate(value: unknown): value is Date {
+  return classOf(value) === "Date";
 }
 
 function complement(digits: string): string {
@@ -122,6 +135,6 @@ function hex(byte: number): string {
   return byte.toString(16).toUpperCase().padStart(2, "0");
 }
 
-function check(isValid: boolean, value: string | number | bigint, expected: string): void {
-  if (!isValid) throw new RangeError(`'${value}' cannot be part of a tuple key. Expected ${expected}.`);
+function check(isValid: boolean, value: unknown, expected: string): void {
+  if (!isValid) throw new RangeError(`'${String(value)}' cannot be part of a tuple key. Expected ${expected}.`);
 }

@@ -1,7 +1,8 @@
 import { Entry, type EntryJson } from "./entry.js";
 import { follow, type ServerEvent } from "./events.js";
-import { anySignal } from "./time.js";
-import type { Call, Transport } from "./transport.js";
+import { linkedController } from "./signals.js";
+import type { Transport } from "./transport.js";
+import type { Call } from "./wire.js";
 
 export interface Change {
   type: "put" | "delete";
@@ -20,24 +21,31 @@ interface ChangesJson {
  * watch. The loop throws `COMPACTED` if it falls behind the history that the cluster keeps.
  */
 export class Watch implements AsyncIterable<Change>, AsyncDisposable {
-  readonly #closed = new AbortController();
+  /** Aborted by `close`, or by the caller's signal. */
+  readonly #ended: AbortController;
   readonly #events: AsyncGenerator<ServerEvent, void>;
   /** Changes that have been received and not yet delivered, last one first. */
   #pending: Change[] = [];
   #receivedToken: string | undefined;
   #resumeToken: string | undefined;
+  #isClosed = false;
 
   private constructor(transport: Transport, call: Call, after: string | undefined) {
     this.#resumeToken = after;
-    this.#events = follow(transport, {
-      ...call, signal: anySignal(call.signal, this.#closed.signal), headers: after ? { "Last-Event-ID": after } : {},
-    });
+    this.#ended = linkedController(call.signal);
+    const headers: Call["headers"] = after ? { "Last-Event-ID": after } : {};
+    this.#events = follow(transport, { ...call, headers, signal: this.#ended.signal });
   }
 
   /** @internal */
   static async open(transport: Transport, call: Call, after: string | undefined): Promise<Watch> {
     const watch = new Watch(transport, call, after);
-    await watch.#receive();
+    try {
+      await watch.#receive();
+    } catch (error) {
+      await watch.close();
+      throw error;
+    }
     return watch;
   }
 
@@ -48,14 +56,15 @@ export class Watch implements AsyncIterable<Change>, AsyncDisposable {
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Change, void> {
     try {
-      while (!this.#closed.signal.aborted) {
+      while (!this.#isClosed) {
+        this.#ended.signal.throwIfAborted();
         const change = this.#pending.pop();
         if (this.#pending.length === 0) this.#resumeToken = this.#receivedToken;
         if (change) yield change;
         else await this.#receive();
       }
     } catch (error) {
-      if (!this.#closed.signal.aborted) throw error;
+      if (!this.#isClosed) throw error;
     } finally {
       await this.close();
     }
@@ -63,7 +72,8 @@ export class Watch implements AsyncIterable<Change>, AsyncDisposable {
 
   /** Closes the connection. A loop over the watch then finishes without an error. */
   async close(): Promise<void> {
-    this.#closed.abort();
+    this.#isClosed = true;
+    this.#ended.abort();
     await this.#events.return();
   }
 

@@ -1,0 +1,35 @@
+import type { Endpoint } from "./endpoints.js";
+
+/** An HTTP client. It sends each request once, and follows no redirects. */
+export interface Connector {
+  /** Starts a request, and returns a function that cancels it. One of the callbacks receives the outcome. */
+  send(request: HttpRequest, onReply: (reply: Reply) => void, onError: (error: unknown) => void): () => void;
+  close(): void;
+}
+
+export interface HttpRequest {
+  endpoint: Endpoint;
+  method: string;
+  /** The path and the query. */
+  target: string;
+  headers: Record<string, string>;
+  body: string | Uint8Array<ArrayBuffer> | undefined;
+  /** Whether a successful reply has `stream` instead of `body`. */
+  isStream: boolean;
+}
+
+export interface Reply {
+  endpoint: Endpoint;
+  status: number;
+  /** Returns the value of a header, whose name must be in lower case. */
+  header(name: string): string | undefined;
+  body: Uint8Array;
+  stream?: ByteStream;
+}
+
+export interface ByteStream {
+  /** Returns the next bytes, or undefined at the end. */
+  read(): Promise<Uint8Array | undefined>;
+  /** Closes the connection, which ends or fails a pending read. */
+  cancel(): void;
+}

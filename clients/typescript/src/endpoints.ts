@@ -1,0 +1,77 @@
+import type { ClientOptions } from "./options.js";
+
+/** The address of a node. */
+export interface Endpoint {
+  /** The URL without a final slash. */
+  url: string;
+  isSecure: boolean;
+  hostname: string;
+  port: number;
+  /** The path under which a proxy serves the node, which is usually empty. */
+  basePath: string;
+}
+
+/** The nodes of a client. All requests go to the current node until it fails. */
+export class Endpoints {
+  readonly #all: Endpoint[] = [];
+  /** The nodes whose failure has been logged, and that have not answered since. */
+  readonly #failing = new Set<Endpoint>();
+  readonly #warn: (message: string) => void;
+  #index = 0;
+
+  /** @param list Endpoints with commas between them. A port alone uses the scheme and the host before it. */
+  constructor(list: string, options: ClientOptions, warn: (message: string) => void) {
+    this.#warn = warn;
+    const usesTls = options.credentials ?? options.authorityFile ?? options.certificateFile;
+    let previous: Endpoint | undefined;
+    for (const text of list.split(",").map(each => each.trim()).filter(Boolean)) {
+      previous = parse(previous && /^\d+$/.test(text) ? previous.url.replace(/(:\d+)?$/, `:${text}`) : text, !!usesTls);
+      if (options.credentials && !previous.isSecure)
+        throw new TypeError(`A password cannot be sent to '${text}' without TLS. Use https://.`);
+      const place = options.spread === false ? this.count : Math.floor(Math.random() * (this.count + 1));
+      this.#all.splice(place, 0, previous);
+    }
+    if (this.count === 0) {
+      throw new TypeError("The client needs at least one endpoint. "
+        + "Pass a connection string, or set the environment variable ConnectionStrings__KvStore.");
+    }
+  }
+
+  get count(): number {
+    return this.#all.length;
+  }
+
+  get current(): Endpoint {
+    return this.#all[this.#index] as Endpoint;
+  }
+
+  markWorking(endpoint: Endpoint): void {
+    this.#failing.delete(endpoint);
+  }
+
+  /**
+   * Moves on to the next node. Concurrent requests that fail on one node cause a single failover and one log line.
+   * @param cause The text for the log, which must not contain keys. Without it, nothing is logged.
+   */
+  failOver(endpoint: Endpoint, cause?: string): void {
+    if (this.current !== endpoint) return;
+    this.#index = (this.#index + 1) % this.count;
+    if (cause === undefined || this.#failing.has(endpoint)) return;
+    this.#failing.add(endpoint);
+    const remedy = this.count > 1 ? `fails over to ${this.current.url}` : "has no other endpoint";
+    this.#warn(`The node ${endpoint.url} failed (${cause}). The client ${remedy}.`);
+  }
+}
+
+function parse(text: string, usesTls: boolean): Endpoint {
+  if (text.includes("@")) throw new TypeError("An endpoint must not contain credentials. Set User and Password.");
+  const url = (/^[^/]+:\d+\/?$/.test(text) ? `${usesTls ? "https" : "http"}://${text}` : text).replace(/\/$/, "");
+  if (!/^https?:\/\/[^?#]+$/.test(url) || !URL.canParse(url))
+    throw new TypeError(`'${text}' is not a valid endpoint. Expected HOST:PORT, or a URL with http:// or https://.`);
+  const { protocol, hostname, port, pathname } = new URL(url);
+  const isSecure = protocol === "https:";
+  return {
+    url, isSecure, hostname: hostname.replace(/^\[|\]$/g, ""), port: Number(port || (isSecure ? 443 : 80)),
+    basePath: pathname.replace(/\/$/, ""),
+  };
+}

@@ -1,0 +1,44 @@
+import { toText } from "./bytes.js";
+import type { Reply } from "./connector.js";
+import type { Endpoint } from "./endpoints.js";
+import { KvError, type Problem } from "./error.js";
+
+/** The codes with which Node.js refuses a server's certificate. */
+const untrusted = /^(CERT_|UNABLE_TO_(GET_ISSUER|VERIFY)|INVALID_(CA|PURPOSE)$|ERR_TLS_CERT_ALTNAME)|SELF_SIGNED/;
+/** The codes of errors that occur before any byte of the request is sent. */
+const unsent = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
+
+/** Returns the error that a reply without success reports. */
+export function replyError(reply: Reply, mayWrite: boolean): KvError {
+  const { endpoint, status } = reply;
+  if (reply.header("content-type")?.startsWith("application/problem+json")) {
+    const problem = JSON.parse(toText(reply.body)) as Partial<Problem>;
+    // A proxy's own problem document has no code.
+    if (problem.code) return new KvError(problem as Problem);
+  }
+  return new KvError({
+    code: status >= 500 || status === 429 ? "UNAVAILABLE" : "INTERNAL", status, outcomeUnknown: mayWrite,
+    retryAfterMs: Number(reply.header("retry-after")) * 1000 || undefined,
+    detail: `${endpoint.url} returned the status ${status} without an error of KvStore's HTTP API.`,
+  });
+}
+
+/** Returns the error for an attempt that received no complete reply. */
+export function connectionError({ url }: Endpoint, cause: unknown, mayWrite: boolean): KvError {
+  // fetch wraps the error of the socket.
+  const origin = ((cause as Error | undefined)?.cause ?? cause) as { code?: string; message?: string } | undefined;
+  const [code, text] = [`${origin?.code}`, origin?.message || origin?.code || String(cause)];
+  if (untrusted.test(code)) {
+    const detail = `The certificate of ${url} is not trusted: ${text}. `
+      + "Set AuthorityFile to the cluster's CA certificate, and use a host name that the node's certificate includes.";
+    return new KvError({ code: "UNTRUSTED_CERTIFICATE", detail }, { cause });
+  }
+  const outcomeUnknown = mayWrite && !unsent.test(code);
+  return new KvError({ code: "UNAVAILABLE", detail: `${url} did not answer: ${text}`, outcomeUnknown }, { cause });
+}
+
+/** Adds the last refusal to a timeout, because the refusal, such as a full disk, is the more likely cause. */
+export function withRefusal(error: KvError, refusal: KvError | undefined): KvError {
+  if (refusal && error.status === undefined) error.message += ` An earlier attempt was refused: ${refusal.message}`;
+  return error;
+}

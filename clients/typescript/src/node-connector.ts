@@ -1,0 +1,66 @@
+import type { Connector, HttpRequest, Reply } from "./connector.js";
+import type { ClientOptions } from "./options.js";
+import { readFile, type Agent, type HttpModule } from "./platform.js";
+
+/** Idle connections are closed before a node or a load balancer closes them, which could break a request. */
+const idleMaxMs = 30_000;
+
+/** Sends requests with `node:http`, which needs a fraction of the CPU time of `fetch`. */
+export class NodeConnector implements Connector {
+  readonly #plain: [HttpModule, Agent];
+  readonly #secure: [HttpModule, Agent];
+
+  constructor(http: HttpModule, https: HttpModule, { authorityFile, certificateFile, keyFile }: ClientOptions) {
+    const read = (file: string | undefined): string | undefined => file === undefined ? undefined : readFile(file);
+    const readFiles = (): object =>
+      ({ ca: read(authorityFile), cert: read(certificateFile), key: read(keyFile ?? certificateFile) });
+    // A wrong path fails now instead of in the first call.
+    readFiles();
+    // A resumed TLS session would keep the identity of a certificate that has been replaced.
+    const secure = new https.Agent({ keepAlive: true, timeout: idleMaxMs, maxCachedSessions: 0 });
+    const connect = secure.createConnection.bind(secure);
+    secure.createConnection = (options, callback) => connect({ ...options, ...readFiles() }, callback);
+    this.#plain = [http, new http.Agent({ keepAlive: true, timeout: idleMaxMs })];
+    this.#secure = [https, secure];
+  }
+
+  send({ endpoint, method, target, headers, body, isStream }: HttpRequest, onReply: (reply: Reply) => void,
+    onError: (error: unknown) => void): () => void {
+    const { isSecure, hostname, port, basePath } = endpoint;
+    const [http, agent] = isSecure ? this.#secure : this.#plain;
+    const request = http.request({ agent, hostname, port, method, path: basePath + target, headers }, response => {
+      const status = response.statusCode;
+      const header = (name: string): string | undefined => response.headers[name];
+      response.on("error", onError);
+      if (isStream && status === 200) {
+        const chunks = response[Symbol.asyncIterator]();
+        const read = async (): Promise<Uint8Array | undefined> => (await chunks.next()).value as Uint8Array | undefined;
+        onReply({ endpoint, status, header, body: new Uint8Array(), stream: { read, cancel } });
+      } else {
+        const chunks: Uint8Array[] = [];
+        response.on("data", chunk => chunks.push(chunk));
+        response.on("end", () => onReply({ endpoint, status, header, body: concatenate(chunks) }));
+      }
+    });
+    const cancel = (): void => request.destroy();
+    request.on("error", onError);
+    request.end(body);
+    return cancel;
+  }
+
+  close(): void {
+    this.#plain[1].destroy();
+    this.#secure[1].destroy();
+  }
+}
+
+/** Copies even a single chunk, because a chunk is a `Buffer` that shares its memory with other data. */
+function concatenate(chunks: Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0));
+  let at = 0;
+  for (const chunk of chunks) {
+    whole.set(chunk, at);
+    at += chunk.length;
+  }
+  return whole;
+}

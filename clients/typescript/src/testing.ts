@@ -1,0 +1,148 @@
+/**
+ * Starts a real node for the tests of an application.
+ * @module
+ */
+import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync } from "node:fs";
+import { get } from "node:http";
+import { createServer, type AddressInfo, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client } from "./client.js";
+import type { ClientOptions } from "./options.js";
+
+export interface NodeOptions {
+  /** The server's program. The default is the variable `KVSTORE_SERVER`, or else `KvStore.Server` on the `PATH`. */
+  server?: string;
+  /** Settings of the node, such as `{ HistorySecondsKept: 5 }`. */
+  settings?: Record<string, string | number | boolean>;
+  /** The time limit of the start, and of the calls of the node's clients. The default is 60,000. */
+  timeoutMs?: number;
+}
+
+/** A single node starts quickly with short election timeouts, and needs little memory and disk space. */
+const smallNode = {
+  DataGroups: 1, ReplicaLoops: 1, HeartbeatMilliseconds: 50, ElectionTimeoutMinMilliseconds: 100,
+  ElectionTimeoutMaxMilliseconds: 150, WalSegmentMebibytes: 4, DiskReserveMebibytes: 1, RecordMemoryMebibytes: 64,
+};
+
+/**
+ * Runs the server until its input is closed, and then deletes the directory. The input is also closed when the test
+ * process is killed, which no handler inside that process could notice.
+ */
+const supervisor = `trap '' PIPE; exec 3<&0
+"$@" & server=$!
+(read -r _ <&3; kill -9 $server) & watcher=$!
+wait $server; kill $watcher 2>/dev/null; rm -rf "$0"`;
+
+/** A node on free loopback ports, with a temporary directory. It is removed at the latest when the process exits. */
+export class TemporaryNode implements AsyncDisposable {
+  /** The node's address, for `new Client` or for the environment variable `ConnectionStrings__KvStore`. */
+  readonly connectionString: string;
+  readonly #process: ChildProcessWithoutNullStreams;
+  readonly #exited: Promise<unknown>;
+  readonly #timeoutMs: number;
+  readonly #admin: Client;
+  readonly #clients: Client[] = [];
+  #log = "";
+  #hasExited = false;
+
+  private constructor([client, peer, http]: string[], options: NodeOptions) {
+    const { server = process.env.KVSTORE_SERVER || "KvStore.Server", timeoutMs = 60_000 } = options;
+    const directory = mkdtempSync(join(tmpdir(), "kvstore-test-"));
+    const settings = {
+      ...smallNode, DataDirectory: directory, Token: randomUUID(), ClientAddress: client, PeerAddress: peer,
+      HttpAddress: http, ...options.settings,
+    };
+    const command = server.endsWith(".dll") ? ["dotnet", server] : [server];
+    const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, `${value}`]);
+    // The settings of another node, such as KVSTORE_Join, must not reach this one.
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^KVSTORE_/i.test(name)));
+    this.#process = spawn("/bin/sh", ["-c", supervisor, directory, ...command, ...flags], { env, detached: true });
+    this.#exited = new Promise(resolve => this.#process.on("close", resolve).on("error", resolve))
+      .then(() => this.#hasExited = true);
+    for (const output of [this.#process.stdout, this.#process.stderr])
+      output.on("data", chunk => this.#log = `${this.#log}${chunk}`.slice(-20_000));
+    this.#timeoutMs = timeoutMs;
+    this.connectionString = `http://${client}`;
+    this.#admin = new Client(this.connectionString, { timeoutMs });
+  }
+
+  /** @internal */
+  static async start(options: NodeOptions): Promise<TemporaryNode> {
+    for (let attempt = 1; ; attempt++) {
+      const addresses = await freeAddresses(3);
+      const node = new TemporaryNode(addresses, options);
+      const deadline = performance.now() + node.#timeoutMs;
+      while (!node.#hasExited && performance.now() < deadline) {
+        if (await isReady(`http://${addresses[2]}/readyz`)) return node.#keepProcessAlive(false);
+        await sleep(20);
+      }
+      const problem = node.#hasExited ? "exited during its start" : `was not ready within ${node.#timeoutMs} ms`;
+      await node.stop();
+      // Another process can take a port before the node has bound it.
+      if (attempt < 3 && /already in use/i.test(node.log)) continue;
+      throw new Error(`The node ${problem}. KVSTORE_SERVER must name the program KvStore.Server.\n${node.log}`);
+    }
+  }
+
+  /** The end of the node's log. */
+  get log(): string {
+    return this.#log;
+  }
+
+  /** Creates an empty keyspace with its own locks, and returns its connection string. */
+  async createKeyspace(): Promise<string> {
+    const name = `test-${randomUUID()}`;
+    await this.#admin.createKeyspace(name);
+    return `${this.connectionString};DefaultKeyspace=${name};LockScope=Keyspace`;
+  }
+
+  /** Returns a client of a new keyspace, so that tests can share the node. `stop` closes the client. */
+  async createClient(options: ClientOptions = {}): Promise<Client> {
+    const client = new Client(await this.createKeyspace(), { timeoutMs: this.#timeoutMs, ...options });
+    this.#clients.push(client);
+    return client;
+  }
+
+  /** Stops the node and deletes its data. It is safe to call again. */
+  async stop(): Promise<void> {
+    for (const client of [this.#admin, ...this.#clients]) await client.close();
+    this.#keepProcessAlive(true).#process.stdin.destroy();
+    await this.#exited;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  #keepProcessAlive(keeps: boolean): this {
+    const { stdin, stdout, stderr } = this.#process;
+    for (const handle of [this.#process, stdin as Socket, stdout as Socket, stderr as Socket])
+      handle[keeps ? "ref" : "unref"]();
+    return this;
+  }
+}
+
+/** Starts a temporary node, and waits until it is ready. */
+export function startNode(options: NodeOptions = {}): Promise<TemporaryNode> {
+  return TemporaryNode.start(options);
+}
+
+async function freeAddresses(count: number): Promise<string[]> {
+  const listeners = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
+  await Promise.all(listeners.map(listener => once(listener, "listening")));
+  const addresses = listeners.map(listener => `127.0.0.1:${(listener.address() as AddressInfo).port}`);
+  await Promise.all(listeners.map(listener => once(listener.close(), "close")));
+  return addresses;
+}
+
+function isReady(url: string): Promise<boolean> {
+  return new Promise(resolve => {
+    const request = get(url, { agent: false, timeout: 1000 }, reply => resolve(reply.resume().statusCode === 200));
+    request.on("timeout", () => request.destroy()).on("error", () => resolve(false));
+  });
+}

@@ -1,0 +1,72 @@
+import { checkText, copy, isUint8Array, toBase64Url, toBinary, type Bytes } from "./bytes.js";
+import { stringifyJson } from "./json.js";
+
+export type Query = Record<string, string | number | bigint | boolean | undefined>;
+
+/** One request of the HTTP API, with all its attempts. */
+export interface Call {
+  /** The name of the call's span. Background requests have none. */
+  operation?: string;
+  method: string;
+  /** The path after `/v1/`. */
+  path: string;
+  query?: Query;
+  headers?: Record<string, string>;
+  /** The body, either as raw bytes or as an object that becomes JSON. */
+  body?: Bytes | object;
+  /** Whether the call needs an idempotency key to be safe to repeat. */
+  isWrite?: boolean;
+  /** Whether the response is a stream of events. */
+  isStream?: boolean;
+  /** Whether the signal only prevents further attempts, because a response must not be lost. */
+  finishesAttempt?: boolean;
+  /** How long the server may wait for a lock or a job, which extends the time limits. */
+  waitMs?: number;
+  attemptTimeoutMs?: number;
+  signal?: AbortSignal;
+}
+
+/** Encodes the name of a keyspace, lock, election, queue or rate limiter as a path segment. */
+export function segment(name: string): string {
+  if (typeof name !== "string") throw new TypeError(`A name must be a string, but this one is ${typeof name}.`);
+  if (["", ".", ".."].includes(name)) throw new TypeError(`'${name}' is not a valid name, because URLs omit it.`);
+  return encodeURIComponent(checkText(name));
+}
+
+/** Returns the query parameters that select keys, in the encoding that reaches every key. */
+export function keyQuery(keys: Record<string, Bytes | undefined>): Query {
+  const query: Query = { keyEncoding: "base64url" };
+  for (const [name, key] of Object.entries(keys)) if (key !== undefined) query[name] = toBase64Url(key);
+  return query;
+}
+
+export function targetOf({ path, query }: Call): string {
+  let parameters = "";
+  for (const name in query) {
+    const value = query[name];
+    if (value !== undefined) parameters += `${parameters ? "&" : "?"}${name}=${encodeURIComponent(`${value}`)}`;
+  }
+  return `/v1/${path}${parameters}`;
+}
+
+export function bodyOf({ body }: Call): string | Uint8Array<ArrayBuffer> | undefined {
+  if (body === undefined) return undefined;
+  return typeof body === "string" || isUint8Array(body) ? copy(body) : stringifyJson(toWire(body));
+}
+
+/** Converts a request to the JSON of the HTTP API, in which bytes and big integers are strings. */
+function toWire(request: unknown): unknown {
+  if (typeof request === "bigint") return request.toString();
+  if (typeof request === "string") return checkText(request);
+  // JSON would turn NaN into null, which the server reads as an absent limit or bound.
+  if (typeof request === "number" && !Number.isSafeInteger(request))
+    throw new RangeError(`${request} is not a safe integer. Use a bigint for large numbers.`);
+  if (typeof request !== "object" || request === null) return request;
+  if (Array.isArray(request)) return request.map(toWire);
+  return Object.fromEntries(Object.entries(request).map(([name, member]: [string, unknown]) => {
+    if (isUint8Array(member)) return [`${name}Base64`, btoa(toBinary(member))];
+    // All releases of the server know this update as `append`.
+    if (name === "numberedPut") return ["append", toWire(member)];
+    return [name, name === "mergePatch" || name === "jsonPatch" ? member : toWire(member)];
+  }));
+}

@@ -1,0 +1,73 @@
+import { Client, Decimal, parseJson, stringifyJson, tupleKey } from "@kvstore/client";
+import { expect, expectTypeOf, inject, test } from "vitest";
+import { z } from "zod";
+
+const kv = new Client(inject("endpoint"));
+
+test("a zod schema checks and converts values", async () => {
+  const date = z.codec(z.iso.datetime(), z.date(), { decode: text => new Date(text), encode: at => at.toISOString() });
+  const codec = z.object({ count: z.number().positive(), at: date });
+  const order = { count: 2, at: new Date(0) };
+  await kv.putJson("zod/order", order, { codec });
+  const read = await kv.getJson("zod/order", { codec });
+  expectTypeOf(read).toEqualTypeOf<typeof order | undefined>();
+  expect([read, await kv.transaction(tx => tx.getJson("zod/order", { codec }))]).toEqual([order, order]);
+
+  await expect(kv.putJson("zod/order", { ...order, count: 0 }, { codec })).rejects.toThrow(/count/);
+  await kv.put("zod/order", "{}");
+  await expect(kv.getJson("zod/order", { codec })).rejects.toThrow(/'zod\/order' was refused by its codec/);
+});
+
+test("numbers that JavaScript would round keep their digits", async () => {
+  const json = '{"id":9007199254740993,"sum":[-0.1234567890123456789,1e400],"text":"\\"9007199254740993","pi":3.14}';
+  await kv.put("numbers", json);
+  const value = await kv.getJson<object>("numbers");
+  expect(value).toEqual({
+    id: 9007199254740993n, sum: [new Decimal("-0.1234567890123456789"), new Decimal("1e400")],
+    text: '"9007199254740993', pi: 3.14,
+  });
+  await kv.putJson("numbers", { ...value });
+  expect((await kv.get("numbers"))?.text).toBe(json);
+});
+
+test("numbers that JavaScript has written stay numbers", () => {
+  const numbers = [0.1 + 0.2, 1e20, 1e21, 5e-324, Number.MAX_VALUE, Number.MIN_SAFE_INTEGER, 1 / 3e6];
+  expect(parseJson(stringifyJson(numbers))).toEqual(numbers);
+});
+
+test("a time in a tuple key can have the ISO 8601 form of another language", () => {
+  expect(tupleKey("n", { time: "2026-03-01T00:30:00.123456+01:00" })).toBe("n/t:2026-02-28T23:30:00.1234560Z#");
+  for (const time of ["2026-03-01T12:00:00", "2026-02-30T12:00:00Z", "2026-03-01T12:00:00.12345678Z"])
+    expect(() => tupleKey("n", { time })).toThrow(RangeError);
+});
+
+test.for([[undefined], [null], [{ prefix: undefined }], [{ start: null }], [Promise.resolve({})], [[]]])(
+  "the selector %o does not select all keys", async ([range]) => {
+    await expect(kv.count(range as never)).rejects.toThrow(TypeError);
+    await expect(kv.scan(range as never).next()).rejects.toThrow(TypeError);
+    await expect(kv.watch(range as never)).rejects.toThrow(TypeError);
+    await expect(kv.transaction(tx => tx.scan(range as never))).rejects.toThrow(TypeError);
+  });
+
+test("a transaction copies the buffers and patches that it is given", async () => {
+  await kv.transaction(async tx => {
+    const [buffer, mergePatch] = [Buffer.from("buffer/1"), { id: 1 }];
+    await tx.get(buffer);
+    tx.put(buffer, buffer);
+    buffer.write("buffer/2");
+    tx.update(buffer, { numberedPut: { prefix: buffer, value: buffer } });
+    buffer.write("buffer/3");
+    tx.update(buffer, { mergePatch });
+    mergePatch.id = 2;
+  });
+  const { entries } = await kv.page({ prefix: "buffer/" });
+  expect(entries.map(entry => entry.text)).toEqual(["buffer/1", "1", "buffer/2", '{"id":1}']);
+});
+
+test("keepTtl keeps the TTL of an earlier write in the same transaction", async () => {
+  await kv.transaction(tx => {
+    tx.put("ttl/kept", "1", { ttlMs: 600_000 });
+    tx.put("ttl/kept", "2", { keepTtl: true });
+  });
+  expect((await kv.get("ttl/kept"))?.ttlMs).toBeGreaterThan(0);
+});

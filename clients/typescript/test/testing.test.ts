@@ -1,0 +1,48 @@
+import { execFile } from "node:child_process";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { startNode } from "@kvstore/client/testing";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+
+const timeoutMs = 150_000;
+let directory: string;
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), "kvstore-testing-"));
+  vi.stubEnv("TMPDIR", directory);
+  // The runtime of a server that is not native would leave its diagnostic pipes in the directory.
+  vi.stubEnv("DOTNET_EnableDiagnostics", "0");
+});
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  rmSync(directory, { recursive: true });
+});
+
+test("the clients of a node share neither keys nor locks, and stop deletes the data", async () => {
+  vi.stubEnv("KVSTORE_NodeId", "not a number");
+  const node = await startNode({ timeoutMs });
+  const [first, second] = [await node.createClient(), await node.createClient()];
+  await first.put("key", "value");
+  await first.lock("lock", { ttlMs: 600_000 });
+  await second.lock("lock", { ttlMs: 600_000, waitMs: 0 });
+  expect([await first.count(), await second.count(), readdirSync(directory).length]).toEqual([1, 0, 1]);
+  await node.stop();
+  expect(readdirSync(directory)).toEqual([]);
+});
+
+test("a node is removed when the test process is killed", async () => {
+  const program = `require("@kvstore/client/testing").startNode({ timeoutMs: ${timeoutMs} })
+    .then(() => process.kill(process.pid, "SIGKILL"))`;
+  await expect(promisify(execFile)(process.execPath, ["--eval", program], { cwd: import.meta.dirname }))
+    .rejects.toMatchObject({ signal: "SIGKILL" });
+  await expect.poll(() => readdirSync(directory), { timeout: timeoutMs }).toEqual([]);
+});
+
+test("a start that fails reports the cause", async () => {
+  await expect(startNode({ server: join(directory, "missing") })).rejects.toThrow(/KVSTORE_SERVER[^]*missing/);
+  await expect(startNode({ settings: { DataGroups: 0 } })).rejects.toThrow(/DataGroups/);
+  expect(readdirSync(directory)).toEqual([]);
+});
