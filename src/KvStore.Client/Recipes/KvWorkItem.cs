@@ -163,8 +163,8 @@ public sealed class KvWorkItem : IAsyncDisposable
     /// and cannot decrease, so the job moves to a new key.
     /// </summary>
     internal Task PutBackAsync() => _held.IsUncounted ? ReturnAsync() : ReleaseWithAsync(
-        [KvOperation.Put(_table.OverdueKey(Id, Attempt - 1, _before.KeyText), Payload)], JobReleaseReason.Returned,
-        Log.AttemptLost);
+        [KvOperation.Put(_table.Keys.OverdueJob(Id, Attempt - 1, _before.KeyText), Payload)],
+        JobReleaseReason.Returned, Log.AttemptLost);
 
     /// <summary>Replaces the job's key with the writes if possible, and releases the job in any case.</summary>
     private async Task ReleaseWithAsync(KvOperation[] writes, JobReleaseReason end,

@@ -106,13 +106,8 @@ public sealed class KvWorkQueue
     /// <param name="cancellationToken">Cancels the call. The job may still be added.</param>
     /// <inheritdoc cref="EnqueueAsync(KvBytes, CancellationToken)" path="/returns|/exception"/>
     public async Task<string> EnqueueDelayedAsync(KvBytes payload, TimeSpan delay,
-        CancellationToken cancellationToken = default)
-    {
-        var add = KvOperation.Update(_table.Keys.Sequence, KvUpdate.NumberedPut(NewJobPrefix(delay), payload));
-        var result = await _table.CommitAsync(_client.Transaction().Then(add), null, cancellationToken)
-            .ConfigureAwait(false);
-        return RecipeNames.DecimalKey(result.Update(0).Number);
-    }
+        CancellationToken cancellationToken = default) =>
+        await _table.EnqueueAsync(NewJobPrefix(delay), payload, cancellationToken).ConfigureAwait(false);
 
     /// <summary>
     /// Adds a job as part of a transaction, so that it exists only if the transaction commits. The id is allocated

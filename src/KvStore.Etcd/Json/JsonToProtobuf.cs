@@ -1,5 +1,7 @@
 using System.Buffers;
+using System.Buffers.Text;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
@@ -11,101 +13,138 @@ namespace KvStore.Etcd.Json;
 /// <summary>
 /// Parses etcd's JSON into messages. It writes the protobuf wire format, guided by the message descriptors, and hands
 /// that to the generated parser, so it needs no reflection over .NET types. It supports the field types that the etcd
-/// API uses.
+/// API uses. It reads the tokens in one pass and writes into one buffer, so no shape of JSON multiplies the memory.
 /// </summary>
-internal static class JsonToProtobuf
+internal sealed class JsonToProtobuf
 {
+    /// <summary>A length is written after its content, as a varint that is padded to this size.</summary>
+    private const int LengthBytes = 4;
+    private const int WordBytesMax = 256;
+
+    private readonly ArrayBufferWriter<byte> _wire;
+    private readonly Action _countObject;
+
+    private JsonToProtobuf(int capacity, Action countObject) => (_wire, _countObject) = (new(capacity), countObject);
+
+    private static ReadOnlySpan<byte> Padding => "==="u8;
+
     /// <summary>Field names may be the proto's or camelCase. Unknown fields and nulls are ignored.</summary>
+    /// <param name="json">One JSON value.</param>
+    /// <param name="options">The options of the reader.</param>
+    /// <param name="type">The type of the message.</param>
+    /// <param name="countObject">Is called for each item of a list and each nested message, before any of them is
+    /// created. It may throw to refuse the message.</param>
     /// <exception cref="JsonException">A value does not fit its field. The message names the field.</exception>
-    public static IMessage Parse(JsonElement json, MessageDescriptor type)
+    public static IMessage Parse(ReadOnlySpan<byte> json, JsonReaderOptions options, MessageDescriptor type,
+        Action countObject)
     {
-        if (json.ValueKind != JsonValueKind.Object) throw new JsonException("expected a JSON object");
+        var reader = new Utf8JsonReader(json, options);
+        if (!reader.Read() || reader.TokenType != JsonTokenType.StartObject)
+            throw new JsonException("expected a JSON object");
+        var encoder = new JsonToProtobuf(json.Length + WordBytesMax, countObject);
         try
         {
-            return type.Parser.ParseFrom(Encode(json, type));
+            encoder.WriteMessage(ref reader, type);
         }
         catch (InvalidOperationException e)
         {
-            // JsonElement validates the encoding of a string only when the string is read.
+            // The reader validates the encoding of a string only when the string is read.
             throw new JsonException("a string is not valid Unicode", e);
         }
+        return type.Parser.ParseFrom(encoder._wire.WrittenSpan);
     }
 
-    private static ReadOnlySpan<byte> Encode(JsonElement json, MessageDescriptor type)
+    private void WriteMessage(ref Utf8JsonReader json, MessageDescriptor type)
     {
-        var wire = new ArrayBufferWriter<byte>();
-        foreach (var property in json.EnumerateObject())
+        while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
         {
-            if (property.Value.ValueKind == JsonValueKind.Null || Find(type, property) is not { } field) continue;
-            if (!field.IsRepeated) WriteField(wire, field, property.Value);
-            else if (property.Value.ValueKind != JsonValueKind.Array) throw Mismatch(field, "an array");
-            else foreach (var item in property.Value.EnumerateArray()) WriteField(wire, field, item);
+            var field = Find(type, ref json);
+            json.Read();
+            if (field is null || json.TokenType == JsonTokenType.Null) json.Skip();
+            else if (!field.IsRepeated) WriteField(ref json, field);
+            else if (json.TokenType != JsonTokenType.StartArray) throw Mismatch(field, "an array");
+            else while (json.Read() && json.TokenType != JsonTokenType.EndArray) WriteField(ref json, field);
         }
-        return wire.WrittenSpan;
     }
 
-    private static FieldDescriptor? Find(MessageDescriptor type, JsonProperty property) => type.Fields
-        .InDeclarationOrder().FirstOrDefault(f => property.NameEquals(f.Name) || property.NameEquals(f.JsonName));
-
-    private static void WriteField(ArrayBufferWriter<byte> wire, FieldDescriptor field, JsonElement value)
+    private static FieldDescriptor? Find(MessageDescriptor type, ref Utf8JsonReader json)
     {
-        if (field.FieldType is FieldType.Message or FieldType.String or FieldType.Bytes)
+        foreach (var field in type.Fields.InDeclarationOrder())
+            if (json.ValueTextEquals(field.Name) || json.ValueTextEquals(field.JsonName)) return field;
+        return null;
+    }
+
+    private void WriteField(ref Utf8JsonReader json, FieldDescriptor field)
+    {
+        if (field.IsRepeated || field.FieldType == FieldType.Message) _countObject();
+        if (field.FieldType is not (FieldType.Message or FieldType.String or FieldType.Bytes))
         {
-            var content = ContentOf(field, value);
-            Varints.Write(wire, WireFormat.MakeTag(field.FieldNumber, WireFormat.WireType.LengthDelimited));
-            Varints.Write(wire, (ulong)content.Length);
-            wire.Write(content);
+            Varints.Write(_wire, WireFormat.MakeTag(field.FieldNumber, WireFormat.WireType.Varint));
+            Varints.Write(_wire, NumberOf(ref json, field));
             return;
         }
 
-        Varints.Write(wire, WireFormat.MakeTag(field.FieldNumber, WireFormat.WireType.Varint));
-        Varints.Write(wire, NumberOf(field, value));
+        Varints.Write(_wire, WireFormat.MakeTag(field.FieldNumber, WireFormat.WireType.LengthDelimited));
+        _wire.GetSpan(LengthBytes);
+        _wire.Advance(LengthBytes);
+        var start = _wire.WrittenCount;
+        if (field.FieldType != FieldType.Message) WriteString(ref json, field);
+        else if (json.TokenType == JsonTokenType.StartObject) WriteMessage(ref json, field.MessageType);
+        else throw Mismatch(field, "an object");
+        var prefix = MemoryMarshal.AsMemory(_wire.WrittenMemory).Span[(start - LengthBytes)..start];
+        for (int i = 0, length = _wire.WrittenCount - start; i < LengthBytes; i++, length >>= 7)
+            prefix[i] = (byte)((length & 0x7F) | (i < LengthBytes - 1 ? 0x80 : 0));
     }
 
-    private static ReadOnlySpan<byte> ContentOf(FieldDescriptor field, JsonElement value) =>
-        (field.FieldType, value.ValueKind) switch
+    private void WriteString(ref Utf8JsonReader json, FieldDescriptor field)
+    {
+        if (json.TokenType != JsonTokenType.String) throw Mismatch(field, "a string");
+        var buffer = _wire.GetSpan(json.ValueSpan.Length + Padding.Length);
+        var length = json.CopyString(buffer);
+        if (field.FieldType == FieldType.Bytes) length = DecodeBase64(buffer, length) ?? throw Mismatch(field, "base64");
+        _wire.Advance(length);
+    }
+
+    /// <summary>Decodes in place, and accepts the standard and the URL-safe alphabet, with or without padding.</summary>
+    private static int? DecodeBase64(Span<byte> buffer, int length)
+    {
+        var digits = 0;
+        foreach (var digit in buffer[..length])
+            if (digit is not ((byte)' ' or (byte)'\t' or (byte)'\r' or (byte)'\n'))
+                buffer[digits++] = digit switch { (byte)'-' => (byte)'+', (byte)'_' => (byte)'/', _ => digit };
+        Padding.CopyTo(buffer[digits..]);
+        return Base64.DecodeFromUtf8InPlace(buffer[..((digits + 3) / 4 * 4)], out var bytes) == OperationStatus.Done
+            ? bytes : null;
+    }
+
+    private static ulong NumberOf(ref Utf8JsonReader json, FieldDescriptor field)
+    {
+        var text = json.ValueSpan.Length > WordBytesMax ? "" : json.TokenType == JsonTokenType.String
+            ? json.GetString()! : Encoding.UTF8.GetString(json.ValueSpan);
+        return field.FieldType switch
         {
-            (FieldType.Message, JsonValueKind.Object) => Encode(value, field.MessageType),
-            (FieldType.Message, _) => throw Mismatch(field, "an object"),
-            (FieldType.String, JsonValueKind.String) => Encoding.UTF8.GetBytes(value.GetString()!),
-            (FieldType.Bytes, JsonValueKind.String) => BytesOf(field, value),
-            _ => throw Mismatch(field, "a string"),
+            FieldType.Bool => json.TokenType switch
+            {
+                JsonTokenType.True => 1UL,
+                JsonTokenType.False => 0UL,
+                _ => throw Mismatch(field, "true or false"),
+            },
+            FieldType.Enum when json.TokenType == JsonTokenType.String =>
+                (ulong)(field.EnumType.FindValueByName(text)?.Number ?? throw Mismatch(field,
+                    $"one of {string.Join(", ", field.EnumType.Values.Select(known => known.Name))}")),
+            FieldType.Enum or FieldType.Int32 => IntegerOf(field, text, int.MinValue, int.MaxValue),
+            FieldType.Int64 => IntegerOf(field, text, long.MinValue, long.MaxValue),
+            FieldType.UInt32 => IntegerOf(field, text, 0, uint.MaxValue),
+            FieldType.UInt64 => IntegerOf(field, text, 0, ulong.MaxValue),
+            _ => throw new NotSupportedException($"{field.FullName} has the unsupported type {field.FieldType}."),
         };
-
-    /// <summary>Accepts the standard and the URL-safe alphabet, with or without padding.</summary>
-    private static ReadOnlySpan<byte> BytesOf(FieldDescriptor field, JsonElement value)
-    {
-        if (value.TryGetBytesFromBase64(out var bytes)) return bytes;
-        var text = value.GetString()!.Replace('-', '+').Replace('_', '/');
-        bytes = new byte[text.Length];
-        return Convert.TryFromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='), bytes, out var length)
-            ? bytes.AsSpan(0, length) : throw Mismatch(field, "base64");
     }
-
-    private static ulong NumberOf(FieldDescriptor field, JsonElement value) => field.FieldType switch
-    {
-        FieldType.Bool => value.ValueKind switch
-        {
-            JsonValueKind.True => 1UL,
-            JsonValueKind.False => 0UL,
-            _ => throw Mismatch(field, "true or false"),
-        },
-        FieldType.Enum when value.ValueKind == JsonValueKind.String =>
-            (ulong)(field.EnumType.FindValueByName(value.GetString()!)?.Number ?? throw Mismatch(field,
-                $"one of {string.Join(", ", field.EnumType.Values.Select(known => known.Name))}")),
-        FieldType.Enum or FieldType.Int32 => IntegerOf(field, value, int.MinValue, int.MaxValue),
-        FieldType.Int64 => IntegerOf(field, value, long.MinValue, long.MaxValue),
-        FieldType.UInt32 => IntegerOf(field, value, 0, uint.MaxValue),
-        FieldType.UInt64 => IntegerOf(field, value, 0, ulong.MaxValue),
-        _ => throw new NotSupportedException($"{field.FullName} has the unsupported type {field.FieldType}."),
-    };
 
     /// <summary>Accepts numbers and strings, also with a zero fraction or an exponent, such as 30.0 or 1e3.</summary>
-    private static ulong IntegerOf(FieldDescriptor field, JsonElement value, Int128 min, Int128 max)
+    private static ulong IntegerOf(FieldDescriptor field, string text, Int128 min, Int128 max)
     {
         const NumberStyles Styles =
             NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
-        var text = value.ValueKind == JsonValueKind.String ? value.GetString() : value.GetRawText();
         return Int128.TryParse(text, Styles, CultureInfo.InvariantCulture, out var number)
             && number >= min && number <= max
             ? unchecked((ulong)number)

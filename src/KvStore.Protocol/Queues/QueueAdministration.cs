@@ -4,7 +4,7 @@ using System.Text.Unicode;
 
 namespace KvStore.Protocol.Queues;
 
-/// <summary>Inspects a work queue, and requeues or deletes its dead letters, for the SDK and the web console.</summary>
+/// <summary>Inspects a work queue, and requeues or deletes its dead letters, for the SDK and the server.</summary>
 internal sealed class QueueAdministration(IQueueStore store, QueueKeys keys)
 {
     private const int PageKeys = 64;
@@ -78,12 +78,15 @@ internal sealed class QueueAdministration(IQueueStore store, QueueKeys keys)
     }
 
     /// <param name="limit">The maximum number of dead letters, or 0 for all.</param>
-    public async IAsyncEnumerable<DeadLetter> ListDeadLettersAsync(int limit,
+    public IAsyncEnumerable<DeadLetter> ListDeadLettersAsync(int limit, CancellationToken cancellationToken) =>
+        ListDeadLettersAsync(QueueInterval.Under(keys.Failed), limit, cancellationToken);
+
+    /// <summary>Lists the dead letters in a part of the keys under <see cref="QueueKeys.Failed"/>.</summary>
+    public async IAsyncEnumerable<DeadLetter> ListDeadLettersAsync(QueueInterval within, int limit,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         QueueEntry? previous = null;
-        await foreach (var entry in store.ScanAsync(QueueInterval.Under(keys.Failed), 2 * limit, cancellationToken)
-            .ConfigureAwait(false))
+        await foreach (var entry in store.ScanAsync(within, 2 * limit, cancellationToken).ConfigureAwait(false))
         {
             if (keys.ParseDeadReason(entry.KeyText) is var (id, attempts) && previous?.KeyText == keys.DeadPayload(id))
                 yield return new DeadLetter(id, previous.Value, attempts, Encoding.UTF8.GetString(entry.Value.Span));
@@ -94,10 +97,13 @@ internal sealed class QueueAdministration(IQueueStore store, QueueKeys keys)
     /// <summary>Returns a dead letter to the queue, or returns false if it does not exist.</summary>
     public async Task<bool> RequeueAsync(string id, CancellationToken cancellationToken)
     {
-        var letter = await FirstAsync(QueueInterval.OfKey(keys.DeadPayload(id)), cancellationToken)
+        // A missing dead letter still leads to a write, whose condition fails. If this is the repetition of an HTTP
+        // request that has succeeded, that write returns the stored result.
+        var payload = QueueInterval.OfKey(keys.DeadPayload(id));
+        var letter = await FirstAsync(payload, cancellationToken).ConfigureAwait(false)
+            ?? new QueueEntry(payload.Start, Value: default, ModRevision: long.MaxValue, Version: 0);
+        return await store.MoveAsync(letter, KeysOfDeadLetter(id), keys.Ready + id, cancellationToken)
             .ConfigureAwait(false);
-        return letter is not null && await store
-            .MoveAsync(letter, KeysOfDeadLetter(id), keys.Ready + id, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Deletes a dead letter, or returns false if it does not exist.</summary>
@@ -112,15 +118,27 @@ internal sealed class QueueAdministration(IQueueStore store, QueueKeys keys)
         CancellationToken cancellationToken)
     {
         var (rest, changed) = (QueueInterval.Under(keys.Failed), 0L);
-        while (await store.ListKeysAsync(rest, PageKeys, cancellationToken).ConfigureAwait(false) is [_, ..] page)
+        while (true)
         {
-            var ids = page.Select(entry => keys.ParseDeadReason(entry.KeyText)?.Id).OfType<string>();
-            foreach (var batch in ids.Chunk(ConcurrentChanges))
-                changed += (await Task.WhenAll(batch.Select(id => change(id, cancellationToken))).ConfigureAwait(false))
-                    .Count(succeeded => succeeded);
-            rest = rest.After(page[^1].Key);
+            var (count, last) = await ChangeBatchAsync(change, rest, PageKeys, cancellationToken).ConfigureAwait(false);
+            changed += count;
+            if (last is null) return changed;
+            rest = rest.After(last.Key);
         }
-        return changed;
+    }
+
+    /// <summary>Changes the dead letters among the first keys of an interval.</summary>
+    /// <returns>The number of changes that succeeded, and the last key if more keys may follow.</returns>
+    public async Task<(int Count, QueueEntry? Last)> ChangeBatchAsync(
+        Func<string, CancellationToken, Task<bool>> change, QueueInterval within, int keyCount,
+        CancellationToken cancellationToken)
+    {
+        var page = await store.ListKeysAsync(within, keyCount, cancellationToken).ConfigureAwait(false);
+        var (ids, changed) = (page.Select(entry => keys.ParseDeadReason(entry.KeyText)?.Id).OfType<string>(), 0);
+        foreach (var batch in ids.Chunk(ConcurrentChanges))
+            changed += (await Task.WhenAll(batch.Select(id => change(id, cancellationToken))).ConfigureAwait(false))
+                .Count(succeeded => succeeded);
+        return (changed, page.Count < keyCount ? null : page[^1]);
     }
 
     private QueueInterval KeysOfDeadLetter(string id) => QueueInterval.Under($"{keys.Failed}{id}/");

@@ -30,6 +30,20 @@ internal sealed class QueueKeys(string name, string prefix = "")
 
     public string Failed { get; } = $"{prefix}{Root}{name}/jobs.failed/";
 
+    /// <summary>Returns the part of a new job's key that precedes its id. A due time of 0 means no delay.</summary>
+    public string NewJobPrefix(long dueUnixMs) => dueUnixMs == 0 ? Ready : WaitingJob(id: "", dueUnixMs, attempts: 0);
+
+    public string WaitingJob(string id, long dueUnixMs, long attempts) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Waiting}{dueUnixMs:D20}/{attempts}/{id}");
+
+    /// <summary>
+    /// Returns a key for the job whose due time is so far in the past that the job is due on every clock. The key
+    /// differs from the job's current key.
+    /// </summary>
+    public string OverdueJob(string id, long attempts, string current) =>
+        WaitingJob(id, dueUnixMs: 0, attempts) is var key && key != current ? key
+            : WaitingJob(id, dueUnixMs: 1, attempts);
+
     public string DeadPayload(string id) => $"{Failed}{id}/payload";
 
     public string DeadReason(string id, long attempts) =>

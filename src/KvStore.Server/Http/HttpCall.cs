@@ -41,7 +41,7 @@ internal sealed class HttpCall(HttpContext http, RequestTarget target, HttpBacke
 
     /// <summary>Reads a JSON object, whatever the content type is, because <c>curl -d</c> declares a form.</summary>
     public async Task<T> ReadJsonAsync<T>(Func<JsonInput, T> read) =>
-        JsonInput.Parse(await ReadBodyAsync().ConfigureAwait(false), read);
+        JsonInput.Parse(await ReadBodyAsync().ConfigureAwait(false), new(CallMemory.Of(http).Request), read);
 
     /// <summary>Calls a unary gRPC method, such as <c>/kvstore.v1.Kv/Get</c>.</summary>
     public Task<TResponse> CallAsync<TRequest, TResponse>(string method, TRequest request)

@@ -8,7 +8,7 @@ namespace KvStore.Server.Http;
 internal static class HttpRoutes
 {
     private const string Keyspace = "keyspaces/{keyspace}", Key = $"{Keyspace}/keys/{{key}}";
-    private const string Queue = $"{Keyspace}/queues/{{name}}";
+    private const string Queue = $"{Keyspace}/queues/{{name}}", DeadLetters = $"{Queue}/dead-letters";
 
     private static readonly string[] Read = ["keyEncoding", "consistency", "maxStalenessMs"];
     private static readonly string[] Write = ["keyEncoding", "fenceLock", "fenceToken"];
@@ -33,6 +33,17 @@ internal static class HttpRoutes
         new("POST", $"{Queue}/take", QueueEndpoints.TakeAsync),
         new("POST", $"{Queue}/complete", QueueEndpoints.CompleteAsync),
         new("POST", $"{Queue}/fail", QueueEndpoints.FailAsync),
+        new("POST", $"{Queue}/release", QueueEndpoints.ReleaseAsync),
+        new("GET", $"{Queue}/status", QueueEndpoints.DescribeAsync),
+        new("GET", DeadLetters, DeadLetterEndpoints.ListAsync, "limit", "cursor"),
+        new("POST", $"{DeadLetters}/retry-all",
+            call => DeadLetterEndpoints.ChangeBatchAsync(call, DeadLetterEndpoints.Retry)),
+        new("POST", $"{DeadLetters}/delete-all",
+            call => DeadLetterEndpoints.ChangeBatchAsync(call, DeadLetterEndpoints.Delete)),
+        new("POST", $"{DeadLetters}/{{id}}/retry",
+            call => DeadLetterEndpoints.ChangeOneAsync(call, DeadLetterEndpoints.Retry)),
+        new("DELETE", $"{DeadLetters}/{{id}}",
+            call => DeadLetterEndpoints.ChangeOneAsync(call, DeadLetterEndpoints.Delete)),
         new("POST", "leases", LeaseEndpoints.GrantAsync),
         new("GET", "leases/{lease}", LeaseEndpoints.DescribeAsync),
         new("DELETE", "leases/{lease}", LeaseEndpoints.RevokeAsync),
@@ -46,23 +57,49 @@ internal static class HttpRoutes
             call => LockEndpoints.ClaimAsync(call, "/kvstore.v1.Election/Campaign")),
         new("POST", "elections/{name}/proclaim", LockEndpoints.ProclaimAsync),
         new("POST", "elections/{name}/resign", call => LockEndpoints.ReleaseAsync(call, "/kvstore.v1.Election/Resign")),
+        new("POST", "keyspaces", ClusterEndpoints.CreateKeyspaceAsync),
+        new("POST", $"{Keyspace}/drop", ClusterEndpoints.DropKeyspaceAsync),
+        new("GET", "nodes", ClusterEndpoints.ListNodesAsync),
         new("POST", "tokens", PublicEndpoints.SignInAsync) { IsPublic = true },
         new("GET", "openapi.json", PublicEndpoints.DescribeApiAsync) { IsPublic = true },
     ];
 
+    /// <summary>All routes, followed by those that HTTP implies: HEAD wherever GET ends, and OPTIONS.</summary>
+    private static readonly HttpRoute[] Served =
+    [
+        .. All,
+        .. All.Where(route => route.Method == "GET" && route.Segments[^1] is not ("watch" or "{key}"))
+            .Select(get => new HttpRoute("HEAD", get.Template, get.Handler, get.Query) { IsPublic = get.IsPublic }),
+        .. All.GroupBy(route => route.Template).Select(path => new HttpRoute(
+            "OPTIONS", path.Key, SendOptionsAsync, [.. path.SelectMany(route => route.Query).Distinct()])),
+    ];
+
     /// <summary>Returns the request's route, and stores its path parameters in the target.</summary>
-    /// <exception cref="ProblemException">No route has the path and the method.</exception>
+    /// <exception cref="ProblemException">No route has the path and the method, or honours the headers.</exception>
     public static HttpRoute Find(HttpContext http, RequestTarget target)
     {
         var method = http.Request.Method;
-        foreach (var route in All)
-            if (route.Method == method && target.Match(route)) return route;
-        var allowed = string.Join(", ", All.Where(target.Match).Select(route => route.Method));
-        if (allowed.Length == 0)
+        foreach (var route in Served)
+        {
+            if (route.Method != method || !target.Match(route)) continue;
+            RequestHeaders.Check(http.Request, route);
+            return route;
+        }
+        if (MethodsOf(target) is not { Length: > 0 } allowed)
             throw new ProblemException(new Problem(NodeErrorCode.NotFound,
                 "the HTTP API has no such path; /v1/openapi.json lists all paths"));
         http.Response.Headers.Allow = allowed;
         throw ProblemException.Invalid(
             $"this path does not accept {method}; use one of {allowed}", StatusCodes.Status405MethodNotAllowed);
+    }
+
+    private static string MethodsOf(RequestTarget target) =>
+        string.Join(", ", Served.Where(target.Match).Select(route => route.Method).Distinct());
+
+    private static Task SendOptionsAsync(HttpCall call)
+    {
+        call.Http.Response.Headers.Allow = MethodsOf(new RequestTarget(call.Target.Original));
+        call.SendNoContent();
+        return Task.CompletedTask;
     }
 }

@@ -50,7 +50,7 @@ internal sealed record Problem(NodeError Error)
     /// <summary>Writes the problem as the response, or as the last event of a stream that has started.</summary>
     public void Send(HttpResponse response)
     {
-        var body = JsonOutput.Serialize(WriteMembers);
+        var body = JsonOutput.Serialize(json => WriteMembers(json, response.HttpContext.Request));
         if (response.HasStarted)
         {
             EventStream.Write(response, "error", id: null, body.Span);
@@ -123,11 +123,11 @@ internal sealed record Problem(NodeError Error)
         _ => StatusCodes.Status500InternalServerError,
     };
 
-    private void WriteMembers(Utf8JsonWriter json)
+    private void WriteMembers(Utf8JsonWriter json, HttpRequest request)
     {
         json.WriteString("title", ReasonPhrases.GetReasonPhrase(Status));
         json.WriteNumber("status", Status);
-        json.WriteString("detail", Error.Message);
+        json.WriteString("detail", RequestTerms.Reword(Error.Message, request));
         json.WriteString("code", JsonNamingPolicy.SnakeCaseUpper.ConvertName(Error.Code.ToString()));
         if (Error.Reason > NodeErrorReason.Other)
             json.WriteString("reason", JsonNamingPolicy.SnakeCaseUpper.ConvertName(Error.Reason.ToString()));

@@ -39,6 +39,9 @@ internal sealed class CallMemory
     /// </summary>
     public Reservation Response { get; }
 
+    /// <summary>The reservation for the body of an HTTP request that has one message.</summary>
+    public Reservation Request => field ??= NewRequest();
+
     /// <summary>The reservations that hold memory. Guarded by the budget's lock.</summary>
     public List<Reservation> Held => field ??= [];
 

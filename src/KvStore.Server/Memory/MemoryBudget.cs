@@ -32,6 +32,9 @@ internal sealed class MemoryBudget(long limitBytes, MemoryPressure pressure, ITi
 
     public MemoryPressure Pressure => pressure;
 
+    /// <summary>The memory limit for all requests, including their copies.</summary>
+    public long RequestBytesMax => _requests.BytesMax;
+
     /// <summary>The memory limit for one response, including all its copies.</summary>
     public long ResponseBytesMax => _large.BytesMax;
 

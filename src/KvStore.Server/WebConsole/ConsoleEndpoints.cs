@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Grpc.Core;
 using KvStore.Server.Grpc;
+using KvStore.Server.Http;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace KvStore.Server.WebConsole;
 
@@ -104,9 +104,10 @@ internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions ses
         if (refusal is not null) throw ConsolePolicy.Forbidden(refusal);
         var calls = new ConsoleCalls(services.For(http, sessions.TokenOf(http)));
         if (call.Needs == ConsoleAccessLevel.Writes) await sessions.RequireUserAsync(calls).ConfigureAwait(false);
-        http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize =
-            call.Needs == ConsoleAccessLevel.Writes ? WriteBytesMax : ReadBytesMax;
-        var query = await http.Request.ReadFromJsonAsync(Json.ConsoleQuery, http.RequestAborted).ConfigureAwait(false)
+        var body = await RequestBody
+            .ReadAsync(http, call.Needs == ConsoleAccessLevel.Writes ? WriteBytesMax : ReadBytesMax)
+            .ConfigureAwait(false);
+        var query = JsonSerializer.Deserialize(RequestBody.WithoutByteOrderMark(body).Span, Json.ConsoleQuery)
             ?? throw new JsonException("Expected an object.");
         await call.Serve(new ConsoleRequest(http, query, calls, sessions)).ConfigureAwait(false);
     }

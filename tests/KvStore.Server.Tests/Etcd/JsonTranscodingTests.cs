@@ -49,6 +49,7 @@ public sealed class JsonTranscodingTests
     [InlineData("""{"limit":5,"revision":"-1","sortOrder":2}""", """{"limit":"5","revision":"-1","sort_order":"DESCEND"}""")]
     [InlineData("""{"limit":30.0,"revision":1e3}""", """{"limit":"30","revision":"1000"}""")]
     [InlineData("""{"key":"YQ","range_end":"YWJj-w"}""", """{"key":"YQ==","range_end":"YWJj+w=="}""")]
+    [InlineData("""{"key":"YW\nJj\n","range_end":""}""", """{"key":"YWJj"}""")]
     [InlineData("""{"key":null,"retry":{"a":[1]},"keys_only":false}""", "{}")]
     public void Input_is_lenient(string json, string expected) =>
         Assert.Equal(RangeRequest.Parser.ParseJson(expected), Parse(json, RangeRequest.Descriptor));
@@ -68,11 +69,8 @@ public sealed class JsonTranscodingTests
         Assert.Contains(expected, Assert.Throws<JsonException>(() => Parse(json, TxnRequest.Descriptor)).Message,
             StringComparison.Ordinal);
 
-    private static IMessage Parse(string json, MessageDescriptor type)
-    {
-        using var document = JsonDocument.Parse(json);
-        return JsonToProtobuf.Parse(document.RootElement, type);
-    }
+    private static IMessage Parse(string json, MessageDescriptor type) =>
+        JsonToProtobuf.Parse(Encoding.UTF8.GetBytes(json), options: default, type, countObject: () => { });
 
     private static string Format(IMessage message)
     {

@@ -24,7 +24,7 @@ internal sealed class ApiClient(HttpClient http, string endpoint, string keyspac
             response.Headers.NonValidated.Concat(response.Content.Headers.NonValidated).ToDictionary(
                 header => header.Key, header => header.Value.ToString(), StringComparer.OrdinalIgnoreCase));
         if (OpenApi.Find(method, FullPath(path)) is not { } operation || method == "HEAD") return result;
-        var declared = OpenApi.Resolve(operation["responses"]![result.Status < 400 ? $"{result.Status}" : "default"]!);
+        var declared = OpenApi.Resolve(operation["responses"]![result.Status < 300 ? $"{result.Status}" : "default"]!);
         if (response.Content.Headers.ContentType?.MediaType is { } type)
         {
             var schema = declared["content"]![type]!["schema"]!;
@@ -32,7 +32,7 @@ internal sealed class ApiClient(HttpClient http, string endpoint, string keyspac
         }
         var sent = request.Content?.Headers.ContentType?.MediaType ?? "application/json";
         if (result.Status < 400 && operation["requestBody"]?["content"]![sent] is { } content)
-            OpenApi.Check(content["schema"]!, JsonNode.Parse(body!));
+            OpenApi.Check(content["schema"]!, JsonNode.Parse(body!.TrimStart('\uFEFF')));
         return result;
     }
 

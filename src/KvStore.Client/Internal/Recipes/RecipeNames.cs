@@ -32,11 +32,13 @@ internal static class RecipeNames
     public static string DecimalKey(long number) =>
         number.ToString("D20", System.Globalization.CultureInfo.InvariantCulture);
 
+    public static string TimeKey(DateTimeOffset time) => DecimalKey(DueMilliseconds(time));
+
     /// <summary>Unix time in milliseconds, rounded up so that a job is due once this time has come.</summary>
-    public static string TimeKey(DateTimeOffset time)
+    public static long DueMilliseconds(DateTimeOffset time)
     {
         var ticks = Math.Max(0, (time - DateTimeOffset.UnixEpoch).Ticks);
-        return DecimalKey(Math.Min((ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond,
-            DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
+        return Math.Min((ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond,
+            DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
     }
 }

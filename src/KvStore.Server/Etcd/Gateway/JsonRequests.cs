@@ -1,10 +1,12 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.Json;
+using KvStore.Server.Http;
 using KvStore.Server.Memory;
 using Microsoft.AspNetCore.Http;
 
@@ -23,7 +25,7 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
     private const int DepthMax = 3 * StateMachine.Transactions.TransactionLimits.EtcdDepthMax + 2;
 
     private readonly Lock _lock = new();
-    private readonly Reservation _memory = CallMemory.Of(http).NewRequest();
+    private readonly Reservation _memory = CallMemory.Of(http).Request;
     private Task _reading = Task.CompletedTask;
     private bool _isClosed;
 
@@ -33,20 +35,15 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
     /// <exception cref="RpcException">The body is too large, or is not a valid request.</exception>
     public async Task<T> ReadSingleAsync()
     {
-        if (http.Request.ContentLength > bytesMax) throw EtcdError.RequestTooLarge.ToException();
-        var (reader, body) = (http.Request.BodyReader, new ArrayBufferWriter<byte>());
-        for (var isComplete = false; !isComplete;)
+        ReadOnlySequence<byte> rest;
+        try
         {
-            var read = await reader.ReadAsync(http.RequestAborted).ConfigureAwait(false);
-            foreach (var segment in read.Buffer) body.Write(segment.Span);
-            reader.AdvanceTo(read.Buffer.End);
-            if (body.WrittenCount > bytesMax) throw EtcdError.RequestTooLarge.ToException();
-            isComplete = read.IsCompleted;
-            await ReserveAsync(body.WrittenCount, http.Request.ContentLength ?? bytesMax, http.RequestAborted)
-                .ConfigureAwait(false);
+            rest = new(await RequestBody.ReadAsync(http, bytesMax).ConfigureAwait(false));
         }
-        _memory.Keep(Math.Min(_memory.Bytes, body.WrittenCount));
-        var rest = new ReadOnlySequence<byte>(body.WrittenMemory);
+        catch (BadHttpRequestException e) when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
+        {
+            throw EtcdError.RequestTooLarge.ToException();
+        }
         var request = TakeMessage(ref rest, isComplete: true) ?? (T)type.Parser.ParseFrom(ByteString.Empty);
         return TakeMessage(ref rest, isComplete: true) is null ? request : throw Invalid("expected one JSON object");
     }
@@ -98,36 +95,30 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
             {
                 reader.AdvanceTo(rest.Start, examined);
             }
-            await ReserveAsync(seen, bytesMax, cancellationToken).ConfigureAwait(false);
+            if (seen <= LongBytes) continue;
+            await _memory.HoldAsync(bytesMax, cancellationToken).ConfigureAwait(false);
+            _memory.Transfer(bytesMax);
         }
-    }
-
-    /// <summary>
-    /// Reserves memory for the whole request once the received part exceeds LongBytes, and waits if none is available.
-    /// </summary>
-    private async ValueTask ReserveAsync(long received, long bytes, CancellationToken cancellationToken)
-    {
-        if (received <= LongBytes) return;
-        await _memory.HoldAsync(bytes, cancellationToken).ConfigureAwait(false);
-        _memory.Transfer(bytes);
     }
 
     /// <summary>Returns null if the bytes do not begin with a complete JSON value.</summary>
     private T? TakeMessage(ref ReadOnlySequence<byte> bytes, bool isComplete)
     {
         var space = new SequenceReader<byte>(bytes);
+        space.IsNext(Encoding.UTF8.Preamble, advancePast: true);
         space.AdvancePastAny(" \t\r\n"u8);
         bytes = space.UnreadSequence;
         if (bytes.IsEmpty) return null;
         try
         {
-            var reader = new Utf8JsonReader(bytes, isComplete, new JsonReaderState(new() { MaxDepth = DepthMax }));
-            if (!JsonDocument.TryParseValue(ref reader, out var document)) return null;
-            using (document)
-            {
-                bytes = bytes.Slice(reader.BytesConsumed);
-                return (T)JsonToProtobuf.Parse(document.RootElement, type);
-            }
+            var options = new JsonReaderOptions { MaxDepth = DepthMax };
+            var reader = new Utf8JsonReader(bytes, isComplete, new JsonReaderState(options));
+            if (!reader.Read() || !reader.TrySkip()) return null;
+            var json = bytes.Slice(0, reader.BytesConsumed);
+            bytes = bytes.Slice(json.End);
+            var memory = new ParsingMemory(_memory);
+            return (T)JsonToProtobuf.Parse(json.IsSingleSegment ? json.FirstSpan : json.ToArray(), options, type,
+                () => memory.Add(ParsingMemory.ObjectBytes));
         }
         catch (Exception e) when (e is JsonException or InvalidProtocolBufferException)
         {

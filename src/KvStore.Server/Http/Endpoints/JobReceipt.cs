@@ -18,7 +18,7 @@ internal sealed record JobReceipt(string Id, ByteString Key, long Attempt, Fence
         if (!Base64Url.IsValid(text)) throw Corrupt();
         try
         {
-            return JsonInput.Parse(Base64Url.DecodeFromChars(text), json => new JobReceipt(
+            return JsonInput.Parse(Base64Url.DecodeFromChars(text), request.Memory, json => new JobReceipt(
                 json.Text("id") ?? throw Corrupt(), json.Bytes("key") ?? throw Corrupt(),
                 json.Integer("attempt") ?? throw Corrupt(),
                 new Fence { Lock = json.Text("lock") ?? "", Token = json.Number("token") ?? throw Corrupt() },

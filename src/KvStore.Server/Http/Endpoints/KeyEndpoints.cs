@@ -3,17 +3,14 @@ using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Http.Json;
+using KvStore.Server.Memory;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Primitives;
 
 namespace KvStore.Server.Http.Endpoints;
 
-/// <summary>Reads and writes single keys. The entity tag of a key is the revision of its last write.</summary>
+/// <summary>Reads and writes single keys.</summary>
 internal static class KeyEndpoints
 {
-    /// <summary>Stands for the entity tag <c>*</c>, which matches any existing key.</summary>
-    private const ulong AnyRevision = ulong.MaxValue;
-
     public static async Task GetAsync(HttpCall call)
     {
         var (target, conditions, headers) = (call.Target, call.Http.Request.Headers, call.Http.Response.Headers);
@@ -32,8 +29,8 @@ internal static class KeyEndpoints
             return;
         }
         SetTag(call, entry.ModRevision);
-        if (ParseTag(conditions.IfMatch) is { } wanted && !Matches(wanted, entry)) throw PreconditionFailed();
-        if (ParseTag(conditions.IfNoneMatch) is { } known && Matches(known, entry))
+        if (EntityTags.Parse(conditions.IfMatch)?.Matches(entry.ModRevision) == false) throw PreconditionFailed();
+        if (EntityTags.Parse(conditions.IfNoneMatch)?.Matches(entry.ModRevision) == true)
         {
             call.Http.Response.StatusCode = StatusCodes.Status304NotModified;
             return;
@@ -75,14 +72,16 @@ internal static class KeyEndpoints
 
     public static async Task DeleteAsync(HttpCall call)
     {
-        var response = await CommitAsync(call, new() { Delete = new() { Key = KeyOf(call) } }).ConfigureAwait(false);
+        // The body is read so that a condition in it is refused instead of ignored.
+        var delete = await call.ReadJsonAsync(_ => new TransactionDelete { Key = KeyOf(call) }).ConfigureAwait(false);
+        var response = await CommitAsync(call, new() { Delete = delete }).ConfigureAwait(false);
         await call.SendJsonAsync(json => json.WriteNumber("deleted", response.Results[0].Delete.Deleted))
             .ConfigureAwait(false);
     }
 
     public static async Task PatchAsync(HttpCall call)
     {
-        var body = await call.ReadBodyAsync().ConfigureAwait(false);
+        var body = RequestBody.WithoutByteOrderMark(await call.ReadBodyAsync().ConfigureAwait(false));
         var put = new TransactionPut
         {
             Key = KeyOf(call), TtlMs = call.Target.Number("ttlMs", min: 1) ?? 0,
@@ -91,13 +90,14 @@ internal static class KeyEndpoints
             {
                 "application/json-patch+json" => new() { JsonPatch = UnsafeByteOperations.UnsafeWrap(body) },
                 "application/merge-patch+json" => new() { JsonMergePatch = UnsafeByteOperations.UnsafeWrap(body) },
-                _ => JsonInput.Parse(body, UpdateJson.Read),
+                _ => JsonInput.Parse(body, new(CallMemory.Of(call.Http).Request), UpdateJson.Read),
             },
         };
         var response = await CommitAsync(call, new() { Put = put }).ConfigureAwait(false);
         var result = response.Results[0].Put.Update;
         if (result.Changed) SetTag(call, response.Revision);
-        await call.SendJsonAsync(json => UpdateJson.WriteResult(json, result)).ConfigureAwait(false);
+        await call.SendJsonAsync(json => new UpdateJson(call).WriteResult(json, put.Update, result))
+            .ConfigureAwait(false);
     }
 
     private static ByteString KeyOf(HttpCall call) => UnsafeByteOperations.UnsafeWrap(call.Target.Key("{key}"));
@@ -115,15 +115,14 @@ internal static class KeyEndpoints
             Fence = call.Target.ReadFence(), Success = { write },
             AcrossRanges = write.Put?.Update?.NumberedPut is not null,
         };
-        if (ParseTag(headers.IfMatch) is { } wanted)
-            request.Compares.Add(wanted == AnyRevision
-                ? new Compare { Key = key, Exists = true } : new Compare { Key = key, ModRevision = wanted });
-        if (ParseTag(headers.IfNoneMatch) is { } unwanted)
-            request.Compares.Add(unwanted == AnyRevision
-                ? new Compare { Key = key, Exists = false }
-                : new Compare { Key = key, ModRevision = unwanted, Relation = CompareRelation.NotEqual });
-        if (IsConditional(call))
-            request.Failure.Add(new TransactionOperation { Get = new() { Key = key, KeysOnly = true } });
+        if (EntityTags.Parse(headers.IfMatch) is { } wanted)
+            request.Compares.Add(wanted.IsAny ? new Compare { Key = key, Exists = true }
+                : new Compare { Key = key, ModRevision = await ChooseAsync(call, wanted).ConfigureAwait(false) });
+        if (EntityTags.Parse(headers.IfNoneMatch) is { } unwanted)
+            request.Compares.Add(unwanted.IsAny ? [new Compare { Key = key, Exists = false }]
+                : unwanted.Revisions.Select(
+                    revision => new Compare { Key = key, ModRevision = revision, Relation = CompareRelation.NotEqual }));
+        if (IsConditional(call)) request.Failure.Add(ReadTag(call));
         request.WriteId = await call.BeginWriteAsync().ConfigureAwait(false);
         var response = await TransactionEndpoints.SendAsync(call, request).ConfigureAwait(false);
         if (response.Succeeded) return response;
@@ -131,20 +130,23 @@ internal static class KeyEndpoints
         throw PreconditionFailed();
     }
 
-    private static void SetTag(HttpCall call, ulong revision) =>
-        call.Http.Response.Headers.ETag = string.Create(CultureInfo.InvariantCulture, $"\"{revision}\"");
-
-    /// <summary>Also accepts a weak tag, because a proxy that compresses a response marks its tag as weak.</summary>
-    private static ulong? ParseTag(StringValues header) => (string?)header switch
+    /// <summary>
+    /// Returns the one revision of If-Match that the write requires, because a transaction cannot test for any of
+    /// several. If the key has none of them, the result is a revision that no key has.
+    /// </summary>
+    private static async ValueTask<ulong> ChooseAsync(HttpCall call, EntityTags wanted)
     {
-        null => null,
-        "*" => AnyRevision,
-        var tag => long.TryParse(tag.AsSpan().TrimStart("W/").Trim('"'), NumberStyles.None,
-            CultureInfo.InvariantCulture, out var revision) ? (ulong)revision
-            : throw ProblemException.Invalid("If-Match and If-None-Match accept * or one ETag, such as \"7\""),
-    };
+        if (wanted.Revisions is [var only]) return only;
+        var read = await TransactionEndpoints.SendAsync(call, new() { Success = { ReadTag(call) } })
+            .ConfigureAwait(false);
+        return read.Results[0].Get.Kvs is [var current] && wanted.Matches(current.ModRevision)
+            ? current.ModRevision : long.MaxValue;
+    }
 
-    private static bool Matches(ulong tag, KeyValue entry) => tag == AnyRevision || tag == entry.ModRevision;
+    private static TransactionOperation ReadTag(HttpCall call) =>
+        new() { Get = new() { Key = KeyOf(call), KeysOnly = true } };
+
+    private static void SetTag(HttpCall call, ulong revision) => EntityTags.Send(call.Http.Response, revision);
 
     private static ProblemException PreconditionFailed() => new(
         new Problem(NodeErrorCode.FailedPrecondition,

@@ -2,6 +2,7 @@ extern alias sdk;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Protocol.Queues;
 using KvStore.Protocol.V1;
 using KvStore.Server.Http.Json;
 using sdk::KvStore.Client;
@@ -19,7 +20,9 @@ namespace KvStore.Server.Http.Endpoints;
 /// </summary>
 internal static class QueueEndpoints
 {
-    private const ulong MillisecondsMax = 9_000_000_000_000;
+    public const ulong MillisecondsMax = 9_000_000_000_000;
+
+    public static QueueKeys KeysOf(string name) => new(RecipeNames.Part(name, "queue name"));
 
     public static async Task CountAsync(HttpCall call)
     {
@@ -28,14 +31,25 @@ internal static class QueueEndpoints
         await call.SendJsonAsync(json => json.WriteNumber("count", count)).ConfigureAwait(false);
     }
 
+    public static async Task DescribeAsync(HttpCall call)
+    {
+        var status = await new KvWorkQueue(call.CreateClient(), call.Target.Name).GetStatusAsync(call.Ended)
+            .ConfigureAwait(false);
+        await call.SendJsonAsync(json =>
+        {
+            json.WriteNumber("ready", status?.Ready ?? 0);
+            json.WriteNumber("delayed", status?.Delayed ?? 0);
+            json.WriteNumber("deadLetters", status?.DeadLetters ?? 0);
+        }).ConfigureAwait(false);
+    }
+
     public static async Task EnqueueAsync(HttpCall call)
     {
         // The due time is part of the job's key. It is absolute, so that a repeated request writes the same key.
-        var due = TimeSpan.FromMilliseconds((long)(call.Target.Number("notBeforeMs", MillisecondsMax) ?? 0));
+        var due = (long)(call.Target.Number("notBeforeMs", MillisecondsMax) ?? 0);
         var payload = await call.ReadBodyAsync().ConfigureAwait(false);
-        var client = call.CreateClient(await call.BeginWriteAsync().ConfigureAwait(false));
-        var queue = new KvWorkQueue(client, call.Target.Name, new KvWorkQueueOptions { Clock = new EpochClock() });
-        var id = await queue.EnqueueDelayedAsync(payload, due, call.Ended).ConfigureAwait(false);
+        var table = TableOf(call, call.CreateClient(await call.BeginWriteAsync().ConfigureAwait(false)), new());
+        var id = await table.EnqueueAsync(table.Keys.NewJobPrefix(due), payload, call.Ended).ConfigureAwait(false);
         await call.SendJsonAsync(json => json.WriteString("id", id)).ConfigureAwait(false);
     }
 
@@ -78,47 +92,64 @@ internal static class QueueEndpoints
     /// <summary>Deletes the job and applies its effects, unless a condition of the request fails.</summary>
     public static async Task CompleteAsync(HttpCall call)
     {
-        var parser = new TransactionJson(call.Target.Keyspace);
+        var parser = new TransactionJson(call);
         var (job, effects) = await call.ReadJsonAsync(json => (JobReceipt.Read(json), new TransactionRequest
         {
             Compares = { parser.ReadConditions(json) }, Success = { json.Objects("then", parser.ReadOperation) },
         })).ConfigureAwait(false);
-        var request = new TransactionRequest
-        {
-            Compares = { new Compare { Key = job.Key, Exists = true }, effects.Compares },
-            Success = { effects.Success, new TransactionOperation { Delete = new() { Key = job.Key } } },
-            Failure = { new TransactionOperation { Get = new() { Key = job.Key, CountOnly = true } } },
-            AcrossRanges = true, Fence = job.Fence, WriteId = await call.BeginWriteAsync().ConfigureAwait(false),
-        };
-        var response = await TransactionEndpoints.SendAsync(call, request).ConfigureAwait(false);
-        if (response.Succeeded) await ReleaseAsync(call, job).ConfigureAwait(false);
-        else if (response.Results[0].Get.Count == 0) throw Deleted(job);
-        await call.SendJsonAsync(json => TransactionJson.WriteResults(json, effects, response)).ConfigureAwait(false);
+        var write = await parser.BeginWriteAsync().ConfigureAwait(false);
+        var response = await EndAttemptAsync(call, job, effects.Compares, effects.Success, write).ConfigureAwait(false);
+        await call.SendJsonAsync(json => parser.WriteResults(json, effects, response)).ConfigureAwait(false);
     }
 
     public static async Task FailAsync(HttpCall call)
     {
         var (job, reason, retries) = await call.ReadJsonAsync(
             json => (JobReceipt.Read(json), json.Text("reason") ?? "", ReadRetries(json))).ConfigureAwait(false);
-        var client = call.CreateClient(await call.BeginWriteAsync().ConfigureAwait(false));
-        var (table, key) = (TableOf(call, client, retries), new KvBytes(job.Key.Memory));
-        // The client would store the payload with the idempotency key, so the job is read without the client.
-        var read = await call.CallAsync<GetRequest, GetResponse>(
-            "/kvstore.v1.Kv/Get", new() { Keyspace = call.Target.Keyspace, Key = job.Key }).ConfigureAwait(false);
-        var payload = new KvBytes(read.Kv?.Value.Memory ?? default);
-        // Commit even if the key is gone, because this may be the repetition of a request that has succeeded.
-        var transaction = client.Transaction().When(KvCompare.Exists(key)).Then(
-            [.. table.FailureWrites(job.Id, payload, job.Attempt, reason), KvOperation.Delete(key)]);
-        var options = new KvWriteOptions { Fence = new KvFence(job.Fence.Lock, job.Fence.Token) };
-        if (!(await table.CommitAsync(transaction, options, call.Ended).ConfigureAwait(false)).Succeeded)
-            throw Deleted(job);
-        await ReleaseAsync(call, job).ConfigureAwait(false);
+        var table = TableOf(call, call.CreateClient(), retries);
+        var stored = await ReadJobAsync(call, job).ConfigureAwait(false);
+        await ReplaceJobAsync(call, job, table.FailureWrites(job.Id, stored.Value.Memory, job.Attempt, reason))
+            .ConfigureAwait(false);
         call.SendNoContent();
     }
 
-    /// <summary>Releases the lock of a job whose attempt has been finished.</summary>
-    private static async Task ReleaseAsync(HttpCall call, JobReceipt job)
+    /// <summary>Returns a job that has reached no handler, and restores its attempt count.</summary>
+    public static async Task ReleaseAsync(HttpCall call)
     {
+        var job = await call.ReadJsonAsync(JobReceipt.Read).ConfigureAwait(false);
+        var key = KeysOf(call.Target.Name).OverdueJob(job.Id, job.Attempt - 1, job.Key.ToStringUtf8());
+        var stored = await ReadJobAsync(call, job).ConfigureAwait(false);
+        // The first version shows that the cluster had no space to count the attempt, so only the lock is left to undo.
+        await (stored.Version == 1 ? LeaseEndpoints.RevokeAsync(call, job.Lease)
+            : ReplaceJobAsync(call, job, KvOperation.Put(key, stored.Value.Memory))).ConfigureAwait(false);
+        call.SendNoContent();
+    }
+
+    /// <summary>
+    /// Returns an empty entry if the job is gone. The caller must still commit, because its request may be the
+    /// repetition of one that has succeeded.
+    /// </summary>
+    private static async Task<KeyValue> ReadJobAsync(HttpCall call, JobReceipt job) =>
+        (await call.CallAsync<GetRequest, GetResponse>(
+            "/kvstore.v1.Kv/Get", new() { Keyspace = call.Target.Keyspace, Key = job.Key }).ConfigureAwait(false)).Kv
+        ?? new KeyValue();
+
+    private static async Task ReplaceJobAsync(HttpCall call, JobReceipt job, params KvOperation[] writes) =>
+        await EndAttemptAsync(call, job, [], writes.Select(write => write.Message),
+            await call.BeginWriteAsync().ConfigureAwait(false)).ConfigureAwait(false);
+
+    /// <summary>Deletes the job's key with the writes and releases its lock, unless a condition fails.</summary>
+    private static async Task<TransactionResponse> EndAttemptAsync(HttpCall call, JobReceipt job,
+        IEnumerable<Compare> conditions, IEnumerable<TransactionOperation> writes, WriteId? write)
+    {
+        var response = await TransactionEndpoints.SendAsync(call, new TransactionRequest
+        {
+            Compares = { conditions, new Compare { Key = job.Key, Exists = true } },
+            Success = { writes, new TransactionOperation { Delete = new() { Key = job.Key } } },
+            Failure = { new TransactionOperation { Get = new() { Key = job.Key, CountOnly = true } } },
+            AcrossRanges = true, Fence = job.Fence, WriteId = write,
+        }).ConfigureAwait(false);
+        if (!response.Succeeded) return response.Results is [{ Get.Count: > 0 }] ? response : throw Deleted(job);
         try
         {
             await LeaseEndpoints.RevokeAsync(call, job.Lease).ConfigureAwait(false);
@@ -127,6 +158,7 @@ internal static class QueueEndpoints
         {
             // The request has taken effect, so it must not report a failure. The lease expires by itself.
         }
+        return response;
     }
 
     private static QueueTable TableOf(HttpCall call, KvClient client, KvWorkQueueOptions retries) =>
@@ -145,10 +177,4 @@ internal static class QueueEndpoints
 
     private static ProblemException Deleted(JobReceipt job) =>
         new(new Problem(NodeErrorCode.NotFound, $"job {job.Id} is no longer in the queue; nothing changed"));
-
-    /// <summary>A clock that stays at the Unix epoch, so that a delay is a Unix time.</summary>
-    private sealed class EpochClock : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch;
-    }
 }

@@ -8,7 +8,7 @@ internal static class TransactionEndpoints
 {
     public static async Task CommitAsync(HttpCall call)
     {
-        var parser = new TransactionJson(call.Target.Keyspace);
+        var parser = new TransactionJson(call);
         var request = await call.ReadJsonAsync(json =>
         {
             var transaction = parser.Read(json);
@@ -21,9 +21,9 @@ internal static class TransactionEndpoints
         }).ConfigureAwait(false);
         request.AcrossRanges = true;
         // A read is safe to repeat, and its results would fill the space for idempotency keys.
-        if (parser.HasWrites) request.WriteId = await call.BeginWriteAsync().ConfigureAwait(false);
+        if (parser.HasWrites) request.WriteId = await parser.BeginWriteAsync().ConfigureAwait(false);
         var response = await SendAsync(call, request).ConfigureAwait(false);
-        await call.SendJsonAsync(json => TransactionJson.WriteResults(json, request, response)).ConfigureAwait(false);
+        await call.SendJsonAsync(json => parser.WriteResults(json, request, response)).ConfigureAwait(false);
     }
 
     /// <summary>Commits a transaction in the keyspace of the request's path.</summary>

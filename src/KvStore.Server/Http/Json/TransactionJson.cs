@@ -2,6 +2,7 @@ extern alias sdk;
 using System.Text.Json;
 using Google.Protobuf;
 using KvStore.Protocol.V1;
+using KvStore.Server.Http.Endpoints;
 using sdk::KvStore.Client;
 using sdk::KvStore.Client.Internal.Watching;
 using sdk::KvStore.Client.Transactions;
@@ -9,8 +10,14 @@ using sdk::KvStore.Client.Transactions;
 namespace KvStore.Server.Http.Json;
 
 /// <summary>Converts transactions from JSON, and their results to JSON.</summary>
-internal sealed class TransactionJson(string keyspace)
+internal sealed class TransactionJson(HttpCall call)
 {
+    /// <summary>The most memory that one character of a read token takes when it has become conditions.</summary>
+    private const int BytesPerTokenCharacter = 64;
+
+    private readonly NewJobs _jobs = new();
+    private readonly UpdateJson _updates = new(call);
+
     /// <summary>Whether any operation that has been read is a write.</summary>
     public bool HasWrites { get; private set; }
 
@@ -33,11 +40,17 @@ internal sealed class TransactionJson(string keyspace)
         if (json.Object("put", ReadPut) is { } put) return new() { Put = put };
         if (json.Object("delete", ReadDelete) is { } delete) return new() { Delete = delete };
         if (json.Object("update", ReadUpdate) is { } update) return new() { Put = update };
-        throw json.Invalid("expected one of the members get, put, delete, update and transaction");
+        if (json.Object("setTtl", ReadSetTtl) is { } ttl) return new() { Put = ttl };
+        if (json.Object("enqueue", _jobs.Read) is { } job) return new() { Put = job };
+        throw json.Invalid("expected one of the members get, put, delete, update, setTtl, enqueue and transaction");
     }
 
+    /// <summary>Completes the operations that have been read, and returns the write id of their transaction.</summary>
+    public async ValueTask<WriteId?> BeginWriteAsync() =>
+        await _jobs.AllocateIdsAsync(call, await call.BeginWriteAsync().ConfigureAwait(false)).ConfigureAwait(false);
+
     /// <summary>Writes one result for each operation that ran. The request shows which gets omit values.</summary>
-    public static void WriteResults(Utf8JsonWriter json, TransactionRequest request, TransactionResponse response)
+    public void WriteResults(Utf8JsonWriter json, TransactionRequest request, TransactionResponse response)
     {
         json.WriteBoolean("succeeded", response.Succeeded);
         var operations = response.Succeeded ? request.Success : request.Failure;
@@ -46,7 +59,8 @@ internal sealed class TransactionJson(string keyspace)
             var (operation, result) = pair;
             if (result.Transaction is { } nested) WriteResults(json, operation.Transaction, nested);
             else if (result.Delete is { } delete) json.WriteNumber("deleted", delete.Deleted);
-            else if (result.Put?.Update is { } update) UpdateJson.WriteResult(json, update);
+            else if (result.Put?.Update is { } update) _updates.WriteResult(json, operation.Put.Update, update);
+            else if (operation.Put is { } put && _jobs.IdOf(put) is { } id) json.WriteString("id", id);
             else if (result.Get is { } get)
             {
                 var content = operation.Get.KeysOnly ? KvScanContent.KeysOnly : KvScanContent.KeysAndValues;
@@ -71,14 +85,17 @@ internal sealed class TransactionJson(string keyspace)
     private IEnumerable<Compare> ReadCondition(JsonInput json)
     {
         if (json.Text("unchanged") is { } token)
-            return WatchPositions.Parse(token) is { } read && read.Keyspace == keyspace
+        {
+            json.Memory.Add((long)BytesPerTokenCharacter * token.Length);
+            return WatchPositions.Parse(token) is { } read && read.Keyspace == call.Target.Keyspace
                 ? read.Entries.Select(part => KvCompare.UnchangedSince(part.Interval, part.Revision).Message)
                 : throw json.Invalid("unchanged: expected the readToken of a list in this keyspace");
+        }
         var (key, end) = ReadKeys(json);
         var compare = new Compare
         {
             Key = key,
-            Relation = json.Text("op") switch
+            Relation = json.Choice("op") switch
             {
                 null or "eq" => CompareRelation.Equal,
                 "ne" => CompareRelation.NotEqual,
@@ -127,6 +144,12 @@ internal sealed class TransactionJson(string keyspace)
         Key = json.Bytes("key") ?? throw json.Missing("key"), Update = UpdateJson.Read(json),
         Lease = json.Lease("lease") ?? 0, TtlMs = json.Number("ttlMs", min: 1) ?? 0,
     };
+
+    private static TransactionPut ReadSetTtl(JsonInput json)
+    {
+        var (key, ttl) = (json.Bytes("key") ?? throw json.Missing("key"), json.Number("ttlMs", min: 1));
+        return new() { Key = key, KeepValue = true, KeepLease = ttl is null, TtlMs = ttl ?? 0 };
+    }
 
     private static TransactionDelete ReadDelete(JsonInput json)
     {

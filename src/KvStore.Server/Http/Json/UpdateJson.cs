@@ -4,8 +4,10 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Http.Json;
 
 /// <summary>Converts atomic updates from JSON, and their results to JSON.</summary>
-internal static class UpdateJson
+internal sealed class UpdateJson(HttpCall call)
 {
+    private readonly bool _omitsDocuments = RequestHeaders.ApplyMinimalPreference(call.Http);
+
     public static AtomicUpdate Read(JsonInput json)
     {
         var update = new AtomicUpdate { InitialTtlMs = json.Number("initialTtlMs", min: 1) ?? 0 };
@@ -17,17 +19,19 @@ internal static class UpdateJson
         }
         else if (json.Integer("keepMin") is { } least) update.KeepMinimum = least;
         else if (json.Integer("keepMax") is { } greatest) update.KeepMaximum = greatest;
-        else if (json.Object("append", ReadNumberedPut) is { } put) update.NumberedPut = put;
+        else if ((json.Object("numberedPut", ReadNumberedPut) ?? json.Object("append", ReadNumberedPut)) is { } put)
+            update.NumberedPut = put;
         else if (json.Raw("jsonPatch") is { } patch) update.JsonPatch = patch;
         else update.JsonMergePatch = json.Raw("mergePatch") ?? throw json.Invalid(
-            "expected one of the members increment, keepMin, keepMax, append, jsonPatch and mergePatch");
+            "expected one of the members increment, keepMin, keepMax, numberedPut, jsonPatch and mergePatch");
         return update;
     }
 
-    public static void WriteResult(Utf8JsonWriter json, UpdateResult result)
+    public void WriteResult(Utf8JsonWriter json, AtomicUpdate update, UpdateResult result)
     {
         json.WriteBytes("key", result.Key.Span);
-        json.WriteBytes("value", result.Value.Span);
+        if (!_omitsDocuments || !(update.HasJsonPatch || update.HasJsonMergePatch))
+            json.WriteBytes("value", result.Value.Span);
         json.WriteBoolean("changed", result.Changed);
     }
 

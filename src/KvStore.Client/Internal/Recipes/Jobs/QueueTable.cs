@@ -1,4 +1,3 @@
-using System.Globalization;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.Queues;
@@ -43,16 +42,17 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
     public string WaitingKey(string id, TimeSpan delay, long attempts)
     {
         var now = Clock.GetUtcNow();
-        return WaitingKey(id, delay < DateTimeOffset.MaxValue - now ? now + delay : DateTimeOffset.MaxValue, attempts);
+        var due = delay < DateTimeOffset.MaxValue - now ? now + delay : DateTimeOffset.MaxValue;
+        return Keys.WaitingJob(id, RecipeNames.DueMilliseconds(due), attempts);
     }
 
-    /// <summary>
-    /// Returns a key for the job whose due time is so far in the past that the job is due on every clock. The key
-    /// differs from the job's current key.
-    /// </summary>
-    public string OverdueKey(string id, long attempts, string current) =>
-        WaitingKey(id, DateTimeOffset.UnixEpoch, attempts) is var key && key != current ? key
-            : WaitingKey(id, DateTimeOffset.UnixEpoch.AddMilliseconds(1), attempts);
+    /// <summary>Adds a job whose key consists of the prefix and a new id, and returns that id.</summary>
+    public async Task<string> EnqueueAsync(string prefix, KvBytes payload, CancellationToken cancellationToken)
+    {
+        var add = KvOperation.Update(Keys.Sequence, KvUpdate.NumberedPut(prefix, payload));
+        var result = await CommitAsync(client.Transaction().Then(add), null, cancellationToken).ConfigureAwait(false);
+        return RecipeNames.DecimalKey(result.Update(0).Number);
+    }
 
     /// <summary>Returns the writes that delay a failed job, or make it a dead letter after its last attempt.</summary>
     public KvOperation[] FailureWrites(string id, KvBytes payload, long attempts, string reason) =>
@@ -163,9 +163,6 @@ internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptio
         var (id, _, earlierAttempts) = TryParse(before.KeyText)!.Value;
         return new KvWorkItem(this, id, before, held, earlierAttempts + (long)before.Version);
     }
-
-    private string WaitingKey(string id, DateTimeOffset due, long attempts) =>
-        string.Create(CultureInfo.InvariantCulture, $"{Keys.Waiting}{RecipeNames.TimeKey(due)}/{attempts}/{id}");
 
     private (string Id, DateTimeOffset Due, long Attempts)? TryParse(string key) =>
         Keys.ParseJob(key) ?? (key.StartsWith(Keys.Waiting, StringComparison.Ordinal)

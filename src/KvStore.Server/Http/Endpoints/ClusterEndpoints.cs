@@ -1,0 +1,79 @@
+using System.Text;
+using KvStore.Protocol.V1;
+using KvStore.Server.Http.Json;
+using KvStore.StateMachine.Placement;
+using NodeState = KvStore.Protocol.V1.NodeState;
+
+namespace KvStore.Server.Http.Endpoints;
+
+/// <summary>
+/// Lists the nodes, and creates and drops keyspaces. A drop is not a DELETE of the keyspace's path, because a client
+/// that resolves ".." would turn the deletion of the key "../../NAME" into that request.
+/// </summary>
+internal static class ClusterEndpoints
+{
+    public static async Task ListNodesAsync(HttpCall call)
+    {
+        var map = await call.CallAsync<GetMapRequest, Protocol.V1.ClusterMap>("/kvstore.v1.Cluster/GetMap", new())
+            .ConfigureAwait(false);
+        var serving = map.Nodes.Where(
+            node => node is { State: NodeState.Active or NodeState.Draining, ClientAddress.Length: > 0 });
+        await call.SendJsonAsync(json =>
+        {
+            json.WriteString("clusterId", map.ClusterId);
+            json.WriteObjects("nodes", serving, node =>
+            {
+                json.WriteInteger("id", node.NodeId);
+                json.WriteString("address", node.ClientAddress);
+                if (node.Region.Length > 0) json.WriteString("region", node.Region);
+                if (node.Zone.Length > 0) json.WriteString("zone", node.Zone);
+            });
+        }).ConfigureAwait(false);
+    }
+
+    public static async Task CreateKeyspaceAsync(HttpCall call)
+    {
+        var request = await call.ReadJsonAsync(json => new CreateKeyspaceRequest
+        {
+            Name = json.Text("name") ?? throw json.Missing("name"), IfNotExists = json.Flag("ifNotExists") ?? false,
+            QuotaBytes = json.Number("quotaBytes") ?? 0,
+            Sharding = json.Choice("sharding") switch
+            {
+                null or "anywhere" => Sharding.Anywhere,
+                "prefix" => Sharding.ByPrefix,
+                "never" => Sharding.Never,
+                _ => throw json.Invalid("sharding: expected anywhere, prefix or never"),
+            },
+        }).ConfigureAwait(false);
+        request.RequestId = RequestIdOf(call, request.Name);
+        await call.CallAsync<CreateKeyspaceRequest, Protocol.V1.KeyspaceDescriptor>(
+            "/kvstore.v1.Keyspaces/Create", request).ConfigureAwait(false);
+        call.SendNoContent();
+    }
+
+    public static async Task DropKeyspaceAsync(HttpCall call)
+    {
+        var request = await call.ReadJsonAsync(_ => new DropKeyspaceRequest { Name = call.Target.Keyspace })
+            .ConfigureAwait(false);
+        request.RequestId = RequestIdOf(call, request.Name);
+        while (await call.CallAsync<DropKeyspaceRequest, DropKeyspaceResponse>("/kvstore.v1.Keyspaces/Drop", request)
+            .ConfigureAwait(false) is { Done: false } progress)
+        {
+            call.Ended.ThrowIfCancellationRequested();
+            request.KeyspaceId = progress.KeyspaceId;
+        }
+        call.SendNoContent();
+    }
+
+    /// <summary>
+    /// Returns the number by which the cluster recognizes a repeated request. It replaces the session of an idempotency
+    /// key, which would be stored in the keyspace itself.
+    /// </summary>
+    private static ulong RequestIdOf(HttpCall call, string keyspace)
+    {
+        var headers = call.Http.Request.Headers;
+        return 1 | (headers["Idempotency-Key"] is [{ Length: > 0 } key]
+            ? StableHash.Compute(Encoding.UTF8.GetBytes($"{keyspace}\n{key}\n{headers["Idempotency-Sequence"]}"), 0)
+            : (ulong)Random.Shared.NextInt64());
+    }
+}
