@@ -2,6 +2,7 @@
 
 from . import aio, op, update, when
 from ._blocking import Client, Election, Job, Leadership, Queue, Transaction, Watch
+from ._codec import Codec, JsonCodec
 from ._errors import KvError
 from ._lease import Lease
 from ._lock import Lock
@@ -11,17 +12,21 @@ from ._types import (
     Change,
     CommitResult,
     Consistency,
+    DeadLetter,
     Entry,
     Fence,
     JobPolicy,
     Leader,
     OperationResult,
+    Page,
     Permits,
+    QueueStatus,
     Range,
 )
 
 __all__ = [
-    "Bytes", "Change", "Client", "CommitResult", "Consistency", "Election", "Entry", "Fence", "Job", "JobPolicy",
-    "KvError", "Leader", "Leadership", "Lease", "Lock", "OperationResult", "Permits", "Queue", "Range", "Transaction",
-    "TupleElement", "Watch", "aio", "op", "parse_tuple_key", "tuple_key", "update", "when",
+    "Bytes", "Change", "Client", "Codec", "CommitResult", "Consistency", "DeadLetter", "Election", "Entry", "Fence",
+    "Job", "JobPolicy", "JsonCodec", "KvError", "Leader", "Leadership", "Lease", "Lock", "OperationResult", "Page",
+    "Permits", "Queue", "QueueStatus", "Range", "Transaction", "TupleElement", "Watch", "aio", "op", "parse_tuple_key",
+    "tuple_key", "update", "when",
 ]  # fmt: skip

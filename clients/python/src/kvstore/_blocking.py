@@ -5,18 +5,27 @@ import inspect
 import ssl
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager
-from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
 from . import aio
+from ._blocking_runtime import BlockingRuntime
+from ._codec import Codec
+from ._job import JobDetails
 from ._lock import Lock
-from ._queue import JobDetails, StopSignal
-from ._runtime import BlockingRuntime, run
-from ._types import Change, Fence, JobPolicy
+from ._queue import StopSignal
+from ._reads import JsonReader
+from ._runtime import run
+from ._settings import Credentials, LockScope
+from ._types import Bytes, Change, Fence, JobPolicy
+
+if TYPE_CHECKING:
+    from opentelemetry.trace import Tracer
 
 P = ParamSpec("P")
 A = TypeVar("A")
 R = TypeVar("R")
 T = TypeVar("T")
+J = TypeVar("J", bound=JsonReader)
 
 
 class _Wrapper(Generic[A]):
@@ -83,14 +92,28 @@ def _callback(function: Callable[[T], R], wrap: Callable[[A], T]) -> Callable[[A
     return call
 
 
-class Transaction(_Wrapper[aio.Transaction]):
+class _JsonReader(_Wrapper[J]):
+    @overload
+    def get_json(self, key: Bytes, default: Any = None, *, model: None = None) -> Any: ...
+    @overload
+    def get_json(self, key: Bytes, default: None = None, *, model: type[T]) -> T | None: ...
+    @overload
+    def get_json(self, key: Bytes, default: T, *, model: type[T]) -> T: ...
+    def get_json(self, key: Bytes, default: Any = None, *, model: Any = None) -> Any:
+        """Returns the key's value parsed as JSON, or the default if it is missing. `model` is the type to return."""
+        return run(self._inner.get_json(key, default, model=model))
+
+
+class Transaction(_JsonReader[aio.Transaction]):
     __doc__ = aio.Transaction.__doc__
 
     get = _call(aio.Transaction.get)
-    get_json = _call(aio.Transaction.get_json)
     scan = _call(aio.Transaction.scan)
     put = _adapt(aio.Transaction.put, _same)
     put_json = _adapt(aio.Transaction.put_json, _same)
+    set_ttl = _call(aio.Transaction.set_ttl)
+    enqueue = _adapt(aio.Transaction.enqueue, _same)
+    enqueue_json = _adapt(aio.Transaction.enqueue_json, _same)
     delete = _adapt(aio.Transaction.delete, _same)
     update = _adapt(aio.Transaction.update, _same)
 
@@ -107,7 +130,13 @@ class Watch(_Wrapper[aio.Watch]):
         return self
 
     def __next__(self) -> Change:
-        return run(anext(self._inner))
+        try:
+            return run(anext(self._inner))
+        except StopAsyncIteration:
+            raise StopIteration from None
+
+    next = _call(aio.Watch.next)
+    close = _adapt(aio.Watch.close, _same)
 
 
 class Leadership(Lock):
@@ -140,6 +169,7 @@ class Job(JobDetails):
         run(self._inner.complete(_callback(effects, Transaction) if effects else None))
 
     fail = _call(aio.Job.fail)
+    release = _call(aio.Job.release)
 
 
 def _optional_job(inner: aio.Job | None) -> Job | None:
@@ -150,7 +180,14 @@ class Queue(_Wrapper[aio.Queue]):
     __doc__ = aio.Queue.__doc__
 
     enqueue = _call(aio.Queue.enqueue)
+    enqueue_json = _call(aio.Queue.enqueue_json)
     count = _call(aio.Queue.count)
+    status = _call(aio.Queue.status)
+    dead_letters = _iterate(aio.Queue.dead_letters)
+    retry_dead_letter = _call(aio.Queue.retry_dead_letter)
+    delete_dead_letter = _call(aio.Queue.delete_dead_letter)
+    retry_dead_letters = _call(aio.Queue.retry_dead_letters)
+    delete_dead_letters = _call(aio.Queue.delete_dead_letters)
     take = _enter(aio.Queue.take, _optional_job)
 
     def work(self, handler: Callable[[Job], object], *, stop: StopSignal | None = None) -> None:
@@ -159,21 +196,28 @@ class Queue(_Wrapper[aio.Queue]):
 
 
 class _BlockingCore(aio.Client):
-    _new_runtime = BlockingRuntime
+    _runtime_type = BlockingRuntime
 
 
-class Client(_Wrapper[aio.Client]):
-    """A client of one keyspace, which threads can share. It takes the arguments of `kvstore.aio.Client`."""
+class Client(_JsonReader[aio.Client]):
+    """A client of one keyspace, which threads and forked processes can share.
+
+    It takes the arguments of `kvstore.aio.Client`.
+    """
 
     def __init__(
         self,
-        endpoints: str | Sequence[str],
+        endpoints: str | Sequence[str] | None = None,
         *,
-        keyspace: str = "default",
-        credentials: tuple[str, str] | None = None,
+        keyspace: str | None = None,
+        credentials: Credentials | None = None,
         tls: ssl.SSLContext | None = None,
-        timeout: float = 30,
-        attempt_timeout: float = 5,
+        timeout: float | None = None,
+        attempt_timeout: float | None = None,
+        lock_scope: LockScope | None = None,
+        spread: bool = True,
+        codec: Codec | None = None,
+        tracer: "Tracer | None" = None,
     ) -> None:
         self._inner = _BlockingCore(
             endpoints,
@@ -182,6 +226,10 @@ class Client(_Wrapper[aio.Client]):
             tls=tls,
             timeout=timeout,
             attempt_timeout=attempt_timeout,
+            lock_scope=lock_scope,
+            spread=spread,
+            codec=codec,
+            tracer=tracer,
         )
 
     def __enter__(self) -> Self:
@@ -192,14 +240,15 @@ class Client(_Wrapper[aio.Client]):
 
     close = _call(aio.Client.close)
     get = _call(aio.Client.get)
-    get_json = _call(aio.Client.get_json)
     get_many = _call(aio.Client.get_many)
     put = _call(aio.Client.put)
     put_json = _call(aio.Client.put_json)
+    set_ttl = _call(aio.Client.set_ttl)
     delete = _call(aio.Client.delete)
     increment = _call(aio.Client.increment)
     update = _call(aio.Client.update)
     scan = _iterate(aio.Client.scan)
+    page = _call(aio.Client.page)
     prefixes = _iterate(aio.Client.prefixes)
     count = _call(aio.Client.count)
     commit = _call(aio.Client.commit)
@@ -207,11 +256,15 @@ class Client(_Wrapper[aio.Client]):
     lease = _enter(aio.Client.lease, _same)
     lock = _enter(aio.Client.lock, _same)
     acquire_permits = _call(aio.Client.acquire_permits)
+    create_keyspace = _call(aio.Client.create_keyspace)
+    drop_keyspace = _call(aio.Client.drop_keyspace)
 
     def election(self, name: str) -> Election:
+        """Returns an election without contacting the cluster."""
         return Election(self._inner.election(name))
 
     def queue(self, name: str, policy: JobPolicy | None = None) -> Queue:
+        """Returns a work queue without contacting the cluster. The policy applies to the jobs that it takes."""
         return Queue(self._inner.queue(name, policy))
 
     def transaction(self, body: Callable[[Transaction], T], *, fence: Fence | None = None) -> T:

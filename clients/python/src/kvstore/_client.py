@@ -1,18 +1,23 @@
+import math
 import ssl
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterable, Sequence
-from contextlib import aclosing, asynccontextmanager
-from typing import Any, Self, TypeVar
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING, Literal, Self, TypeVar
 
 from . import op, update, when
-from ._events import follow
+from ._asyncio_runtime import AsyncioRuntime
+from ._call import Call
+from ._codec import DEFAULT_CODEC, Codec
+from ._events import EventStream
 from ._lease import Lease, hold_lease
 from ._lock import Election, Lock, claim
 from ._queue import Queue
-from ._reads import get_entry, key_path, read_pages, revision_of
-from ._runtime import AsyncioRuntime, Runtime
-from ._transaction import Transaction, run_transaction
-from ._transport import Call, Transport
-from ._types import Bytes, CommitResult, Consistency, Entry, Fence, JobPolicy, Permits, Range
+from ._reads import JsonReader, get_entry, key_path, read_page, read_pages, revision_of
+from ._runtime import Runtime
+from ._settings import Credentials, LockScope, Settings
+from ._transaction import Transaction, note_write, run_transaction
+from ._transport import Transport
+from ._types import Bytes, CommitResult, Consistency, Entry, Fence, JobPolicy, Page, Permits, Range
 from ._watch import Watch
 from ._wire import (
     Json,
@@ -25,37 +30,51 @@ from ._wire import (
     read_result,
     segment,
     to_bytes,
-    to_json,
 )
 from .update import Update
+
+if TYPE_CHECKING:
+    from opentelemetry.trace import Tracer
 
 T = TypeVar("T")
 
 
-class Client:
-    """A client of one keyspace. Share one instance in an event loop. Failed requests raise a `KvError`.
+class Client(JsonReader):
+    """A client of one keyspace, which event loops and forked processes can share. Failed requests raise a `KvError`.
 
     Args:
-        endpoints: The URLs of the nodes in the order of preference, as a sequence or separated by commas.
-        credentials: A user name and a password. The client signs in again when its token expires.
+        endpoints: A connection string or the URLs of the nodes. The default is the environment variable
+            `ConnectionStrings__KvStore`. The other arguments override the connection string.
+        keyspace: The default is "default".
+        credentials: A user name, and a password or a function that returns it. The client signs in when necessary.
         tls: The trusted certificate authorities, and the client certificate if there is one.
-        timeout: The time limit of a request with all its retries.
-        attempt_timeout: The time after which a request moves to the next node. It doubles with each use.
+        timeout: The time limit of a request with all its retries. The default is 30.
+        attempt_timeout: The time after which a request moves to the next node. It starts at 5 and then doubles.
+        lock_scope: With "keyspace", locks, elections and jobs are separate from those of other keyspaces.
+        spread: Whether each process tries the nodes in a random order instead of the given one.
+        codec: Replaces JSON as the format of typed values.
+        tracer: An OpenTelemetry tracer, which receives one span per request.
     """
 
-    _new_runtime: Callable[[ssl.SSLContext | bool], Runtime] = AsyncioRuntime
+    _runtime_type: type[Runtime] = AsyncioRuntime
 
     def __init__(
         self,
-        endpoints: str | Sequence[str],
+        endpoints: str | Sequence[str] | None = None,
         *,
-        keyspace: str = "default",
-        credentials: tuple[str, str] | None = None,
+        keyspace: str | None = None,
+        credentials: Credentials | None = None,
         tls: ssl.SSLContext | None = None,
-        timeout: float = 30,
-        attempt_timeout: float = 5,
+        timeout: float | None = None,
+        attempt_timeout: float | None = None,
+        lock_scope: LockScope | None = None,
+        spread: bool = True,
+        codec: Codec | None = None,
+        tracer: "Tracer | None" = None,
     ) -> None:
-        self._transport = Transport(self._new_runtime, endpoints, keyspace, credentials, tls, timeout, attempt_timeout)
+        settings = Settings(endpoints, keyspace, credentials, tls, timeout, attempt_timeout, lock_scope)
+        self._codec = codec or DEFAULT_CODEC
+        self._transport = Transport(self._runtime_type, settings, spread, self._codec, tracer)
         self._keyspace = self._transport.keyspace
 
     async def __aenter__(self) -> Self:
@@ -65,6 +84,7 @@ class Client:
         await self.close()
 
     async def close(self) -> None:
+        """Closes the connections. Calls in progress and watches raise CLOSED, and leases are no longer renewed."""
         await self._transport.close()
 
     async def get(
@@ -73,13 +93,10 @@ class Client:
         """Returns the key's entry, or None if it is missing. Reads are linearizable by default."""
         return await get_entry(self._transport, key, _read_query(consistency, max_staleness))
 
-    async def get_json(self, key: Bytes, default: Any = None) -> Any:
-        """Returns the key's value parsed as JSON, or the default if it is missing."""
-        entry = await self.get(key)
-        return entry.json() if entry else default
-
     async def get_many(self, keys: Iterable[Bytes]) -> list[Entry | None]:
         """Returns the entries of several keys from one snapshot, with None for each missing key."""
+        if isinstance(keys, str | bytes):
+            raise TypeError("get_many expects several keys, such as a list. Use get for one key.")
         gets = [op.get(key) for key in keys]
         results = (await self.commit(then=gets)).results if gets else []
         return [result.entries[0] if result.entries else None for result in results]
@@ -98,7 +115,7 @@ class Client:
         """Stores a value and returns the key's new `mod_revision`.
 
         With `if_revision`, a write fails with the status 412 unless the key has that `mod_revision`, which is 0 for a
-        missing key.
+        missing key. A put clears the key's TTL unless `ttl` or `keep_ttl` is set.
         """
         query = {"ttlMs": milliseconds(ttl), "keepTtl": keep_ttl or None, "lease": lease}
         call = self._write("PUT", key, to_bytes(value), query, if_revision, fence)
@@ -110,12 +127,19 @@ class Client:
         value: object,
         *,
         ttl: float | None = None,
+        keep_ttl: bool = False,
         lease: str | None = None,
         if_revision: int | None = None,
         fence: Fence | None = None,
     ) -> int:
-        """Stores a value as JSON, like `put`."""
-        return await self.put(key, to_json(value), ttl=ttl, lease=lease, if_revision=if_revision, fence=fence)
+        """Stores a value as JSON, like `put`. The value can be or contain dataclasses and pydantic models."""
+        data = self._codec.encode(value)
+        return await self.put(key, data, ttl=ttl, keep_ttl=keep_ttl, lease=lease, if_revision=if_revision, fence=fence)
+
+    async def set_ttl(self, key: Bytes, ttl: float | None, *, fence: Fence | None = None) -> bool:
+        """Changes only the key's TTL, and returns whether the key exists. None clears the TTL."""
+        note_write(self._transport, key)
+        return (await self.commit([when.exists(key)], then=[op.set_ttl(key, ttl)], fence=fence)).succeeded
 
     async def delete(self, key: Bytes, *, if_revision: int | None = None, fence: Fence | None = None) -> bool:
         """Deletes a key and returns whether it existed. To delete a range, use `commit`."""
@@ -134,10 +158,17 @@ class Client:
         lease: str | None = None,
         if_revision: int | None = None,
         fence: Fence | None = None,
+        return_document: bool = True,
     ) -> Entry:
-        """Applies an atomic update and returns the new value. For `append`, it returns the new key and the counter."""
+        """Applies an atomic update and returns the new value, or for `numbered_put` the new key and the counter.
+
+        Without `return_document`, the result of a patch has an empty value, which saves its transfer.
+        """
         query = {"ttlMs": milliseconds(ttl), "lease": lease}
-        return read_entry(await self._transport.json(self._write("PATCH", key, change.json, query, if_revision, fence)))
+        call = self._write("PATCH", key, change.json, query, if_revision, fence)
+        if not return_document:
+            call.headers["Prefer"] = "return=minimal"
+        return read_entry(await self._transport.json(call), self._codec)
 
     async def scan(
         self,
@@ -151,15 +182,30 @@ class Client:
         max_staleness: float | None = None,
     ) -> AsyncGenerator[Entry, None]:
         """Yields the entries of a prefix or a range. The pages are not one snapshot; use a transaction for that."""
-        query = range_query(keys) | _read_query(consistency, max_staleness)
-        query |= {"reverse": reverse, "keysOnly": keys_only}
+        query = _list_query(keys, reverse, keys_only) | _read_query(consistency, max_staleness)
         async for page in read_pages(self._transport, query, limit, page_size):
             for item in page["items"]:
-                yield read_entry(item)
+                yield read_entry(item, self._codec)
+
+    async def page(
+        self,
+        keys: Bytes | Range = b"",
+        *,
+        limit: int = 100,
+        cursor: str | None = None,
+        reverse: bool = False,
+        keys_only: bool = False,
+        consistency: Consistency | None = None,
+        max_staleness: float | None = None,
+    ) -> Page:
+        """Returns one page of a prefix or a range. It ends after `limit` entries (at most 10,000) or about 1 MiB."""
+        query = _list_query(keys, reverse, keys_only) | _read_query(consistency, max_staleness)
+        page = await read_page(self._transport, query, limit, cursor or None)
+        return Page([read_entry(item, self._codec) for item in page["items"]], page.get("cursor"))
 
     async def prefixes(self, prefix: Bytes, delimiter: Bytes = "/") -> AsyncGenerator[bytes, None]:
         """Yields the distinct prefixes that end at the first delimiter after `prefix`, like subdirectories."""
-        query = key_query(prefix=prefix, delimiter=delimiter) | {"keysOnly": True}
+        query = range_query(prefix) | key_query(delimiter=delimiter) | {"keysOnly": True}
         async for page in read_pages(self._transport, query):
             for item in page.get("prefixes", ()):
                 yield read_bytes(item, "prefix")
@@ -169,7 +215,7 @@ class Client:
     ) -> int:
         """Counts the keys of a prefix or a range."""
         query = range_query(keys) | _read_query(consistency, max_staleness)
-        return int((await self._transport.json(Call("GET", f"{self._keyspace}/count", query=query)))["count"])
+        return int((await self._transport.json(Call("count", "GET", f"{self._keyspace}/count", query=query)))["count"])
 
     async def commit(
         self,
@@ -183,8 +229,10 @@ class Client:
         success, failure = [each.json for each in then], [each.json for each in otherwise]
         body = fence_member(fence) | {"if": [each.json for each in conditions], "then": success, "else": failure}
         is_write = any("get" not in each for each in success + failure)
-        result = await self._transport.json(Call("POST", f"{self._keyspace}/transactions", body, is_write=is_write))
-        return CommitResult(result["succeeded"], [read_result(each) for each in result["results"]])
+        call = Call("transaction", "POST", f"{self._keyspace}/transactions", body, is_write=is_write)
+        result = await self._transport.json(call)
+        results = [read_result(each, self._codec) for each in result["results"]]
+        return CommitResult(result["succeeded"], results, result.get("warning"))
 
     async def transaction(self, body: Callable[[Transaction], Awaitable[T]], *, fence: Fence | None = None) -> T:
         """Runs a function as a strictly serializable transaction and returns its result.
@@ -205,8 +253,12 @@ class Client:
             previous: Includes the entry that each change replaced.
         """
         query = range_query(keys) | {"previous": previous}
-        async with aclosing(follow(self._transport, f"{self._keyspace}/watch", query, after)) as events:
-            yield Watch(await anext(events), events, after)
+        watch = Watch(EventStream(self._transport, f"{self._keyspace}/watch", query, after), after, self._codec)
+        try:
+            await watch._receive(math.inf)
+            yield watch
+        finally:
+            watch._close()
 
     @asynccontextmanager
     async def lease(self, *, ttl: float = 10) -> AsyncIterator[Lease]:
@@ -217,29 +269,54 @@ class Client:
     @asynccontextmanager
     async def lock(self, name: str, *, ttl: float = 10, wait: float | None = None) -> AsyncIterator[Lock]:
         """Waits for a lock in the order of arrival, or raises LOCK_TIMEOUT after `wait`."""
+        name = self._transport.settings.lock_name(name)
         path = f"locks/{segment(name)}/acquire"
         async with hold_lease(self._transport, ttl, name) as lease:
             yield Lock(lease, await claim(self._transport, path, name, lease, wait))
 
     def election(self, name: str) -> Election:
+        """Returns an election without contacting the cluster."""
         return Election(self._transport, name)
 
     def queue(self, name: str, policy: JobPolicy | None = None) -> Queue:
+        """Returns a work queue without contacting the cluster. The policy applies to the jobs that it takes."""
         return Queue(self._transport, name, policy or JobPolicy())
 
     async def acquire_permits(self, name: str, *, limit: int, window: float, permits: int = 1) -> Permits:
         """Takes permits from a rate limiter. All its callers must use the same limit and window."""
         body = {"limit": limit, "windowMs": milliseconds(window), "permits": permits}
         path = f"{self._keyspace}/rate-limiters/{segment(name)}/acquire"
-        result = await self._transport.json(Call("POST", path, body, is_write=True))
+        result = await self._transport.json(Call("rate_limiter.acquire", "POST", path, body, is_write=True))
         return Permits(result["granted"], result["remaining"], result.get("retryAfterMs", 0) / 1000)
+
+    async def create_keyspace(
+        self,
+        name: str,
+        *,
+        if_not_exists: bool = False,
+        sharding: Literal["anywhere", "prefix", "never"] | None = None,
+        quota_bytes: int | None = None,
+    ) -> None:
+        """Creates a keyspace, which needs an administrator's permission. Create another client to use it."""
+        body = {"name": name, "ifNotExists": if_not_exists, "sharding": sharding, "quotaBytes": quota_bytes}
+        await self._transport.send(Call("keyspace.create", "POST", "keyspaces", body, is_write=True))
+
+    async def drop_keyspace(self, name: str) -> None:
+        """Deletes a keyspace with all its keys."""
+        await self._transport.send(Call("keyspace.drop", "POST", f"keyspaces/{segment(name)}/drop", is_write=True))
 
     def _write(
         self, method: str, key: Bytes, body: bytes | Json | None, query: Json, revision: int | None, fence: Fence | None
     ) -> Call:
         query = query | key_query() | ({"fenceLock": fence.lock, "fenceToken": fence.token} if fence else {})
         headers = {} if revision is None else {"If-Match": f'"{revision}"'}
-        return Call(method, key_path(self._transport, key), body, query, headers, is_write=True)
+        note_write(self._transport, key)
+        operation = "update" if method == "PATCH" else method.lower()
+        return Call(operation, method, key_path(self._transport, key), body, query, headers, is_write=True)
+
+
+def _list_query(keys: Bytes | Range, reverse: bool, keys_only: bool) -> Json:
+    return range_query(keys) | {"reverse": reverse, "keysOnly": keys_only}
 
 
 def _read_query(consistency: Consistency | None, max_staleness: float | None) -> Json:

@@ -7,7 +7,8 @@ class KvError(Exception):
     def __init__(self, code: str, detail: str, *, status: int | None = None, outcome_unknown: bool = False) -> None:
         super().__init__(code, detail)
         self.code = code
-        """The server's error code, such as FENCED, or the client's own CONFLICT, LOCK_TIMEOUT or CLOSED."""
+        """The server's error code, such as FENCED, or one of the client's own codes: CLOSED, CONFLICT, LEASE_LOST,
+        LOCK_TIMEOUT and UNTRUSTED_CERTIFICATE."""
         self.detail = detail
         self.status = status
         """The HTTP status, if a node answered."""

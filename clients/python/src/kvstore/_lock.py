@@ -1,29 +1,28 @@
 """Locks, and elections, which are locks with a value that others can read."""
 
 import itertools
-import time
 from collections.abc import AsyncGenerator, AsyncIterator
-from contextlib import aclosing, asynccontextmanager
+from contextlib import asynccontextmanager, closing
 
+from . import _clock
+from ._call import Call
 from ._errors import KvError
-from ._events import follow
-from ._lease import Lease, hold_lease
-from ._transport import Call, Transport, deadline_after, poll_time
+from ._events import EventStream
+from ._lease import Lease, Leased, hold_lease
+from ._transport import Transport
 from ._types import Bytes, Fence, Leader
 from ._wire import Json, bytes_members, milliseconds, read_bytes, segment
 
+# A longer wait repeats the request, which detects a node that no longer answers.
+_POLL = 10
 
-class Lock:
+
+class Lock(Leased):
     """A lock that this process holds. A paused process can lose it unnoticed, so pass `fence` with every write."""
 
     def __init__(self, lease: Lease, fence: Fence) -> None:
         self.fence = fence
         self._lease = lease
-
-    @property
-    def lost(self) -> bool:
-        """Whether the lock has been released or may have been lost."""
-        return self._lease.lost
 
 
 class Leadership(Lock):
@@ -37,7 +36,8 @@ class Leadership(Lock):
     async def proclaim(self, value: Bytes) -> None:
         """Replaces the leader's published value."""
         body = bytes_members(value=value) | {"token": self.fence.token, "number": next(self._proclamations)}
-        await self._transport.send(Call("POST", f"elections/{segment(self.fence.lock)}/proclaim", body))
+        path = f"elections/{segment(self.fence.lock)}/proclaim"
+        await self._transport.send(Call("election.proclaim", "POST", path, body))
 
 
 class Election:
@@ -45,8 +45,8 @@ class Election:
 
     def __init__(self, transport: Transport, name: str) -> None:
         self._transport = transport
-        self._name = name
-        self._path = f"elections/{segment(name)}"
+        self._name = transport.settings.lock_name(name)
+        self._path = f"elections/{segment(self._name)}"
 
     @asynccontextmanager
     async def campaign(self, value: Bytes, *, ttl: float = 10, wait: float | None = None) -> AsyncIterator[Leadership]:
@@ -56,33 +56,40 @@ class Election:
             yield Leadership(self._transport, lease, fence)
 
     async def leader(self) -> Leader | None:
-        return _read_leader(await self._transport.json(Call("GET", self._path)))
+        """Returns the current leader, or None if there is none."""
+        return _read_leader(await self._transport.json(Call("election.leader", "GET", self._path)))
 
-    async def observe(self) -> AsyncGenerator[Leader | None, None]:
-        """Yields the current leader, and then the newest one after each change. None means that there is none."""
-        last = None
-        async with aclosing(follow(self._transport, f"{self._path}/watch", {}, None)) as events:
-            async for event in events:
+    async def observe(self, *, timeout: float | None = None) -> AsyncGenerator[Leader | None, None]:
+        """Yields the current leader, and then the newest one after each change. None means that there is none.
+
+        It raises `TimeoutError` if nothing has changed for `timeout`.
+        """
+        last, deadline = None, _clock.after(timeout)
+        with closing(EventStream(self._transport, f"{self._path}/watch", {}, None)) as events:
+            while event := await events.next(deadline):
                 # A new connection starts with the current leader, which may have been reported already.
                 if event.name == "leader" and event.data != last:
                     last = event.data
                     yield _read_leader(event.data)
+                    deadline = _clock.after(timeout)
+        raise TimeoutError(f"The leader of '{self._name}' has not changed for {timeout} s.")
 
 
 async def claim(
     transport: Transport, path: str, name: str, lease: Lease, wait: float | None, value: Bytes = b""
 ) -> Fence:
     """Waits in the queue of a lock or an election."""
-    deadline = deadline_after(wait)
+    deadline = _clock.after(wait)
+    operation = "lock.acquire" if path.startswith("locks/") else "election.campaign"
     while True:
-        poll = poll_time(deadline)
+        poll = min(_clock.until(deadline), _POLL)
         body = bytes_members(value=value) | {"lease": lease.id, "waitMs": milliseconds(poll), "stayQueued": True}
-        result = await transport.json(Call("POST", path, body, wait=poll))
+        result = await transport.json(Call(operation, "POST", path, body, wait=poll))
         if lease.lost:
-            raise KvError("LEASE_NOT_FOUND", f"The lease for '{name}' could not be renewed within its TTL. Retry.")
+            raise KvError("LEASE_NOT_FOUND", f"The lease for '{name}' {lease._loss}. Retry.")
         if result["acquired"]:
             return Fence(name, int(result["token"]))
-        if time.monotonic() >= deadline:
+        if _clock.now() >= deadline:
             raise KvError("LOCK_TIMEOUT", f"'{name}' still has another holder. Wait longer or retry.")
 
 

@@ -1,19 +1,24 @@
 import json
-import logging
-import time
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager
+import math
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager, suppress
 from datetime import datetime
+from functools import partial
 from typing import Any, Protocol
 
+from . import _clock
+from ._call import Call
+from ._codec import with_codec
 from ._errors import KvError
-from ._lease import Lease
-from ._transaction import Transaction, run_transaction
-from ._transport import POLL, Call, Transport, deadline_after, poll_time
-from ._types import Bytes, Fence, JobPolicy
-from ._wire import Json, milliseconds, read_bytes, segment, to_bytes
+from ._job import Job
+from ._lease import Lease, clean_up
+from ._process import log
+from ._transport import Transport
+from ._types import Bytes, DeadLetter, JobPolicy, QueueStatus
+from ._wire import Json, due_member, milliseconds, read_bytes, segment, to_bytes
 
-_log = logging.getLogger("kvstore")
+# A request that takes a job is never interrupted, because its response may be on the way. This bounds the wait for it.
+_POLL = 1
 
 
 class StopSignal(Protocol):
@@ -22,68 +27,15 @@ class StopSignal(Protocol):
     def is_set(self) -> bool: ...
 
 
-class JobDetails:
-    """The parts of a job that are the same in both clients."""
-
-    def __init__(self, members: Json, lease: Lease) -> None:
-        self.id: str = members["id"]
-        self.payload = read_bytes(members, "payload")
-        self.attempt: int = members["attempt"]
-        """The number of this attempt, from 1."""
-        self.fence = Fence(members["fence"]["lock"], int(members["fence"]["token"]))
-        """Refuses writes once another worker has claimed the job."""
-        self._members = members
-        self._lease = lease
-
-    @property
-    def text(self) -> str:
-        """The payload as UTF-8 text."""
-        return self.payload.decode()
-
-    @property
-    def lost(self) -> bool:
-        """Whether the job is finished or its claim may have been lost."""
-        return self._lease.lost
-
-    def json(self) -> Any:
-        """Parses the payload as JSON."""
-        return json.loads(self.payload)
-
-
-class Job(JobDetails):
-    """A job that this process has claimed. Its lease is renewed in the background."""
-
-    def __init__(self, transport: Transport, path: str, members: Json, retries: Json) -> None:
-        super().__init__(members, Lease(transport, members["lease"], members["ttlMs"] / 1000))
-        self._transport = transport
-        self._path = path
-        self._retries = retries
-        self._receipt = {"receipt": members["receipt"]}
-        self._is_finished = False
-
-    async def complete(self, effects: Callable[[Transaction], Awaitable[object]] | None = None) -> None:
-        """Deletes the job. The writes of the transaction function commit with it, so they take effect exactly once."""
-        await run_transaction(self._transport, f"{self._path}/complete", self._receipt, effects or _no_effects)
-        self._finish()
-
-    async def fail(self, reason: str) -> None:
-        """Schedules another attempt, or makes the job a dead letter after its last attempt."""
-        body = self._receipt | self._retries | {"reason": reason[:1000].encode(errors="replace").decode()}
-        await self._transport.send(Call("POST", f"{self._path}/fail", body, is_write=True))
-        self._finish()
-
-    def _finish(self) -> None:
-        self._is_finished = True
-        self._lease._stop_renewing()
-
-
 class Queue:
     """A work queue, which .NET clients share under the same name. Each job is delivered at least once."""
 
     def __init__(self, transport: Transport, name: str, policy: JobPolicy) -> None:
         self._transport = transport
         self._path = f"{transport.keyspace}/queues/{segment(name)}"
-        self._claim = {"ttlMs": milliseconds(policy.ttl), "keyspaceLocks": policy.keyspace_locks}
+        keyspace_locks = policy.keyspace_locks or transport.settings.lock_scope == "keyspace"
+        self._ttl = policy.ttl
+        self._lock = {"ttlMs": milliseconds(policy.ttl), "keyspaceLocks": keyspace_locks}
         self._retries = {
             "maxAttempts": policy.max_attempts,
             "retryDelayMs": milliseconds(policy.retry_delay),
@@ -92,22 +44,31 @@ class Queue:
 
     async def enqueue(self, payload: Bytes, *, not_before: datetime | None = None) -> str:
         """Adds a job and returns its id."""
-        query = {"notBeforeMs": not_before and milliseconds(not_before.timestamp())}
-        call = Call("POST", f"{self._path}/jobs", to_bytes(payload), query, is_write=True)
-        return str((await self._transport.json(call))["id"])
+        result = await self._send("enqueue", "POST", "/jobs", to_bytes(payload), due_member(not_before), is_write=True)
+        return str(result["id"])
+
+    async def enqueue_json(self, value: object, *, not_before: datetime | None = None) -> str:
+        """Adds a job whose payload is JSON, like `enqueue`."""
+        return await self.enqueue(self._transport.codec.encode(value), not_before=not_before)
 
     async def count(self) -> int:
-        return int((await self._transport.json(Call("GET", self._path)))["count"])
+        """Counts the jobs, including those that are delayed or in progress."""
+        return int((await self._send("count", "GET", ""))["count"])
+
+    async def status(self) -> QueueStatus:
+        """Counts the ready jobs, the delayed jobs and the dead letters."""
+        status = await self._send("status", "GET", "/status")
+        return QueueStatus(status["ready"], status["delayed"], status["deadLetters"])
 
     @asynccontextmanager
     async def take(self, *, wait: float | None = None) -> AsyncIterator[Job | None]:
-        """Claims the next job, or gives None after the wait. A job that is left unfinished returns to the queue."""
-        job = await self._poll(deadline_after(wait))
+        """Claims the next job, or gives None after the wait. Leaving a job unfinished counts as a failed attempt."""
+        job = await self._poll(_clock.after(wait), None)
         try:
             yield job
         finally:
             if job and not job._is_finished:
-                await job._lease._revoke()
+                await clean_up(job._lease, job._abandon)
 
     async def work(self, handler: Callable[[Job], Awaitable[object]], *, stop: StopSignal | None = None) -> None:
         """Runs the handler for one job at a time, until `stop` is set. Start several workers to run jobs concurrently.
@@ -116,37 +77,129 @@ class Queue:
         continues are logged to the logger "kvstore".
         """
         while not (stop and stop.is_set()):
-            job = None
             try:
-                async with self.take(wait=1 if stop else POLL) as job:
-                    if job:
-                        await _handle(job, handler)
+                job = await self._poll(math.inf, stop)
             except KvError as error:
-                if not job and not error.is_transient:
+                if not error.is_transient:
                     raise
-                _log.warning("A queue worker continues after an error: %s", error)
-                await self._transport.runtime.sleep(1)
+                log.warning("A queue worker could not take a job (%s), and continues.", error.code)
+                await self._transport.runtime.sleep(_POLL)
+            else:
+                if job:
+                    await _handle(job, handler)
 
-    async def _poll(self, deadline: float) -> Job | None:
+    async def dead_letters(self) -> AsyncGenerator[DeadLetter, None]:
+        """Yields the jobs that have used up their attempts, in the order of their ids."""
+        query: Json = {"cursor": None}
         while True:
-            poll = poll_time(deadline)
-            body = self._claim | self._retries | {"waitMs": milliseconds(poll)}
-            if members := await self._transport.json(Call("POST", f"{self._path}/take", body, wait=poll)):
-                return Job(self._transport, self._path, members, self._retries)
-            if time.monotonic() >= deadline:
-                return None
+            page = await self._send("list_dead_letters", "GET", "/dead-letters", None, query)
+            for item in page["items"]:
+                letter = DeadLetter(item["id"], read_bytes(item, "payload"), item["attempts"], item["reason"])
+                yield with_codec(letter, self._transport.codec)
+            if not (query := {"cursor": page.get("cursor")})["cursor"]:
+                return
+
+    async def retry_dead_letter(self, job_id: str) -> bool:
+        """Returns a dead letter to the queue with all its attempts, and returns whether it existed."""
+        path = f"/dead-letters/{segment(job_id)}/retry"
+        return bool((await self._send("retry_dead_letter", "POST", path, is_write=True))["count"])
+
+    async def delete_dead_letter(self, job_id: str) -> bool:
+        """Deletes a dead letter, and returns whether it existed."""
+        path = f"/dead-letters/{segment(job_id)}"
+        return bool((await self._send("delete_dead_letter", "DELETE", path, is_write=True))["count"])
+
+    async def retry_dead_letters(self) -> int:
+        """Returns all dead letters to the queue, and returns their number."""
+        return await self._for_all_dead_letters("retry")
+
+    async def delete_dead_letters(self) -> int:
+        """Deletes all dead letters, and returns their number."""
+        return await self._for_all_dead_letters("delete")
+
+    async def _for_all_dead_letters(self, action: str) -> int:
+        count, cursor = 0, None
+        while True:
+            path = f"/dead-letters/{action}-all"
+            batch = await self._send(f"{action}_dead_letters", "POST", path, {"cursor": cursor})
+            count += batch["count"]
+            if not (cursor := batch.get("cursor")):
+                return int(count)
+
+    async def _send(
+        self,
+        name: str,
+        method: str,
+        path: str,
+        body: bytes | Json | None = None,
+        query: Json | None = None,
+        *,
+        is_write: bool = False,
+    ) -> Any:
+        call = Call(f"queue.{name}", method, self._path + path, body, query or {}, is_write=is_write)
+        return await self._transport.json(call)
+
+    async def _poll(self, deadline: float, stop: StopSignal | None) -> Job | None:
+        """Waits for a job. If the caller is cancelled or interrupted, a job that arrives later keeps its attempt."""
+        is_interrupted = False
+        claimed: list[Job] = []
+
+        def is_wanted() -> bool:
+            return not (is_interrupted or self._transport.is_closed or (stop and stop.is_set()))
+
+        async def claim() -> None:
+            if job := await self._claim(min(_clock.until(deadline), _POLL), is_wanted):
+                claimed.append(job)
+            if is_interrupted:
+                await give_back()
+
+        async def give_back() -> None:
+            # The caller and `claim` can both get here, and the first one finds the job.
+            with suppress(IndexError):
+                job = claimed.pop()
+                await clean_up(job._lease, job.release)
+
+        try:
+            while not claimed and not (stop and stop.is_set()):
+                self._transport.raise_if_closed()
+                await self._transport.runtime.protect(claim())()
+                if _clock.now() >= deadline:
+                    break
+            self._transport.raise_if_closed()
+        except BaseException:
+            is_interrupted = True
+            if claimed:
+                self._transport.runtime.protect(give_back())
+            raise
+        return claimed[0] if claimed else None
+
+    async def _claim(self, wait: float, is_wanted: Callable[[], bool]) -> Job | None:
+        path, body = f"{self._path}/take", self._lock | self._retries | {"waitMs": milliseconds(wait)}
+        call = Call("queue.take", "POST", path, body, is_cleanup=True, wait=wait, is_wanted=is_wanted)
+        # An abandoned attempt can cost a job its attempt, so a slow response is awaited while its lease can be valid.
+        call.attempt_timeout = max(self._transport.settings.attempt_timeout, min(self._ttl, 10))
+        response = await self._transport.send(call)
+        if not response.content:
+            return None
+        members = json.loads(response.content)
+        job = Job(self._path, members, Lease(self._transport, members, response.sent_at), self._retries)
+        is_held = False
+        try:
+            is_held = await job._lease._start()
+        finally:
+            if not is_held:
+                await clean_up(job._lease, job.release)
+        return job if is_held else None
 
 
 async def _handle(job: Job, handler: Callable[[Job], Awaitable[object]]) -> None:
+    finish: Callable[[], Awaitable[None]] = job._abandon
     try:
         await handler(job)
-        if not job._is_finished:
-            await job.complete()
+        finish = job.complete
     except Exception as error:
-        _log.exception("Attempt %d of job %s has failed.", job.attempt, job.id)
+        finish = partial(job.fail, repr(error))
+        log.exception("Attempt %d of job %s has failed.", job.attempt, job.id)
+    finally:
         if not job._is_finished:
-            await job.fail(repr(error))
-
-
-async def _no_effects(_: Transaction) -> None:
-    """The transaction function of a job that is completed without writes."""
+            await clean_up(job._lease, finish)

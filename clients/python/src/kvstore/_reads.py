@@ -1,13 +1,33 @@
 """The reads that the client and transactions share."""
 
 from collections.abc import AsyncGenerator
+from typing import Any, TypeVar, overload
 
-import httpx
-
+from ._call import Call
+from ._codec import with_codec
 from ._errors import KvError
-from ._transport import Call, Transport
+from ._response import Response
+from ._transport import Transport
 from ._types import Bytes, Entry
 from ._wire import Json, key_query, to_bytes, url_key
+
+T = TypeVar("T")
+
+
+class JsonReader:
+    async def get(self, key: Bytes) -> Entry | None:
+        raise NotImplementedError
+
+    @overload
+    async def get_json(self, key: Bytes, default: Any = None, *, model: None = None) -> Any: ...
+    @overload
+    async def get_json(self, key: Bytes, default: None = None, *, model: type[T]) -> T | None: ...
+    @overload
+    async def get_json(self, key: Bytes, default: T, *, model: type[T]) -> T: ...
+    async def get_json(self, key: Bytes, default: Any = None, *, model: Any = None) -> Any:
+        """Returns the key's value parsed as JSON, or the default if it is missing. `model` is the type to return."""
+        entry = await self.get(key)
+        return entry.json(model) if entry else default
 
 
 def key_path(transport: Transport, key: Bytes) -> str:
@@ -16,27 +36,34 @@ def key_path(transport: Transport, key: Bytes) -> str:
     return f"{transport.keyspace}/keys/{url_key(key)}"
 
 
-def revision_of(response: httpx.Response) -> int:
-    return int(response.headers["ETag"].strip('W/"'))
+def revision_of(response: Response) -> int:
+    """A proxy that compresses a response can mark its tag as weak, or add a suffix."""
+    return int(response.headers[b"etag"].strip(b'W/"').partition(b"-")[0])
 
 
 async def get_entry(transport: Transport, key: Bytes, query: Json) -> Entry | None:
     try:
-        response = await transport.send(Call("GET", key_path(transport, key), query=key_query() | query))
+        response = await transport.send(Call("get", "GET", key_path(transport, key), query=key_query() | query))
     except KvError as error:
         if error.reason == "KEY_NOT_FOUND":
             return None
         raise
     headers = response.headers
-    return Entry(
+    entry = Entry(
         to_bytes(key),
         response.content,
         revision_of(response),
-        int(headers["KvStore-Create-Revision"]),
-        int(headers["KvStore-Version"]),
-        headers.get("KvStore-Lease"),
-        int(headers["KvStore-Ttl-Ms"]) / 1000 if "KvStore-Ttl-Ms" in headers else None,
+        int(headers[b"kvstore-create-revision"]),
+        int(headers[b"kvstore-version"]),
+        headers.get(b"kvstore-lease", b"").decode() or None,
+        int(headers.get(b"kvstore-ttl-ms", 0)) / 1000 or None,
     )
+    return with_codec(entry, transport.codec)
+
+
+async def read_page(transport: Transport, query: Json, limit: int, cursor: str | None) -> Json:
+    call = Call("scan", "GET", f"{transport.keyspace}/keys", query=query | {"cursor": cursor, "limit": limit})
+    return dict(await transport.json(call))
 
 
 async def read_pages(
@@ -44,8 +71,7 @@ async def read_pages(
 ) -> AsyncGenerator[Json, None]:
     cursor = None
     while limit is None or limit > 0:
-        paging = {"cursor": cursor, "limit": min(limit or page_size, page_size)}
-        page = await transport.json(Call("GET", f"{transport.keyspace}/keys", query=query | paging))
+        page = await read_page(transport, query, min(limit or page_size, page_size), cursor)
         yield page
         if (cursor := page.get("cursor")) is None:
             return

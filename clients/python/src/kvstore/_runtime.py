@@ -4,134 +4,69 @@ All logic of the SDK is written as coroutines that await only the methods of a `
 block instead of suspending, so `run` can execute the same coroutines in the calling thread without an event loop.
 """
 
-import asyncio
-import os
 import ssl
-import threading
-import time
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
-from typing import Protocol, TypeVar, cast
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Callable, Coroutine, Hashable
+from contextlib import AbstractAsyncContextManager
+from typing import Any, TypeVar, cast
 
-import httpx
+from ._pool import Connection, Pool
 
 T = TypeVar("T")
 
-Step = Callable[[], Awaitable[float | None]]
-"""One run of a background job. It returns the delay before the next run, or None to stop."""
 
-# Without a limit, watches and waiting locks cannot use up the connections that lease renewals need.
-_LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=64)
+class Signal(ABC):
+    """Wakes one waiter."""
 
+    @abstractmethod
+    def set(self) -> None: ...
 
-class Runtime(Protocol):
-    async def send(self, request: httpx.Request) -> httpx.Response:
-        """Returns the response as soon as its headers have arrived."""
-
-    async def read(self, response: httpx.Response) -> bytes: ...
-
-    def chunks(self, response: httpx.Response) -> AsyncIterator[bytes]: ...
-
-    async def discard(self, response: httpx.Response) -> None: ...
-
-    async def sleep(self, seconds: float) -> None: ...
-
-    def exclusively(self) -> AbstractAsyncContextManager[None]:
-        """Holds the runtime's mutex."""
-
-    def repeat(self, step: Step, delay: float) -> Callable[[], object]:
-        """Starts a background job, and returns the function that stops it."""
-
-    async def close(self) -> None: ...
+    @abstractmethod
+    async def wait(self, seconds: float) -> bool:
+        """Returns whether the signal was set in time, and resets it."""
 
 
-class AsyncioRuntime:
-    def __init__(self, tls: ssl.SSLContext | bool) -> None:
-        self._http = httpx.AsyncClient(verify=tls, limits=_LIMITS, trust_env=False)
-        self._mutex = asyncio.Lock()
+class Runtime(ABC):
+    """The resources of a client in one process and, for asyncio, in one event loop."""
 
-    async def send(self, request: httpx.Request) -> httpx.Response:
-        return await self._http.send(request, stream=True)
+    mutex: AbstractAsyncContextManager[None]
 
-    async def read(self, response: httpx.Response) -> bytes:
-        return await response.aread()
+    def __init__(self) -> None:
+        self.pool = Pool()
 
-    def chunks(self, response: httpx.Response) -> AsyncIterator[bytes]:
-        return response.aiter_bytes()
-
-    async def discard(self, response: httpx.Response) -> None:
-        await response.aclose()
-
-    async def sleep(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
-
-    def exclusively(self) -> AbstractAsyncContextManager[None]:
-        return self._mutex
-
-    def repeat(self, step: Step, delay: float) -> Callable[[], object]:
-        async def loop(pause: float | None) -> None:
-            while pause is not None:
-                await asyncio.sleep(pause)
-                pause = await step()
-
-        return asyncio.create_task(loop(delay)).cancel
-
-    async def close(self) -> None:
-        await self._http.aclose()
-
-
-class BlockingRuntime:
-    def __init__(self, tls: ssl.SSLContext | bool) -> None:
-        self._tls = tls
-        self._clients: dict[int, httpx.Client] = {}
-        self._mutexes: dict[int, threading.Lock] = {}
+    @staticmethod
+    @abstractmethod
+    def scope() -> Hashable:
+        """Identifies the callers in this process that can share a runtime."""
 
     @property
-    def _http(self) -> httpx.Client:
-        """The connections of this process. On an inherited connection, it could read another process's response."""
-        pid = os.getpid()
-        if pid not in self._clients:
-            self._clients.setdefault(pid, httpx.Client(verify=self._tls, limits=_LIMITS, trust_env=False))
-        return self._clients[pid]
+    def has_ended(self) -> bool:
+        """Whether the scope can have no more callers."""
+        return False
 
-    async def send(self, request: httpx.Request) -> httpx.Response:
-        return self._http.send(request, stream=True)
+    @abstractmethod
+    async def connect(self, host: str, port: int, tls: ssl.SSLContext | None, deadline: float) -> Connection: ...
 
-    async def read(self, response: httpx.Response) -> bytes:
-        return response.read()
+    @abstractmethod
+    async def sleep(self, seconds: float) -> None: ...
 
-    async def chunks(self, response: httpx.Response) -> AsyncIterator[bytes]:
-        for chunk in response.iter_bytes():
-            yield chunk
+    @abstractmethod
+    def signal(self) -> Signal: ...
 
-    async def discard(self, response: httpx.Response) -> None:
-        response.close()
+    @abstractmethod
+    def start(self, work: Coroutine[Any, Any, None]) -> Callable[[], object]:
+        """Runs work in the background. The result cancels it in asyncio, whereas a thread has to return by itself."""
 
-    async def sleep(self, seconds: float) -> None:
-        time.sleep(seconds)  # noqa: ASYNC251
+    @abstractmethod
+    def protect(self, work: Coroutine[Any, Any, T]) -> Callable[[], Awaitable[T]]:
+        """Starts work that neither a cancellation nor a signal interrupts. The result waits for it."""
 
-    @asynccontextmanager
-    async def exclusively(self) -> AsyncIterator[None]:
-        # An inherited mutex can be held by a thread that does not exist in the forked process.
-        with self._mutexes.setdefault(os.getpid(), threading.Lock()):
-            yield
-
-    def repeat(self, step: Step, delay: float) -> Callable[[], object]:
-        stopped = threading.Event()
-
-        def loop(pause: float | None) -> None:
-            while pause is not None and not stopped.wait(pause):
-                pause = run(step())
-
-        threading.Thread(target=loop, args=(delay,), name="kvstore-lease", daemon=True).start()
-        return stopped.set
-
-    async def close(self) -> None:
-        self._http.close()
+    @abstractmethod
+    async def wait_for_protected(self) -> None: ...
 
 
 def run(work: Awaitable[T]) -> T:
-    """Executes a coroutine that uses a `BlockingRuntime`."""
+    """Executes a coroutine that does not suspend."""
     try:
         next(work.__await__())
     except StopIteration as finished:

@@ -1,19 +1,25 @@
-import time
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar
+from contextvars import ContextVar
+from datetime import datetime
+from typing import TypeVar
 
-from . import op, when
+from . import _clock, op, when
+from ._call import Call
+from ._codec import with_codec
 from ._errors import KvError
-from ._reads import get_entry, read_pages
-from ._transport import Call, Transport, backoff
+from ._reads import JsonReader, get_entry, read_pages
+from ._transport import Transport, backoff
 from ._types import Bytes, Entry, Range
-from ._wire import Json, range_query, read_entry, to_bytes, to_json
+from ._wire import Json, range_query, read_entry, to_bytes, to_range
 from .update import Update
 
 T = TypeVar("T")
 
+_SELF_CONFLICTS_MAX = 4
+_running: ContextVar["Transaction | None"] = ContextVar("kvstore_transaction", default=None)
 
-class Transaction:
+
+class Transaction(JsonReader):
     """One attempt of a transaction function. Its writes are buffered until the commit, and its reads see them."""
 
     def __init__(self, transport: Transport) -> None:
@@ -22,6 +28,9 @@ class Transaction:
         """One condition for each read. All of them hold if nothing that was read has changed."""
         self._reads: dict[bytes, Entry | None] = {}
         self._writes: dict[bytes, Json] = {}
+        self._jobs: list[Json] = []
+        self._self_conflict: bytes | None = None
+        """A key that the function has read through this attempt, and then written through the client."""
         self._is_finished = False
 
     async def get(self, key: Bytes) -> Entry | None:
@@ -34,14 +43,9 @@ class Transaction:
             self._conditions.append(when.mod_revision(key, "==", entry.mod_revision if entry else 0).json)
         return self._reads[key]
 
-    async def get_json(self, key: Bytes, default: Any = None) -> Any:
-        """Returns the key's value parsed as JSON, or the default if it is missing."""
-        entry = await self.get(key)
-        return entry.json() if entry else default
-
     async def scan(self, keys: Bytes | Range, *, limit: int | None = None, reverse: bool = False) -> list[Entry]:
         """Returns the entries of a prefix or a range. The transaction also conflicts with keys that others add."""
-        bounds = keys if isinstance(keys, Range) else Range(prefix=keys)
+        bounds = to_range(keys)
         prefix, start, end = to_bytes(bounds.prefix), to_bytes(bounds.start), to_bytes(bounds.end)
         written = {
             key: self._entry_after_write(key)
@@ -53,26 +57,57 @@ class Transaction:
         needed = None if limit is None else limit + len(written)
         async for page in read_pages(self._transport, range_query(keys) | {"reverse": reverse}, needed):
             self._conditions.append({"unchanged": page["readToken"]})
-            stored |= {entry.key: entry for entry in map(read_entry, page["items"])}
+            items = (read_entry(item, self._transport.codec) for item in page["items"])
+            stored |= {entry.key: entry for entry in items}
         entries = [entry for entry in (stored | written).values() if entry]
         return sorted(entries, key=lambda entry: entry.key, reverse=reverse)[:limit]
 
-    def put(self, key: Bytes, value: Bytes, *, ttl: float | None = None, lease: str | None = None) -> None:
-        self._write(key, op.put(key, value, ttl=ttl, lease=lease).json)
+    def put(
+        self, key: Bytes, value: Bytes, *, ttl: float | None = None, keep_ttl: bool = False, lease: str | None = None
+    ) -> None:
+        """Stores a value. It clears the key's TTL unless `ttl` or `keep_ttl` is set."""
+        write = op.put(key, value, ttl=ttl, keep_ttl=keep_ttl, lease=lease).json
+        if keep_ttl and (earlier := self._writes.get(to_bytes(key))):
+            # This write replaces the earlier one, so it takes over that one's effect on the TTL.
+            put = earlier.get("put", {})
+            write["put"] |= {"keepTtl": put.get("keepTtl"), "ttlMs": put.get("ttlMs") or write["put"]["ttlMs"]}
+        self._write(key, write)
 
-    def put_json(self, key: Bytes, value: object, *, ttl: float | None = None, lease: str | None = None) -> None:
-        self.put(key, to_json(value), ttl=ttl, lease=lease)
+    def put_json(
+        self, key: Bytes, value: object, *, ttl: float | None = None, keep_ttl: bool = False, lease: str | None = None
+    ) -> None:
+        """Stores a value as JSON, like `put`."""
+        self.put(key, self._transport.codec.encode(value), ttl=ttl, keep_ttl=keep_ttl, lease=lease)
+
+    async def set_ttl(self, key: Bytes, ttl: float | None) -> bool:
+        """Changes only the key's TTL, and returns whether the key exists. None clears the TTL."""
+        if entry := await self.get(key):
+            self.put(key, entry.value, ttl=ttl, lease=entry.lease if ttl is None else None)
+        return entry is not None
+
+    def enqueue(self, queue: str, payload: Bytes, *, not_before: datetime | None = None) -> None:
+        """Adds a job to a queue of this keyspace if the transaction commits."""
+        self._raise_if_finished()
+        self._jobs.append(op.enqueue(queue, payload, not_before=not_before).json)
+
+    def enqueue_json(self, queue: str, value: object, *, not_before: datetime | None = None) -> None:
+        """Adds a job whose payload is JSON, like `enqueue`."""
+        self.enqueue(queue, self._transport.codec.encode(value), not_before=not_before)
 
     def delete(self, key: Bytes) -> None:
+        """Deletes a key if it exists."""
         self._write(key, op.delete(key).json)
 
     def update(self, key: Bytes, change: Update, *, ttl: float | None = None, lease: str | None = None) -> None:
         """Applies an atomic update at the commit. It must be the key's only write, and no read may follow it."""
         self._write(key, op.update(key, change, ttl=ttl, lease=lease).json)
 
-    def _write(self, key: Bytes, write: Json) -> None:
+    def _raise_if_finished(self) -> None:
         if self._is_finished:
             raise RuntimeError("The transaction function has returned. Finish all its work inside it.")
+
+    def _write(self, key: Bytes, write: Json) -> None:
+        self._raise_if_finished()
         earlier = self._writes.get(to_bytes(key))
         if earlier and ("update" in earlier or "update" in write):
             raise ValueError("An atomic update must be the only write of its key in a transaction. Use get and put.")
@@ -82,34 +117,60 @@ class Transaction:
         write = self._writes[key]
         if "update" in write:
             raise ValueError("A transaction cannot read a key after updating it. Use get and put.")
-        return Entry(key, write["put"]["valueBase64"]) if "put" in write else None
+        put = write.get("put")
+        return with_codec(Entry(key, put["valueBase64"], lease=put["lease"]), self._transport.codec) if put else None
+
+
+def note_write(transport: Transport, key: Bytes) -> None:
+    """Records a write through the client, in case a transaction function is making it."""
+    attempt = _running.get()
+    if attempt and attempt._transport is transport and to_bytes(key) in attempt._reads:
+        attempt._self_conflict = to_bytes(key)
 
 
 async def run_transaction(
     transport: Transport, path: str, members: Json, body: Callable[[Transaction], Awaitable[T]]
 ) -> T:
     """Runs the function until its reads are still valid at the commit, which is posted to the path with the members."""
-    deadline = time.monotonic() + transport.timeout
-    conflicts = 0
+    deadline = _clock.after(transport.settings.timeout)
+    conflicts = self_conflicts = 0
     while True:
         attempt = Transaction(transport)
-        check = Call("POST", f"{transport.keyspace}/transactions", {"if": attempt._conditions})
+        check = Call("transaction", "POST", f"{transport.keyspace}/transactions", {"if": attempt._conditions})
         try:
-            result = await body(attempt)
+            result = await _run_attempt(attempt, body)
         except Exception:
             # The reads are no snapshot, so the error counts only if the function has seen a consistent state.
             if not attempt._conditions or (await transport.json(check))["succeeded"]:
                 raise
         else:
-            attempt._is_finished = True
+            writes = [*attempt._writes.values(), *attempt._jobs]
             # The server refuses an empty transaction, but completing a job needs no other writes.
-            if path == check.path and not attempt._conditions and not attempt._writes:
+            if path == check.path and not attempt._conditions and not writes:
                 return result
-            commit = members | {"if": attempt._conditions, "then": list(attempt._writes.values())}
-            if (await transport.json(Call("POST", path, commit, is_write=True)))["succeeded"]:
+            commit = members | {"if": attempt._conditions, "then": writes}
+            call = Call("transaction", "POST", path, commit, headers={"Prefer": "return=minimal"}, is_write=True)
+            if (await transport.json(call))["succeeded"]:
                 return result
         conflicts += 1
-        if time.monotonic() >= deadline:
+        self_conflicts = self_conflicts + 1 if attempt._self_conflict else 0
+        if self_conflicts == _SELF_CONFLICTS_MAX:
+            raise KvError(
+                "CONFLICT",
+                f"The transaction function reads {attempt._self_conflict!r} and writes it through the client, so it "
+                "conflicts with itself. Write it through the transaction.",
+            )
+        if _clock.now() >= deadline:
             detail = f"The transaction conflicted {conflicts} times. Read fewer keys, or use atomic updates."
             raise KvError("CONFLICT", detail)
         await transport.runtime.sleep(backoff(conflicts))
+
+
+async def _run_attempt(attempt: Transaction, body: Callable[[Transaction], Awaitable[T]]) -> T:
+    outer = _running.get()
+    _running.set(attempt)
+    try:
+        return await body(attempt)
+    finally:
+        attempt._is_finished = True
+        _running.set(outer)

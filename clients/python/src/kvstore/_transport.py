@@ -1,43 +1,29 @@
 import json
-import math
 import os
 import random
 import ssl
-import time
 import uuid
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
-from typing import Any
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
-import httpx
-
+from . import _clock
+from ._call import Call
+from ._codec import Codec
 from ._errors import KvError
+from ._json import dumps
+from ._process import ProcessState
+from ._response import Response
 from ._runtime import Runtime
-from ._wire import Json, segment, to_json
+from ._settings import Endpoint, Settings
+from ._wire import segment
+
+if TYPE_CHECKING:
+    from opentelemetry.trace import Span, Tracer
 
 # Nodes remember a result for five minutes. A later retry could apply the write again.
 _WRITE_TIMEOUT_MAX = 240
 _SEQUENCE_MAX = 1_000_000
-
-POLL = 10
-"""The longest wait of one request. A longer wait repeats the request, which detects a node that no longer answers."""
-
-
-@dataclass(frozen=True)
-class Call:
-    method: str
-    path: str
-    """The path after /v1/."""
-    body: bytes | Json | None = None
-    query: Json = field(default_factory=dict)
-    headers: dict[str, str] = field(default_factory=dict)
-    is_write: bool = False
-    """Whether the call needs an idempotency key to be safe to repeat."""
-    is_stream: bool = False
-    """Whether the caller reads and closes the response."""
-    wait: float = 0
-    """How long the server may stay silent on purpose, which extends the time limits."""
-    attempt_timeout: float | None = None
+_UNTRUSTED = "UNTRUSTED_CERTIFICATE"
 
 
 def backoff(failures: int) -> float:
@@ -45,92 +31,112 @@ def backoff(failures: int) -> float:
     return random.uniform(0, min(0.01 * 2 ** min(failures, 7), 1))
 
 
-def poll_time(deadline: float) -> float:
-    return min(max(deadline - time.monotonic(), 0), POLL)
-
-
-def deadline_after(wait: float | None) -> float:
-    return math.inf if wait is None else time.monotonic() + wait
+def network_error(endpoint: Endpoint, cause: OSError, *, outcome_unknown: bool = False) -> KvError:
+    code = "DEADLINE_EXCEEDED" if isinstance(cause, TimeoutError) else "UNAVAILABLE"
+    detail = f"{endpoint.url} did not answer: {cause!r}"
+    if isinstance(cause, ssl.SSLCertVerificationError):
+        code = _UNTRUSTED
+        detail = (
+            f"The certificate of {endpoint.url} is not trusted: {cause.verify_message}. Pass the cluster's certificate "
+            "authority in AuthorityFile or tls, and connect to a name that the certificate contains."
+        )
+    elif getattr(cause, "reason", None) == "WRONG_VERSION_NUMBER":
+        detail += ". The port does not seem to use TLS."
+    error = KvError(code, detail, outcome_unknown=outcome_unknown)
+    error.__cause__ = cause
+    return error
 
 
 class Transport:
-    """Sends requests to the first node that works. It signs in, retries, and applies each write exactly once."""
+    """Sends requests to a node that works. It signs in, retries, and applies each write exactly once."""
 
     def __init__(
-        self,
-        new_runtime: Callable[[ssl.SSLContext | bool], Runtime],
-        endpoints: str | Sequence[str],
-        keyspace: str,
-        credentials: tuple[str, str] | None,
-        tls: ssl.SSLContext | None,
-        timeout: float,
-        attempt_timeout: float,
+        self, runtime_type: type[Runtime], settings: Settings, spread: bool, codec: Codec, tracer: "Tracer | None"
     ) -> None:
-        listed = endpoints.split(",") if isinstance(endpoints, str) else endpoints
-        self._endpoints = [endpoint.strip().rstrip("/") for endpoint in listed]
-        for url in self._endpoints or [""]:
-            if not url.startswith(("http://", "https://")):
-                raise ValueError(f"'{url}' is not a valid endpoint. Expected http://HOST:PORT or https://HOST:PORT.")
-            if (credentials or tls) and not url.startswith("https:"):
-                raise ValueError(f"'{url}' does not use TLS, which credentials and tls require. Use https://.")
-        self.keyspace = f"keyspaces/{segment(keyspace)}"
+        self.settings = settings
+        self.codec = codec
+        self.keyspace = f"keyspaces/{segment(settings.keyspace)}"
         """The path of the client's keyspace."""
-        self.timeout = timeout
-        self.runtime = new_runtime(tls or True)
-        self._attempt_timeout = attempt_timeout
-        self._credentials = credentials
+        self.is_closed = False
+        self._tracer = tracer
         self._token: str | None = None
-        self._is_closed = False
-        self._node = 0
-        """Counts the failovers. The current node is this number modulo the number of endpoints."""
-        self._idle_keys: dict[int, list[tuple[str, int]]] = {}
-        """For each process id, the idempotency keys that no request is using, with their last sequence numbers."""
+        self._new_process = partial(ProcessState, settings.endpoints, spread, runtime_type)
+        self._processes: dict[int, ProcessState] = {}
+        """A forked process keeps its parent's state, because finalizing it could disturb the parent's connections."""
+
+    @property
+    def process(self) -> ProcessState:
+        pid = os.getpid()
+        return self._processes.get(pid) or self._processes.setdefault(pid, self._new_process())
+
+    @property
+    def runtime(self) -> Runtime:
+        return self.process.runtime
 
     async def close(self) -> None:
-        self._is_closed = True
-        await self.runtime.close()
+        self.is_closed = True
+        if runtimes := self.process.runtimes.copy():
+            for runtime in runtimes.values():
+                runtime.pool.close()
+            await self.runtime.wait_for_protected()
+
+    def raise_if_closed(self) -> None:
+        if self.is_closed:
+            raise KvError("CLOSED", "The client has been closed.")
 
     async def json(self, call: Call) -> Any:
         """Returns the response's JSON, or None if it has no content."""
         response = await self.send(call)
-        return response.json() if response.content else None
+        return json.loads(response.content) if response.content else None
 
-    async def send(self, call: Call) -> httpx.Response:
+    async def send(self, call: Call) -> Response:
+        if not self._tracer or call.is_stream:
+            return await self._number(call, None)
+        from ._tracing import trace
+
+        with trace(self._tracer, call, self.settings.keyspace) as span:
+            return await self._number(call, span)
+
+    async def _number(self, call: Call, span: "Span | None") -> Response:
+        """Gives a write its idempotency key, and sends the call."""
+        timeout = self.settings.timeout if call.timeout is None else min(call.timeout, self.settings.timeout)
         if not call.is_write:
-            return await self._retry(call, self.timeout)
-        # A forked process inherits the keys, and must not get the results of another process's requests.
-        idle_keys = self._idle_keys.setdefault(os.getpid(), [])
+            return await self._retry(call, timeout, span)
+        idle_keys = self.process.idle_keys
         try:
             key, sequence = idle_keys.pop()
         except IndexError:
             key, sequence = uuid.uuid4().hex, 0
         sequence += 1
-        headers = {"Idempotency-Key": key, "Idempotency-Sequence": str(sequence)}
+        call.headers |= {"Idempotency-Key": key, "Idempotency-Sequence": str(sequence)}
         try:
-            numbered = replace(call, headers=call.headers | headers)
-            return await self._retry(numbered, min(self.timeout, _WRITE_TIMEOUT_MAX))
+            return await self._retry(call, min(timeout, _WRITE_TIMEOUT_MAX), span)
         finally:
             if sequence < _SEQUENCE_MAX:
                 idle_keys.append((key, sequence))
 
-    async def _retry(self, call: Call, limit: float) -> httpx.Response:
-        body = to_json(call.body) if isinstance(call.body, dict) else call.body
-        deadline = time.monotonic() + call.wait + limit
-        attempt_timeout = call.attempt_timeout or self._attempt_timeout
-        may_have_applied = has_new_token = False
-        failures = 0
+    async def _retry(self, call: Call, timeout: float, span: "Span | None") -> Response:
+        body = dumps(call.body) if isinstance(call.body, dict) else call.body or b""
+        process, deadline = self.process, _clock.after(call.wait + timeout)
+        may_have_applied = has_new_token = has_answer = False
+        failures, patience = 0, 1
         while True:
-            node, token = self._node, None
+            endpoint = token = None
             try:
-                token = None if call.path == "tokens" else await self._sign_in(deadline)
-                node = self._node
+                if self.settings.credentials and call.path != "tokens":
+                    token = self._token or await self._sign_in(call, deadline)
                 # A pause or a slow sign-in can outlast the time for which the nodes remember an earlier attempt.
-                if may_have_applied and time.monotonic() >= deadline:
+                if may_have_applied and _clock.now() >= deadline:
                     raise KvError("DEADLINE_EXCEEDED", "The request's time limit passed before it could be retried.")
-                left = max(deadline - time.monotonic(), 0.001)
-                return await self._attempt(call, body, token, min(call.wait + attempt_timeout, left))
+                endpoint = process.endpoint
+                if span:
+                    address: dict[str, str | int] = {"server.address": endpoint.host, "server.port": endpoint.port}
+                    span.set_attributes(address)
+                    span.add_event("attempt", address | {"kvstore.attempt": failures + 1})
+                return await self._attempt(call, body, token, endpoint, patience, deadline)
             except KvError as error:
                 may_have_applied |= error.outcome_unknown
+                has_answer |= error.status is not None
                 # These statuses report the write's result, which is the same for all attempts.
                 if error.status not in (404, 409, 412):
                     error.outcome_unknown = may_have_applied
@@ -139,66 +145,86 @@ class Transport:
                         self._token = None
                     has_new_token = True
                     continue
-                if not error.is_transient:
+                if not endpoint or not (error.is_transient or error.code == _UNTRUSTED):
                     raise
-                # Concurrent requests that fail on one node cause a single failover.
-                if self._node == node:
-                    self._node = node + 1
+                if span:
+                    span.add_event("attempt failed", {"kvstore.attempt": failures + 1, "error.type": error.code})
+                # One node can have a bad certificate, but waiting does not help if no other node answers either.
+                if error.code == _UNTRUSTED and not has_answer and failures + 1 >= len(process.endpoints):
+                    raise
+                process.fail_over(endpoint, error)
                 if error.code == "DEADLINE_EXCEEDED":
-                    attempt_timeout *= 2
+                    patience *= 2
                 delay = error.retry_after + backoff(failures)
-                if time.monotonic() + delay >= deadline:
+                if _clock.after(delay) >= deadline or (call.is_wanted and not call.is_wanted()):
                     raise
             failures += 1
-            await self.runtime.sleep(delay)
+            await process.runtime.sleep(delay)
 
-    async def _attempt(self, call: Call, body: bytes | None, token: str | None, limit: float) -> httpx.Response:
-        if self._is_closed:
-            raise KvError("CLOSED", "The client has been closed.")
-        endpoint = self._endpoints[self._node % len(self._endpoints)]
-        authorization = {"Authorization": f"Bearer {token}"} if token else {}
-        request = httpx.Request(
-            call.method,
-            f"{endpoint}/v1/{call.path}",
-            params={name: value for name, value in call.query.items() if value is not None},
-            headers=call.headers | {"Sec-KvStore-Client": "1"} | authorization,
-            content=body,
-            extensions={"timeout": httpx.Timeout(limit, connect=max(limit - call.wait, min(limit, 1))).as_dict()},
-        )
+    async def _attempt(
+        self, call: Call, body: bytes, token: str | None, endpoint: Endpoint, patience: int, deadline: float
+    ) -> Response:
+        """Sends the request once. `patience` multiplies the time limits of the attempt."""
+        timeout = call.attempt_timeout or self.settings.attempt_timeout
+        connect_timeout = min(timeout, self.settings.attempt_timeout)
+        request = call.head(endpoint, token, body) + body
+        response = await self._connect(call, endpoint, min(_clock.after(connect_timeout * patience), deadline))
+        deadline = min(_clock.after(call.wait + timeout * patience), deadline)
         may_write = call.method != "GET" and call.path != "tokens"
+        is_streaming = False
         try:
-            response = await self.runtime.send(request)
-            if call.is_stream and response.is_success:
+            await response.connection.send(request, deadline)
+            await response.read_head(deadline)
+            if is_streaming := call.is_stream and response.status < 300:
                 return response
-            try:
-                content = await self.runtime.read(response)
-            finally:
-                await self.runtime.discard(response)
-        except (httpx.TransportError, ssl.SSLError) as cause:
-            raise KvError(
-                "DEADLINE_EXCEEDED" if isinstance(cause, httpx.TimeoutException) else "UNAVAILABLE",
-                f"{endpoint} did not answer: {cause!r}",
-                outcome_unknown=may_write and not isinstance(cause, httpx.ConnectError | httpx.ConnectTimeout),
-            ) from cause
-        if response.is_success:
+            await response.read_content(deadline)
+        except OSError as cause:
+            if self.is_closed and not call.is_cleanup:
+                raise KvError("CLOSED", "The client was closed during the call.", outcome_unknown=may_write) from None
+            self.runtime.pool.discard(endpoint)
+            raise network_error(endpoint, cause, outcome_unknown=may_write) from cause
+        finally:
+            if not is_streaming:
+                response.close()
+        if response.status < 300:
             return response
-        if response.headers.get("Content-Type") == "application/problem+json":
-            raise KvError.from_problem(json.loads(content))
-        status = response.status_code
+        if response.headers.get(b"content-type") == b"application/problem+json":
+            raise KvError.from_problem(json.loads(response.content))
         raise KvError(
-            "UNAVAILABLE" if status >= 500 or status == 429 else "INTERNAL",
-            f"{endpoint} returned the status {status} without an error of KvStore's HTTP API.",
-            status=status,
+            "UNAVAILABLE" if response.status >= 500 or response.status == 429 else "INTERNAL",
+            f"{endpoint.url} returned the status {response.status} without an error of KvStore's HTTP API.",
+            status=response.status,
             outcome_unknown=may_write,
         )
 
-    async def _sign_in(self, deadline: float) -> str | None:
+    async def _connect(self, call: Call, endpoint: Endpoint, deadline: float) -> Response:
+        """Returns an empty response that owns a connection to the node."""
+        runtime = self.runtime
+        if not call.is_cleanup:
+            self.raise_if_closed()
+        try:
+            connection = runtime.pool.take(endpoint) or await runtime.connect(
+                endpoint.host, endpoint.port, self.settings.tls() if endpoint.has_tls else None, deadline
+            )
+        except OSError as cause:
+            raise network_error(endpoint, cause) from cause
+        if not call.is_cleanup:
+            runtime.pool.interruptible.add(connection)
+        # The client can have been closed since the check above.
+        if self.is_closed:
+            runtime.pool.close()
+        return Response(endpoint, connection, runtime.pool, is_stream=call.is_stream)
+
+    async def _sign_in(self, call: Call, deadline: float) -> str | None:
         """Returns the bearer token. Concurrent requests share one sign-in, and their wait counts toward `deadline`."""
-        token = self._token
-        if token is None and self._credentials:
-            name, password = self._credentials
-            async with self.runtime.exclusively():
-                call = Call("POST", "tokens", {"name": name, "password": password})
-                left = deadline - time.monotonic()
-                token = self._token = self._token or (await self._retry(call, left)).json()["token"]
+        async with self.runtime.mutex:
+            token = self._token
+            if token is None and self.settings.credentials:
+                name, password = self.settings.credentials
+                body = {"name": name, "password": password() if callable(password) else password}
+                sign_in = Call("sign_in", "POST", "tokens", body, is_cleanup=call.is_cleanup, is_wanted=call.is_wanted)
+                # A busy node hashes passwords slowly.
+                sign_in.attempt_timeout = max(self.settings.attempt_timeout, self.settings.timeout / 2)
+                response = await self._retry(sign_in, deadline - _clock.now(), None)
+                token = self._token = json.loads(response.content)["token"]
         return token

@@ -5,6 +5,7 @@ import re
 import struct
 from datetime import UTC, date, datetime
 from decimal import Context, Decimal, Inexact
+from typing import Any, SupportsIndex
 from urllib.parse import unquote
 from uuid import UUID
 
@@ -24,6 +25,10 @@ class _PreciseTime(datetime):
     """A decoded time. It keeps the seventh decimal place, so that it encodes to the same key again."""
 
     last_digit = "0"
+
+    def __reduce_ex__(self, protocol: SupportsIndex) -> tuple[Any, ...]:
+        """Keeps the digit in copies and pickles."""
+        return *super().__reduce_ex__(protocol)[:2], self.__dict__
 
 
 def tuple_key(name: str, *elements: TupleElement) -> str:

@@ -1,8 +1,9 @@
 """The values that the blocking client and the asyncio client share."""
 
-import json
 from dataclasses import dataclass
-from typing import Any, Literal, Self
+from typing import Literal, Self
+
+from ._codec import Decodable
 
 Bytes = bytes | str
 """A key or a value. A string stands for its UTF-8 encoding."""
@@ -21,6 +22,10 @@ class Range:
     start: Bytes = b""
     end: Bytes = b""
 
+    def __post_init__(self) -> None:
+        if self.prefix is None or self.start is None or self.end is None:
+            raise TypeError('A prefix or a bound must not be None. To select all keys, pass "".')
+
     @classmethod
     def single(cls, key: Bytes) -> Self:
         """Returns the range that contains only the key."""
@@ -28,7 +33,7 @@ class Range:
 
 
 @dataclass(frozen=True)
-class Entry:
+class Entry(Decodable):
     """A key with its value."""
 
     key: bytes
@@ -42,17 +47,15 @@ class Entry:
     ttl: float | None = None
     """The remaining time to live, if the key has one."""
 
-    @property
-    def text(self) -> str:
-        """The value as UTF-8 text."""
-        return self.value.decode()
+    def _content(self) -> tuple[bytes, str]:
+        return self.value, f"value of {self.key!r}"
 
-    def json(self) -> Any:
-        """Parses the value as JSON."""
-        try:
-            return json.loads(self.value)
-        except ValueError as error:
-            raise ValueError(f"The value of {self.key!r} is not valid JSON.") from error
+
+@dataclass(frozen=True)
+class Page:
+    entries: list[Entry]
+    cursor: str | None
+    """The argument `cursor` for the next page, or None after the last one. It is safe in a URL and never expires."""
 
 
 @dataclass(frozen=True)
@@ -78,6 +81,8 @@ class OperationResult:
     """The entries of a get, or the key and the value that an update returned."""
     count: int
     """The number of keys that a get matched, a delete removed or an update changed."""
+    id: str | None = None
+    """The id of an enqueued job."""
 
 
 @dataclass(frozen=True)
@@ -86,6 +91,8 @@ class CommitResult:
     """Whether all conditions held."""
     results: list[OperationResult]
     """One result for each operation that ran."""
+    warning: str | None = None
+    """A likely mistake, such as an integer condition on a value that ends with a newline."""
 
 
 @dataclass(frozen=True)
@@ -118,4 +125,24 @@ class JobPolicy:
     """The delay after the first failure, which then doubles."""
     max_retry_delay: float = 300
     keyspace_locks: bool = False
-    """Set this if the queue's .NET workers use `KvLockScope.Keyspace`."""
+    """Set this if the queue's .NET workers use `KvLockScope.Keyspace`. The client's `lock_scope` also sets it."""
+
+
+@dataclass(frozen=True)
+class QueueStatus:
+    ready: int
+    delayed: int
+    dead_letters: int
+
+
+@dataclass(frozen=True)
+class DeadLetter(Decodable):
+    """A job that has used up its attempts."""
+
+    id: str
+    payload: bytes
+    attempts: int
+    reason: str
+
+    def _content(self) -> tuple[bytes, str]:
+        return self.payload, f"payload of job {self.id}"

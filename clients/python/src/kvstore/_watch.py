@@ -1,45 +1,67 @@
 from collections import deque
-from collections.abc import AsyncIterator
-from typing import Self
+from typing import Self, cast
 
+from . import _clock
+from ._codec import Codec
 from ._errors import KvError
-from ._events import Event
+from ._events import EventStream
 from ._types import Change
-from ._wire import read_entry
+from ._wire import Json, read_entry
 
 
 class Watch:
     """Iterates over the changes of some keys, without gaps or duplicates across failovers.
 
-    The iteration raises COMPACTED if it falls behind the history that the cluster keeps. Cancelling a wait for the
-    next change, as a timeout does, closes the watch, and the next iteration raises CLOSED.
+    It raises COMPACTED if it falls behind the history that the cluster keeps. A wait that is cancelled loses no change.
     """
 
-    def __init__(self, first: Event, events: AsyncIterator[Event], after: str | None) -> None:
+    def __init__(self, events: EventStream, after: str | None, codec: Codec) -> None:
         self._events = events
-        self._resume_token = after
-        self._accept(first)
+        self._codec = codec
+        self._pending = deque[Json]()
+        self._resume_token = self._received_token = after
+        self._is_closed = self._ends_quietly = False
 
     @property
     def resume_token(self) -> str | None:
         """The argument `after` for a later watch. It never skips a change, but can repeat some of the last batch."""
         return self._resume_token if self._pending else self._received_token
 
+    async def next(self, timeout: float | None = None) -> Change | None:
+        """Returns the next change, or None after the timeout. It raises CLOSED once the watch has been closed."""
+        deadline = _clock.after(timeout)
+        while not self._pending and not self._is_closed:
+            if not await self._receive(deadline):
+                return None
+        if self._is_closed:
+            raise KvError("CLOSED", "The watch has been closed. Start another one after its resume_token.")
+        change = self._pending.popleft()
+        previous = read_entry(change["previous"], self._codec) if "previous" in change else None
+        return Change(change["type"], read_entry(change["entry"], self._codec), previous)
+
+    def close(self) -> None:
+        """Ends the watch and any loop over it. Any thread can close a blocking watch."""
+        self._ends_quietly = True
+        self._close()
+
     def __aiter__(self) -> Self:
         return self
 
     async def __anext__(self) -> Change:
-        while not self._pending:
-            self._resume_token = self._received_token
-            try:
-                self._accept(await anext(self._events))
-            except StopAsyncIteration:
-                detail = "The watch was closed, cancelled or has failed. Start another one after its resume_token."
-                raise KvError("CLOSED", detail) from None
-        change = self._pending.popleft()
-        previous = read_entry(change["previous"]) if "previous" in change else None
-        return Change(change["type"], read_entry(change["entry"]), previous)
+        try:
+            return cast(Change, await self.next())
+        except KvError:
+            if self._ends_quietly:
+                raise StopAsyncIteration from None
+            raise
 
-    def _accept(self, event: Event) -> None:
-        self._pending = deque(event.data["changes"])
-        self._received_token = event.id
+    async def _receive(self, deadline: float) -> bool:
+        if event := await self._events.next(deadline):
+            self._resume_token = self._received_token
+            self._pending.extend(event.data["changes"])
+            self._received_token = event.id
+        return event is not None
+
+    def _close(self) -> None:
+        self._is_closed = True
+        self._events.close()

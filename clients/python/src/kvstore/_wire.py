@@ -1,11 +1,12 @@
 """Converts values to and from the forms of the HTTP API."""
 
 import base64
-import json
 import math
+from datetime import datetime, timedelta
 from typing import Any
 from urllib.parse import quote
 
+from ._codec import Codec, with_codec
 from ._types import Bytes, Entry, Fence, OperationResult, Range
 
 Json = dict[str, Any]
@@ -19,13 +20,14 @@ def to_bytes(data: Bytes) -> bytes:
     return bytes(data)
 
 
-def to_json(value: object) -> bytes:
-    """Serializes a value. Bytes become base64, as they do in .NET's serializer."""
-    return json.dumps(value, separators=(",", ":"), allow_nan=False, ensure_ascii=False, default=_base64).encode()
-
-
 def milliseconds(seconds: float | None) -> int | None:
+    if isinstance(seconds, str | timedelta):
+        raise TypeError(f"Expected a number of seconds, but got {type(seconds).__name__}.")
     return None if seconds is None else math.ceil(seconds * 1000)
+
+
+def due_member(not_before: datetime | None) -> Json:
+    return {"notBeforeMs": not_before and milliseconds(not_before.timestamp())}
 
 
 def segment(name: str) -> str:
@@ -41,14 +43,17 @@ def url_key(key: Bytes) -> str:
 
 def key_query(**keys: Bytes) -> Json:
     """Returns the query parameters that select keys, in the encoding that reaches every key."""
-    return {"keyEncoding": "base64url"} | {name: url_key(key) for name, key in keys.items() if key}
+    return {"keyEncoding": "base64url"} | {name: url_key(key) for name, key in keys.items() if to_bytes(key)}
+
+
+def to_range(keys: Bytes | Range) -> Range:
+    return keys if isinstance(keys, Range) else Range(prefix=keys)
 
 
 def range_query(keys: Bytes | Range) -> Json:
     """Returns the query parameters of a range or a prefix."""
-    if isinstance(keys, Range):
-        return key_query(prefix=keys.prefix, start=keys.start, end=keys.end)
-    return key_query(prefix=keys)
+    bounds = to_range(keys)
+    return key_query(prefix=bounds.prefix, start=bounds.start, end=bounds.end)
 
 
 def bytes_members(**members: Bytes) -> Json:
@@ -61,7 +66,9 @@ def keys_members(keys: Bytes | Range) -> Json:
         return bytes_members(key=keys)
     if keys.prefix and (keys.start or keys.end):
         raise ValueError("A range in an operation or a condition has either a prefix or bounds, but not both.")
-    return bytes_members(prefix=keys.prefix) if keys.prefix else bytes_members(start=keys.start, end=keys.end)
+    if to_bytes(keys.prefix):
+        return bytes_members(prefix=keys.prefix)
+    return bytes_members(start=keys.start, end=keys.end)
 
 
 def fence_member(fence: Fence | None) -> Json:
@@ -73,8 +80,8 @@ def read_bytes(members: Json, name: str) -> bytes:
     return to_bytes(members.get(name, "")) if encoded is None else base64.b64decode(encoded)
 
 
-def read_entry(members: Json) -> Entry:
-    return Entry(
+def read_entry(members: Json, codec: Codec) -> Entry:
+    entry = Entry(
         read_bytes(members, "key"),
         read_bytes(members, "value"),
         int(members.get("modRevision", 0)),
@@ -83,16 +90,11 @@ def read_entry(members: Json) -> Entry:
         members.get("lease"),
         members["ttlMs"] / 1000 if "ttlMs" in members else None,
     )
+    return with_codec(entry, codec)
 
 
-def read_result(members: Json) -> OperationResult:
+def read_result(members: Json, codec: Codec) -> OperationResult:
     if "changed" in members:
-        return OperationResult([read_entry(members)], int(members["changed"]))
-    entries = [read_entry(item) for item in members.get("items", ())]
-    return OperationResult(entries, members.get("count") or members.get("deleted", 0))
-
-
-def _base64(value: object) -> str:
-    if not isinstance(value, bytes):
-        raise TypeError(f"A value of type {type(value).__name__} has no JSON form.")
-    return base64.b64encode(value).decode()
+        return OperationResult([read_entry(members, codec)], int(members["changed"]))
+    entries = [read_entry(item, codec) for item in members.get("items", ())]
+    return OperationResult(entries, members.get("count") or members.get("deleted", 0), members.get("id"))

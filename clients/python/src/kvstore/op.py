@@ -1,9 +1,10 @@
 """The operations of `Client.commit`. `keys` is one key or a `Range`."""
 
 from dataclasses import dataclass
+from datetime import datetime
 
 from ._types import Bytes, Range
-from ._wire import Json, bytes_members, keys_members, milliseconds
+from ._wire import Json, bytes_members, due_member, keys_members, milliseconds
 from .update import Update
 
 
@@ -20,8 +21,22 @@ def count(keys: Bytes | Range) -> Operation:
     return Operation({"get": keys_members(keys) | {"countOnly": True}})
 
 
-def put(key: Bytes, value: Bytes, *, ttl: float | None = None, lease: str | None = None) -> Operation:
-    return Operation({"put": bytes_members(key=key, value=value) | {"ttlMs": milliseconds(ttl), "lease": lease}})
+def put(
+    key: Bytes, value: Bytes, *, ttl: float | None = None, keep_ttl: bool = False, lease: str | None = None
+) -> Operation:
+    """Stores a value. It clears the key's TTL unless `ttl` or `keep_ttl` is set."""
+    expiry = {"ttlMs": milliseconds(ttl), "keepTtl": keep_ttl or None, "lease": lease}
+    return Operation({"put": bytes_members(key=key, value=value) | expiry})
+
+
+def set_ttl(key: Bytes, ttl: float | None) -> Operation:
+    """Changes only the TTL, and None clears it. A missing key fails the whole commit."""
+    return Operation({"setTtl": bytes_members(key=key) | {"ttlMs": milliseconds(ttl)}})
+
+
+def enqueue(queue: str, payload: Bytes, *, not_before: datetime | None = None) -> Operation:
+    """Adds a job to a queue of the client's keyspace. The result has the job's `id`."""
+    return Operation({"enqueue": {"queue": queue} | bytes_members(payload=payload) | due_member(not_before)})
 
 
 def delete(keys: Bytes | Range) -> Operation:

@@ -31,9 +31,13 @@ def keep_max(number: int) -> Update:
     return Update({"keepMax": number})
 
 
-def append(prefix: Bytes, value: Bytes) -> Update:
+def numbered_put(prefix: Bytes, value: Bytes) -> Update:
     """Increments the key as a counter, and stores the value under the prefix and the new number with 20 digits."""
     return Update({"append": bytes_members(prefix=prefix, value=value)})
+
+
+append = numbered_put
+"""The earlier name of `numbered_put`."""
 
 
 def json_patch(operations: Sequence[Mapping[str, object]]) -> Update:

@@ -1,0 +1,157 @@
+import asyncio
+import contextvars
+import functools
+import ssl
+from collections import deque
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
+from typing import Any, TypeVar, cast
+
+from . import _clock
+from ._pool import Connection, Pool
+from ._runtime import Runtime, Signal, run
+
+T = TypeVar("T")
+
+
+class AsyncioRuntime(Runtime):
+    def __init__(self) -> None:
+        super().__init__()
+        self.mutex = asyncio.Lock()
+        self._loop = asyncio.get_running_loop()
+        self._tasks: set[asyncio.Task[Any]] = set()
+        self._finalizer = _drain_at_shutdown(self.pool)
+        run(anext(self._finalizer))
+
+    @staticmethod
+    def scope() -> asyncio.AbstractEventLoop:
+        return asyncio.get_running_loop()
+
+    @property
+    def has_ended(self) -> bool:
+        return self._loop.is_closed()
+
+    async def connect(self, host: str, port: int, tls: ssl.SSLContext | None, deadline: float) -> Connection:
+        is_address = ":" in host or host.replace(".", "").isdigit()
+        async with asyncio.timeout(_clock.until(deadline)):
+            _, connection = await self._loop.create_connection(
+                _Connection, host, port, ssl=tls, happy_eyeballs_delay=None if is_address else 0.25
+            )
+        return connection
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    def signal(self) -> Signal:
+        return _Signal()
+
+    def start(self, work: Coroutine[Any, Any, None]) -> Callable[[], object]:
+        return self._keep(self._loop.create_task(work, context=contextvars.Context())).cancel
+
+    def protect(self, work: Coroutine[Any, Any, T]) -> Callable[[], Awaitable[T]]:
+        # anyio cancels every await in a cancelled scope, so the work needs a task of its own.
+        return functools.partial(asyncio.shield, self._keep(_ProtectedTask(work)))
+
+    async def wait_for_protected(self) -> None:
+        if tasks := [task for task in self._tasks if isinstance(task, _ProtectedTask)]:
+            await asyncio.wait(tasks)
+        # A transport closes its socket in the next iteration of the loop.
+        await asyncio.sleep(0)
+
+    def _keep(self, task: asyncio.Task[T]) -> asyncio.Task[T]:
+        """Holds a task until it is done, because the event loop has only a weak reference."""
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+
+async def _drain_at_shutdown(pool: Pool) -> AsyncGenerator[None, None]:
+    """`asyncio.run` closes all suspended generators before it closes its loop, and offers no other hook."""
+    try:
+        yield
+    finally:
+        pool.drain()
+
+
+class _ProtectedTask(asyncio.Task[T]):
+    """A task that `asyncio.run` waits for when it cancels the remaining tasks."""
+
+    def cancel(self, msg: object = None) -> bool:
+        return False
+
+
+class _Signal(Signal):
+    def __init__(self) -> None:
+        self._is_set = False
+        self._waiter: asyncio.Future[None] | None = None
+
+    def set(self) -> None:
+        self._is_set = True
+        self._wake()
+
+    async def wait(self, seconds: float) -> bool:
+        if not self._is_set:
+            if self._waiter:
+                raise RuntimeError("Another task is already waiting for this watch.")
+            loop = asyncio.get_running_loop()
+            self._waiter, timer = loop.create_future(), loop.call_later(seconds, self._wake)
+            try:
+                await self._waiter
+            finally:
+                self._waiter = None
+                timer.cancel()
+        was_set, self._is_set = self._is_set, False
+        return was_set
+
+    def _wake(self) -> None:
+        if self._waiter and not self._waiter.done():
+            self._waiter.set_result(None)
+
+
+class _Connection(Connection, asyncio.Protocol):
+    def __init__(self) -> None:
+        super().__init__()
+        self._loop = asyncio.get_running_loop()
+        self._chunks = deque[bytes]()
+        self._arrived = _Signal()
+        self._error: Exception | None = None
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+
+    def data_received(self, data: bytes) -> None:
+        self._chunks.append(data)
+        self._arrived.set()
+        if len(self._chunks) > 4:
+            self._transport.pause_reading()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._error = exc
+        self._chunks.append(b"")
+        self._arrived.set()
+
+    async def send(self, data: bytes, deadline: float) -> None:
+        if not self._transport.is_closing():
+            self._transport.write(data)
+
+    async def receive(self, deadline: float) -> bytes:
+        while not self._chunks:
+            if not self._transport.is_closing():
+                self._transport.resume_reading()
+            if not await self._arrived.wait(_clock.until(deadline)):
+                raise TimeoutError
+        if not (chunk := self._chunks.popleft()) and self._error:
+            raise self._error
+        return chunk
+
+    def is_quiet(self) -> bool:
+        return not self._chunks and not self._transport.is_closing()
+
+    def interrupt(self) -> None:
+        if self.is_own and not self._loop.is_closed():
+            self._loop.call_soon_threadsafe(self._transport.abort)
+
+    def close(self) -> None:
+        if self.is_own and asyncio._get_running_loop() is self._loop:
+            self._transport.abort()
+        else:
+            self.interrupt()

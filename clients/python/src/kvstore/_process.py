@@ -1,0 +1,52 @@
+import logging
+import math
+import os
+import random
+
+from . import _clock
+from ._errors import KvError
+from ._runtime import Runtime
+from ._settings import Endpoint
+
+log = logging.getLogger("kvstore")
+
+_LOG_INTERVAL = 5
+
+
+class ProcessState:
+    """The state of a client that a forked process must not use, because it would get the parent's responses."""
+
+    def __init__(self, endpoints: list[Endpoint], spread: bool, runtime_type: type[Runtime]) -> None:
+        self.pid = os.getpid()
+        # An application that seeds the shared generator would give all its processes the same order.
+        self.endpoints = random.SystemRandom().sample(endpoints, len(endpoints)) if spread else endpoints
+        self.endpoint = self.endpoints[0]
+        """The node that receives all requests until it fails."""
+        self.idle_keys: list[tuple[str, int]] = []
+        """The idempotency keys that no request is using, with their last sequence numbers."""
+        self.runtimes: dict[object, Runtime] = {}
+        self._runtime_type = runtime_type
+        self._logged_at: dict[Endpoint, float] = {}
+
+    @property
+    def runtime(self) -> Runtime:
+        """The runtime of the caller."""
+        scope = self._runtime_type.scope()
+        if runtime := self.runtimes.get(scope):
+            return runtime
+        for other, runtime in self.runtimes.copy().items():
+            if runtime.has_ended:
+                self.runtimes.pop(other, None)
+        return self.runtimes.setdefault(scope, self._runtime_type())
+
+    def fail_over(self, failed: Endpoint, error: KvError) -> None:
+        """Selects the next node. Concurrent requests that fail on one node cause a single failover."""
+        if failed is not self.endpoint:
+            return
+        following = self.endpoint = self.endpoints[(self.endpoints.index(failed) + 1) % len(self.endpoints)]
+        if _clock.now() >= self._logged_at.get(failed, -math.inf) + _LOG_INTERVAL:
+            self._logged_at[failed] = _clock.now()
+            action = "Retrying" if following is failed else f"Failing over to {following.url}"
+            # The detail of a node's error can contain a key.
+            cause = repr(error.__cause__) if error.__cause__ else error.code
+            log.warning("Node %s has failed (%s). %s.", failed.url, cause, action)

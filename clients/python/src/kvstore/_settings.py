@@ -1,0 +1,168 @@
+"""Combines the arguments of a client with a connection string, which has the syntax of the .NET SDK."""
+
+import functools
+import os
+import re
+import ssl
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+from urllib.parse import urlsplit
+
+LockScope = Literal["cluster", "keyspace"]
+Credentials = tuple[str, str | Callable[[], str]]
+"""A user name, and the password or a function that returns it."""
+
+VARIABLE = "ConnectionStrings__KvStore"
+
+# The names from ConnectTimeout on only tune the .NET SDK, and are ignored.
+_NAMES = (
+    "Endpoints", "DefaultKeyspace", "Prefix", "LockScope", "Timeout", "AttemptTimeout", "AuthorityFile",
+    "CertificateFile", "KeyFile", "User", "Password", "PasswordFile",
+    "ConnectTimeout", "BackoffMin", "BackoffMax", "Transport", "TraceContent", "SimulatedRegion",
+)  # fmt: skip
+_PART = re.compile(r"""([^=;]*)(?:=\s*+(?:"((?:[^"]|"")*+)"|'((?:[^']|'')*+)'|(?!["'])([^;]*)))?\s*(?:;|\Z)""")
+_UNITS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600}
+
+
+@dataclass(frozen=True, eq=False)
+class Endpoint:
+    url: str
+    host: str
+    port: int
+    authority: str
+    """The value of the Host header."""
+    path: str
+    """The path below which a proxy serves the node."""
+    has_tls: bool
+
+
+class Settings:
+    """The checked settings of a client. An argument overrides the connection string."""
+
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None,
+        keyspace: str | None,
+        credentials: Credentials | None,
+        tls: ssl.SSLContext | None,
+        timeout: float | None,
+        attempt_timeout: float | None,
+        lock_scope: LockScope | None,
+    ) -> None:
+        if endpoints is None and not (endpoints := os.environ.get(VARIABLE)):
+            raise ValueError(f"No endpoint was given. Pass a connection string, or set the variable {VARIABLE}.")
+        named = _parse(endpoints) if isinstance(endpoints, str) else {"Endpoints": ",".join(endpoints)}
+        if "Prefix" in named:
+            raise ValueError("The Python SDK does not support Prefix. Use DefaultKeyspace, or add it to each key.")
+        self.keyspace = named.get("DefaultKeyspace", "default") if keyspace is None else keyspace
+        self.lock_scope = lock_scope or named.get("LockScope", "cluster").lower()
+        if self.lock_scope not in ("cluster", "keyspace"):
+            raise ValueError(f"'{self.lock_scope}' is not a lock scope. Expected cluster or keyspace.")
+        self.timeout = _duration(named, "Timeout", "30s") if timeout is None else timeout
+        self.attempt_timeout = _duration(named, "AttemptTimeout", "5s") if attempt_timeout is None else attempt_timeout
+        if not (self.timeout > 0 and self.attempt_timeout > 0):
+            raise ValueError("The timeout and the attempt timeout must be positive.")
+        self.credentials = credentials or _credentials(named)
+        self._tls = tls
+        self._files = [named.get(name) for name in ("AuthorityFile", "CertificateFile", "KeyFile")]
+        if "KeyFile" in named and "CertificateFile" not in named:
+            raise ValueError("The connection string has a KeyFile, but no CertificateFile.")
+        needs_tls = bool(self.credentials or tls or any(self._files))
+        self.endpoints = _endpoints(named.get("Endpoints", ""), needs_tls)
+        if any(self._files):
+            self.tls()
+
+    def tls(self) -> ssl.SSLContext:
+        """Returns the context for a new connection. Certificate files are loaded again when they have changed."""
+        versions = tuple(os.stat(file).st_mtime_ns for file in self._files if file and not self._tls)
+        return self._tls or _load_tls(*self._files, versions)
+
+    def lock_name(self, name: str) -> str:
+        """Returns the name that a lock or an election has in the cluster."""
+        is_scoped = name and self.lock_scope == "keyspace" and self.keyspace != "default"
+        return f"{name}@{self.keyspace}" if is_scoped else name
+
+
+@functools.lru_cache(maxsize=16)
+def _load_tls(authority: str | None, certificate: str | None, key: str | None, _versions: object) -> ssl.SSLContext:
+    try:
+        context = ssl.create_default_context(cafile=authority)
+        if certificate:
+            context.load_cert_chain(certificate, key)
+    except ssl.SSLError as cause:
+        files = ", ".join(filter(None, (authority, certificate, key)))
+        raise OSError(f"The PEM files {files} could not be loaded: {cause}") from cause
+    return context
+
+
+def _parse(text: str) -> dict[str, str]:
+    """Returns the settings that have a value. Errors do not quote the text, because it may contain a password."""
+    named: dict[str, str] = {}
+    position = number = 0
+    while position < len(text):
+        number += 1
+        problem = f"Part {number} of the connection string"
+        if not (part := _PART.match(text, position)):
+            raise ValueError(f"{problem} has no closing quote, or has text after it.")
+        position, given, (double, single, plain) = part.end(), part[1].strip(), part.groups()[1:]
+        if double is not None or single is not None:
+            value = single.replace("''", "'") if double is None else double.replace('""', '"')
+        elif plain is not None:
+            value = plain.strip()
+        elif not given:
+            continue
+        elif number == 1:
+            given, value = "Endpoints", given
+        else:
+            raise ValueError(f"{problem} has no '='. Quote a value that contains ';'.")
+        name = next((each for each in _NAMES if each.lower() == given.lower()), None)
+        if name is None:
+            unknown = "an unknown name" if "Password" in named else f"the unknown name '{given}'"
+            raise ValueError(f"{problem} has {unknown}. The valid names are {', '.join(_NAMES)}.")
+        if name in named:
+            raise ValueError(f"{problem} sets {name} again.")
+        named[name] = value
+    return {name: value for name, value in named.items() if value}
+
+
+def _duration(named: dict[str, str], name: str, default: str) -> float:
+    text = named.get(name, default)
+    if amount := re.fullmatch(r"(\d+\.?\d*|\.\d+)\s*(ms|s|m|h)", text.lower()):
+        return float(amount[1]) * _UNITS[amount[2]]
+    if clock := re.fullmatch(r"(?:(\d+)\.)?(\d\d?):(\d\d?)(?::(\d\d?(?:\.\d+)?))?", text):
+        return sum(float(part or 0) * unit for part, unit in zip(clock.groups(), (86_400, 3600, 60, 1), strict=True))
+    raise ValueError(f"The connection string's {name} is '{text}'. Expected a duration such as 00:00:05, 5s or 250ms.")
+
+
+def _credentials(named: dict[str, str]) -> Credentials | None:
+    if ("Password" in named) + ("PasswordFile" in named) != ("User" in named):
+        raise ValueError("A connection string needs User together with either Password or PasswordFile.")
+    if "PasswordFile" in named:
+        return named["User"], lambda: Path(named["PasswordFile"]).read_text("utf-8-sig").partition("\n")[0]
+    return (named["User"], named["Password"]) if "User" in named else None
+
+
+def _endpoints(text: str, needs_tls: bool) -> list[Endpoint]:
+    endpoints: list[Endpoint] = []
+    for given in filter(None, map(str.strip, text.split(","))):
+        url = given if "://" in given else f"{'https' if needs_tls else 'http'}://{given}"
+        if given.isdigit() and endpoints:
+            url = re.sub(r"(:\d+)?$", f":{given}", endpoints[-1].url, count=1)
+        url = url.rstrip("/")
+        parts = urlsplit(url)
+        # Only a URL can omit the port.
+        port = r"(:\d{1,5})" + ("?" if "://" in given else "")
+        if not re.fullmatch(rf"https?://([\w.-]+|\[[\w:.%]+\]){port}(/[!-~]*)?", url) or not parts.hostname:
+            shown = given.rpartition("@")[2]
+            raise ValueError(f"'{shown}' is not a valid endpoint. Expected HOST:PORT or http[s]://HOST:PORT.")
+        has_tls = parts.scheme == "https"
+        if needs_tls and not has_tls:
+            raise ValueError(f"'{url}' does not use TLS, which credentials and tls require. Use https://.")
+        authority = parts.netloc.encode("idna").decode() if not parts.netloc.isascii() else parts.netloc
+        number = parts.port or (443 if has_tls else 80)
+        endpoints.append(Endpoint(url, parts.hostname, number, authority, parts.path, has_tls))
+    if not endpoints:
+        raise ValueError("No endpoint was given. Specify at least one node as HOST:PORT.")
+    return endpoints

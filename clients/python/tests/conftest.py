@@ -1,0 +1,42 @@
+"""Tests of the faults that only Python can have. tests/clients has the scenarios that all SDKs share."""
+
+import subprocess
+import sys
+import uuid
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+import kvstore
+from kvstore.testing import TemporaryNode
+
+
+@pytest.fixture
+def url(kvstore_node: TemporaryNode) -> str:
+    return kvstore_node.endpoint
+
+
+@pytest.fixture
+def kv(url: str) -> Iterator[kvstore.Client]:
+    with kvstore.Client(url, timeout=120) as client:
+        yield client
+
+
+@pytest.fixture
+def name() -> str:
+    return uuid.uuid4().hex
+
+
+@pytest.fixture
+def run_alone(url: str, name: str) -> Callable[[Callable[[str, str], object]], list[str]]:
+    """Calls a function with the URL and the name in a new process, and returns the lines that it prints."""
+
+    def run(function: Callable[[str, str], object]) -> list[str]:
+        module = function.__module__
+        code = f"import sys; sys.path.append({str(Path(__file__).parent)!r}); import {module}; "
+        code += f"{module}.{function.__name__}({url!r}, {name!r})"
+        command = [sys.executable, "-u", "-c", code]
+        return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=300).stdout.splitlines()
+
+    return run

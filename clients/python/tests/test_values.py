@@ -1,0 +1,119 @@
+import copy
+import dataclasses
+import enum
+import pickle
+from collections.abc import Callable
+from datetime import UTC, datetime
+from decimal import Decimal
+from typing import Any
+from uuid import UUID
+
+import pydantic
+import pytest
+
+import kvstore
+from kvstore import KvError, Range, op, parse_tuple_key, tuple_key
+
+PRICE = Decimal("0.3333333333333333333333333330")
+
+
+class Colour(enum.Enum):
+    RED = "red"
+
+
+class Customer(pydantic.BaseModel, strict=True):
+    full_name: str = pydantic.Field(alias="fullName")
+    since: datetime
+    credit: Decimal
+
+
+@dataclasses.dataclass
+class Order:
+    id: UUID
+    price: Decimal
+    weight: float
+    colours: list[Colour]
+    scan: bytes
+    customer: Customer | None = None
+
+
+CUSTOMER = Customer(fullName="Ann", since=datetime(2026, 3, 1, tzinfo=UTC), credit=PRICE)
+ORDER = Order(UUID(int=7), PRICE, 1.5, [Colour.RED], b"\xfb\xff", CUSTOMER)
+
+
+def test_dataclasses_and_pydantic_models_need_no_glue(kv: kvstore.Client, name: str) -> None:
+    kv.put_json(name, ORDER)
+    order = kv.get_json(name, model=Order)
+    assert order == ORDER
+    assert order
+    assert (str(order.price), type(order.weight)) == (str(PRICE), float)
+    assert kv.get_json(name)["customer"]["fullName"] == "Ann"
+    kv.put_json(name, [CUSTOMER])
+    assert kv.transaction(lambda tx: tx.get_json(name, model=list[Customer])) == [CUSTOMER]
+    with pytest.raises(ValueError, match=f"(?s)value of b'{name}' is not a valid Order"):
+        kv.get_json(name, model=Order)
+
+
+def test_a_codec_applies_to_every_read(url: str, name: str) -> None:
+    class Reversed:
+        def encode(self, value: str) -> bytes:
+            return value[::-1].encode()
+
+        def decode(self, data: bytes, model: Any) -> str:
+            return data.decode()[::-1]
+
+    with kvstore.Client(url, codec=Reversed()) as kv, kv.watch(name) as changes:
+        kv.put_json(name, "abc")
+        entries = [kv.get(name), *kv.scan(name), *kv.page(name).entries, *kv.get_many([name]), next(changes).entry]
+        assert [entry and (entry.text, entry.json()) for entry in entries] == [("cba", "abc")] * 5
+        kv.queue(name).enqueue_json("abc")
+        with kv.queue(name).take() as job:
+            assert job
+            assert (job.text, job.json()) == ("cba", "abc")
+
+
+@pytest.mark.parametrize("duplicate", [copy.deepcopy, lambda value: pickle.loads(pickle.dumps(value))])
+def test_copies_keep_all_digits(kv: kvstore.Client, name: str, duplicate: Callable[[Any], Any]) -> None:
+    text = f'{{"a":[{PRICE},1e400,0.1,18446744073709551617,"\\ud800"]}}'
+    kv.put(name, text)
+    kv.put_json(name, duplicate(kv.get_json(name)))
+    assert [entry.text for entry in kv.scan(name)] == [text]
+    key = "t/t:2026-03-01T12:00:00.1234567Z#"
+    assert tuple_key(*duplicate(parse_tuple_key(key))) == key
+
+
+@pytest.mark.parametrize(
+    "slip",
+    [
+        lambda kv: kv.count(None),
+        lambda kv: kv.count(0),
+        lambda kv: list(kv.scan(None)),
+        lambda kv: list(kv.prefixes(None)),
+        lambda kv: kv.watch(None).__enter__(),
+        lambda kv: kv.transaction(lambda tx: tx.scan(Range(start=None))),  # type: ignore[arg-type]
+        lambda kv: op.delete(Range(prefix=None)),  # type: ignore[arg-type]
+        lambda kv: kv.get_many("key"),
+    ],
+)
+def test_a_slip_does_not_select_other_keys(kv: kvstore.Client, slip: Callable[[Any], object]) -> None:
+    with pytest.raises(TypeError):
+        slip(kv)
+
+
+def test_keep_ttl_applies_to_the_earlier_writes_of_a_transaction(kv: kvstore.Client, name: str) -> None:
+    def edit(tx: kvstore.Transaction) -> None:
+        tx.put(f"{name}/cleared", "")
+        tx.set_ttl(f"{name}/longer", 7200)
+        for key in ("cleared", "kept", "longer"):
+            tx.put_json(f"{name}/{key}", 1, keep_ttl=True)
+
+    for key in ("cleared", "kept", "longer"):
+        kv.put(f"{name}/{key}", "", ttl=3600)
+    kv.transaction(edit)
+    assert [entry.ttl and round(entry.ttl / 3600) for entry in kv.scan(name)] == [None, 1, 2]
+
+
+def test_a_transaction_that_conflicts_with_itself_fails_early(kv: kvstore.Client, name: str) -> None:
+    with pytest.raises(KvError, match=f"{name}' and writes it through the client"):
+        kv.transaction(lambda tx: (tx.get(name), kv.increment(name)))
+    assert kv.get_json(name) == 4
