@@ -5,11 +5,16 @@ export type Bytes = string | Uint8Array;
 
 // Jest's jsdom environment removes these classes from the global object.
 const { TextEncoder, TextDecoder } = builtin("node:util") ?? globalThis;
+const Buffer = builtin("node:buffer")?.Buffer;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function isUint8Array(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && classOf(value) === "Uint8Array";
+}
+
+function isAscii(text: string): boolean {
+  return !/[\u0080-\uffff]/.test(text);
 }
 
 export function checkText(text: string): string {
@@ -25,9 +30,14 @@ export function copy(data: Bytes): string | Uint8Array<ArrayBuffer> {
 
 export function toBytes<Data extends Uint8Array>(data: string | Data): Data | Uint8Array<ArrayBuffer> {
   if (isUint8Array(data)) return data;
-  const bytes = encoder.encode(checkText(data));
+  // The encoder's result costs a native allocation, which V8 avoids for a short array.
+  if (checkText(data).length <= 64 && isAscii(data)) {
+    const bytes = new Uint8Array(data.length);
+    for (let at = 0; at < data.length; at++) bytes[at] = data.charCodeAt(at);
+    return bytes;
+  }
   // Under jsdom, the encoder belongs to another realm than the application.
-  return (bytes as unknown) instanceof Uint8Array ? bytes : new Uint8Array(bytes);
+  return new Uint8Array(encoder.encode(data).buffer);
 }
 
 export function toText(data: Bytes): string {
@@ -41,7 +51,7 @@ export function lenientDecoder(): { decode(bytes: Uint8Array, options?: { stream
 
 /** Returns a string with one character per byte. Such strings compare in the order of keys. */
 export function toBinary(data: Bytes): string {
-  if (typeof data === "string" && !/[\u0080-\uffff]/.test(data)) return data;
+  if (typeof data === "string" && isAscii(data)) return data;
   const bytes = toBytes(data);
   let binary = "";
   for (let at = 0; at < bytes.length; at += 8192) binary += String.fromCharCode(...bytes.subarray(at, at + 8192));
@@ -49,6 +59,7 @@ export function toBinary(data: Bytes): string {
 }
 
 export function toBase64Url(data: Bytes): string {
+  if (Buffer) return Buffer.from(isUint8Array(data) ? data : checkText(data)).toString("base64url");
   return btoa(toBinary(data)).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 

@@ -136,7 +136,7 @@ export class Client implements AsyncDisposable {
 
   /** Returns the number of keys in a range, or of all keys if there is no argument. */
   async count(...args: [range?: Range, options?: ReadOptions]): Promise<number> {
-    const call = readCall("count", `${this.#transport.keyspace}/count`, keyQuery({ ...rangeOf(args) }), args[1] ?? {});
+    const call = readCall("count", `${this.#transport.keyspace}/count`, args[1] ?? {}, keyQuery({ ...rangeOf(args) }));
     return (await this.#transport.json<{ count: number }>(call)).count;
   }
 
@@ -163,7 +163,7 @@ export class Client implements AsyncDisposable {
   /** Starts a watch of a key or a range. It misses no change that is made after the promise has resolved. */
   async watch(keys: Range | { key: Bytes }, { after, previous, signal }: WatchOptions = {}): Promise<Watch> {
     const query = { ...keyQuery({ ...checkRange(keys) }), previous };
-    const call = readCall("watch", `${this.#transport.keyspace}/watch`, query, { signal });
+    const call = readCall("watch", `${this.#transport.keyspace}/watch`, { signal }, query);
     return Watch.open(this.#transport, call, after);
   }
 

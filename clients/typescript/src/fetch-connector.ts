@@ -26,8 +26,8 @@ export class FetchConnector implements Connector {
     Promise<Reply> {
     const send = this.#fetch ?? fetch;
     const response = await send(endpoint.url + target, {
-      method, headers, body: body === undefined ? undefined : toBytes(body), signal: controller.signal,
-      redirect: "manual",
+      method, headers: { ...headers }, body: body === undefined ? undefined : toBytes(body),
+      signal: controller.signal, redirect: "manual",
     }) as Response;
     const { status } = response;
     const header = (name: string): string | undefined => response.headers.get(name) ?? undefined;

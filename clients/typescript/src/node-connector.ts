@@ -54,8 +54,10 @@ export class NodeConnector implements Connector {
   }
 }
 
-/** Copies even a single chunk, because a chunk is a `Buffer` that shares its memory with other data. */
+/** Returns a plain array with its own memory, which a `Buffer` may share with other data. */
 function concatenate(chunks: Uint8Array[]): Uint8Array {
+  const [first] = chunks;
+  if (chunks.length === 1 && first && first.length === first.buffer.byteLength) return new Uint8Array(first.buffer);
   const whole = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0));
   let at = 0;
   for (const chunk of chunks) {

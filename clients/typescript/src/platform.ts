@@ -3,6 +3,7 @@
  * compiles, bundles and runs where Node.js is missing.
  */
 interface Builtins {
+  "node:buffer": { Buffer: { from(data: string | Uint8Array): { toString(encoding: "base64url"): string } } };
   "node:crypto": Pick<Crypto, "randomUUID">;
   "node:fs": { readFileSync(path: string, encoding: "utf8"): string };
   "node:http": HttpModule;

@@ -30,14 +30,17 @@ export function checkRange(range: unknown): Range {
   return Object.fromEntries(defined.map(([name, key]) => [name, copy(key)]));
 }
 
-export function readCall(operation: string, path: string, query: Query, options: ReadOptions): Call {
+/** Returns a read, whose keys are in the encoding that reaches every key. */
+export function readCall(operation: string, path: string, options: ReadOptions, query?: Query): Call {
   const { consistency, maxStalenessMs, signal } = options;
-  return { operation, method: "GET", path, signal, query: { ...query, consistency, maxStalenessMs } };
+  return {
+    operation, method: "GET", path, signal, query: { keyEncoding: "base64url", consistency, maxStalenessMs, ...query },
+  };
 }
 
 export async function getEntry(transport: Transport, key: Bytes, options: ReadOptions): Promise<Entry | undefined> {
   const ownKey = copy(key);
-  return transport.send(readCall("get", keyPath(transport, ownKey), keyQuery({}), options), reply => {
+  return transport.send(readCall("get", keyPath(transport, ownKey), options), reply => {
     if (reply.status === 404) return undefined;
     const ttlMs = reply.header("kvstore-ttl-ms");
     return new Entry({
@@ -58,7 +61,7 @@ export function readPage(transport: Transport, range: Range, options: PageOption
   Promise<PageJson> {
   const { reverse, keysOnly, cursor, limit } = options;
   const query = { ...keyQuery({ ...range, delimiter }), reverse, keysOnly, cursor, limit };
-  return transport.json(readCall("scan", `${transport.keyspace}/keys`, query, options));
+  return transport.json(readCall("scan", `${transport.keyspace}/keys`, options, query));
 }
 
 export async function* readPages(transport: Transport, range: Range, options: ScanOptions, delimiter?: Bytes):

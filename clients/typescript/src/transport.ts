@@ -125,11 +125,11 @@ export class Transport {
           const detail = "The request's time limit passed before it could be retried.";
           throw new KvError({ code: "DEADLINE_EXCEEDED", detail });
         }
-        endpoint = this.endpoints.current;
+        endpoint = request.endpoint = this.endpoints.current;
         span?.attempt(endpoint);
-        const headers = token ? { ...request.headers, Authorization: `Bearer ${token}` } : request.headers;
+        if (token) request.headers.Authorization = `Bearer ${token}`;
         const limitMs = Math.min(waitMs + attemptMs, deadline - performance.now());
-        return await this.#attempt(call, { ...request, endpoint, headers }, limitMs, read);
+        return await this.#attempt(call, request, limitMs, read);
       } catch (error) {
         if (!(error instanceof KvError) || error === signal?.reason) throw error;
         mayHaveApplied ||= error.outcomeUnknown;

@@ -33,9 +33,9 @@ export function segment(name: string): string {
   return encodeURIComponent(checkText(name));
 }
 
-/** Returns the query parameters that select keys, in the encoding that reaches every key. */
+/** Returns the query parameters that select keys, for `keyEncoding=base64url`. */
 export function keyQuery(keys: Record<string, Bytes | undefined>): Query {
-  const query: Query = { keyEncoding: "base64url" };
+  const query: Query = {};
   for (const [name, key] of Object.entries(keys)) if (key !== undefined) query[name] = toBase64Url(key);
   return query;
 }
