@@ -8,8 +8,8 @@ namespace KvStore.Client;
 
 /// <summary>Stores typed values as UTF-8 JSON, with System.Text.Json. Thread-safe.</summary>
 /// <remarks>
-/// System.Text.Json ignores fields by default. If a value's type is or contains a tuple, or another type that has
-/// public fields but no properties, this serializer includes the value's public fields, whatever the options say.
+/// System.Text.Json ignores fields by default. This serializer writes the fields of a tuple, or of another type that
+/// has public fields but no properties, whatever the options say. Other types follow the options.
 /// </remarks>
 public sealed class KvJsonSerializer : IKvSerializer
 {

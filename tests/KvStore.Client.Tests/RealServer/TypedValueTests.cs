@@ -121,6 +121,18 @@ public sealed partial class TypedValueTests(SingleNode node) : SharedNode(node)
         Assert.Equal("""{"name":"ann"}""", Client.Serialize(new Mixed()).ToString());
 
     [Fact]
+    public void Fields_beside_a_tuple_are_not_written_but_are_read_as_release_0_5_0_stored_them()
+    {
+        foreach (var serializer in (KvJsonSerializer[])[KvJsonSerializer.Default, new(Context.Default)])
+        {
+            var json = serializer.Serialize(new Account { Name = ("ann", 3), Password = "new", Changed = () => { } });
+            Assert.Equal("""{"name":{"item1":"ann","item2":3},"level":1}""", json.ToString());
+            Assert.Equal(("ann", 3), serializer.Deserialize<Account>(json)!.Name);
+            Assert.Equal("old", serializer.Deserialize<Account>("""{"name":{},"password":"old"}""")!.Password);
+        }
+    }
+
+    [Fact]
     public async Task Several_typed_values_are_read_in_the_order_of_their_keys()
     {
         List<KvKey> keys = [KvKey.Of("orders", 2), KvKey.Of("orders", 1)];
@@ -160,6 +172,17 @@ public sealed partial class TypedValueTests(SingleNode node) : SharedNode(node)
         public string Name => Field;
     }
 
+    internal sealed class Account
+    {
+        public required string Password;
+        public Action? Changed;
+
+        [JsonInclude]
+        public int Level = 1;
+
+        public (string, int) Name { get; set; }
+    }
+
     private sealed class Convertible
     {
         public static implicit operator KvBytes(Convertible _) => "raw";
@@ -168,6 +191,7 @@ public sealed partial class TypedValueTests(SingleNode node) : SharedNode(node)
     [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
     [JsonSerializable(typeof(Order))]
     [JsonSerializable(typeof(Route))]
+    [JsonSerializable(typeof(Account))]
     [JsonSerializable(typeof((string, int)))]
     private sealed partial class Context : JsonSerializerContext;
 }

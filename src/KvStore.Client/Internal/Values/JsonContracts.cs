@@ -6,8 +6,8 @@ namespace KvStore.Client.Internal.Values;
 
 /// <summary>
 /// Finds the JSON contract of a type. System.Text.Json ignores fields by default, so it writes a tuple, or any other
-/// type that has only fields, as <c>{}</c>. A type that contains such a type therefore gets a contract that includes
-/// fields. All other types keep the contract of the given options. Thread-safe.
+/// type that has only fields, as <c>{}</c>. A type that contains such a type therefore gets a contract that writes the
+/// fields of those types. All other types keep the contract of the given options. Thread-safe.
 /// </summary>
 internal sealed class JsonContracts(JsonSerializerOptions options)
 {
@@ -21,8 +21,22 @@ internal sealed class JsonContracts(JsonSerializerOptions options)
     private static JsonSerializerOptions WithFields(JsonSerializerOptions original)
     {
         var copy = new JsonSerializerOptions(original) { IncludeFields = true };
+        copy.TypeInfoResolver = original.TypeInfoResolver?.WithAddedModifier(info => OmitFields(info, original));
         copy.MakeReadOnly();
         return copy;
+    }
+
+    /// <summary>
+    /// Stops a type that has properties from writing the fields that the original options omit. These fields are still
+    /// read, because release 0.5.0 has stored them.
+    /// </summary>
+    private static void OmitFields(JsonTypeInfo info, JsonSerializerOptions original)
+    {
+        if (info.Kind != JsonTypeInfoKind.Object
+            || original.GetTypeInfo(info.Type).Properties is not { Count: > 0 } written)
+            return;
+        foreach (var field in info.Properties.ExceptBy(written.Select(member => member.Name), member => member.Name))
+            (field.ShouldSerialize, field.IsRequired) = (static (_, _) => false, false);
     }
 
     private JsonTypeInfo? Choose(Type type) =>
