@@ -134,13 +134,13 @@ public sealed class KvWorkItem : IAsyncDisposable
     /// <param name="cancellationToken">Cancels the call. The failure may still be recorded.</param>
     /// <exception cref="KvFencedException">The caller no longer holds the job. Nothing was changed.</exception>
     /// <exception cref="KvNotFoundException">The job was deleted from the queue. Nothing was changed.</exception>
+    /// <exception cref="KvQuotaExceededException">The keyspace has no room for the dead letter. The job becomes one
+    /// when there is room, and is not delivered again.</exception>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public async Task FailAsync(string reason, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reason);
-        if (await TryEndAsync(FailureWrites(Attempt, reason), JobReleaseReason.Kept, cancellationToken)
-            .ConfigureAwait(false) is null)
-            throw Deleted("fail");
+        if (!await TryFailAsync(Attempt, reason, cancellationToken).ConfigureAwait(false)) throw Deleted("fail");
     }
 
     /// <summary>
@@ -155,25 +155,26 @@ public sealed class KvWorkItem : IAsyncDisposable
     internal Task ReturnAsync() => _held.ReleaseAsync(JobReleaseReason.Returned);
 
     /// <summary>Records a failure if the cluster accepts it, and releases the job in any case.</summary>
-    internal Task TryGiveUpAsync(long attempts, string reason) =>
-        ReleaseWithAsync(FailureWrites(attempts, reason), JobReleaseReason.Kept, Log.RetryDelayNotStored);
+    internal Task TryGiveUpAsync(long attempts, string reason) => ReleaseAfterAsync(
+        () => TryFailAsync(attempts, reason, CancellationToken.None), JobReleaseReason.Kept, Log.RetryDelayNotStored);
 
     /// <summary>
     /// Releases a job that no handler has seen, and restores its attempt count. The key's version counts the attempts
     /// and cannot decrease, so the job moves to a new key.
     /// </summary>
-    internal Task PutBackAsync() => _held.IsUncounted ? ReturnAsync() : ReleaseWithAsync(
-        [KvOperation.Put(_table.Keys.OverdueJob(Id, Attempt - 1, _before.KeyText), Payload)],
+    internal Task PutBackAsync() => _held.IsUncounted ? ReturnAsync() : ReleaseAfterAsync(
+        () => TryEndAsync([KvOperation.Put(_table.Keys.OverdueJob(Id, Attempt - 1, _before.KeyText), Payload)],
+            JobReleaseReason.Returned, CancellationToken.None),
         JobReleaseReason.Returned, Log.AttemptLost);
 
-    /// <summary>Replaces the job's key with the writes if possible, and releases the job in any case.</summary>
-    private async Task ReleaseWithAsync(KvOperation[] writes, JobReleaseReason end,
+    /// <summary>Records the end of the attempt if possible, and releases the job in any case.</summary>
+    private async Task ReleaseAfterAsync(Func<Task> record, JobReleaseReason end,
         Action<ILogger, string, string> logFailure)
     {
         try
         {
             if (!HasEnded && SafeFor > TimeSpan.Zero && !_table.Environment.IsClosed)
-                await TryEndAsync(writes, end, CancellationToken.None).ConfigureAwait(false);
+                await record().ConfigureAwait(false);
         }
         catch (KvException e)
         {
@@ -185,8 +186,22 @@ public sealed class KvWorkItem : IAsyncDisposable
         }
     }
 
-    private KvOperation[] FailureWrites(long attempts, string reason) =>
-        _table.FailureWrites(Id, Payload, attempts, reason);
+    /// <returns>False if the job's key no longer exists.</returns>
+    private async Task<bool> TryFailAsync(long attempts, string reason, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await TryEndAsync(_table.FailureWrites(Id, Payload, attempts, reason), JobReleaseReason.Kept,
+                cancellationToken).ConfigureAwait(false) is not null;
+        }
+        catch (KvQuotaExceededException) when (attempts < _table.Options.MaxAttempts && _table.Client is KvClient own)
+        {
+            await RetryDelayLock.QueueAsync(own, Fence, _table.Options.DelayAfter(attempts), cancellationToken)
+                .ConfigureAwait(false);
+            await _held.ReleaseAsync(JobReleaseReason.Kept).ConfigureAwait(false);
+            return true;
+        }
+    }
 
     /// <summary>Deletes the job's key together with the writes, and then releases the lock.</summary>
     /// <returns>Null if the key no longer exists. The caller then still holds the lock.</returns>

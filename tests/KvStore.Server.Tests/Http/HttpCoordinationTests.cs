@@ -98,6 +98,24 @@ public sealed class HttpCoordinationTests(HttpCluster cluster) : IClassFixture<H
     }
 
     [Fact]
+    public async Task At_a_quota_a_failed_job_waits_for_one_retry_delay()
+    {
+        var (one, two) = await cluster.CreateKeyspaceAsync("quota");
+        (await one.PostAsync("queues/at-quota/jobs", "job")).Expect(200);
+        await cluster.Sdk.Keyspaces.SetQuotaAsync("quota", 1);
+        var job = (await one.PostAsync("queues/at-quota/take", Take)).Expect(200);
+
+        var fail = $$"""{"receipt":"{{job["receipt"]}}","retryDelayMs":3600000,"maxRetryDelayMs":3600000}""";
+        foreach (var node in (ApiClient[])[one, two])
+            (await node.PostAsync("queues/at-quota/fail", fail, "Idempotency-Key: f")).Expect(204);
+
+        (await one.PostAsync("queues/at-quota/take", Take)).Expect(204);
+        var state = await cluster.Sdk.Locks.DescribeAsync((string)job.Json["fence"]!["lock"]!);
+        var lease = await cluster.Sdk.Leases.TimeToLiveAsync(state.Holder!.Lease);
+        Assert.Equal((TimeSpan.FromHours(1), 0L), (lease.TimeToLive, state.WaitingCount));
+    }
+
+    [Fact]
     public async Task The_rate_limiter_shares_its_window_with_the_SDK()
     {
         var (one, two) = await cluster.CreateKeyspaceAsync("limits");

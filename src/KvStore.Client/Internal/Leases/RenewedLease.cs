@@ -15,6 +15,7 @@ internal sealed class RenewedLease : ILeaseHandle
     private readonly LeaseKeeper _keeper;
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _lost = new();
+    private readonly CancellationToken _lostToken;
     private readonly ITimer _timer;
     private readonly Lock _gate = new();
     /// <summary>
@@ -30,7 +31,7 @@ internal sealed class RenewedLease : ILeaseHandle
     {
         (_leases, _keeper, _time, Id, TimeToLive, _confirmedSince) = (leases, keeper, time, id, timeToLive,
             confirmedSince);
-        Lost = _lost.Token;
+        _lostToken = _lost.Token;
         _timer = time.CreateTimer(static lease => ((RenewedLease)lease!).Look(), this, Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan);
         SetTimer();
@@ -41,7 +42,15 @@ internal sealed class RenewedLease : ILeaseHandle
 
     public TimeSpan TimeToLive { get; }
 
-    public CancellationToken Lost { get; }
+    public CancellationToken Lost
+    {
+        get
+        {
+            // After a pause of the process, the application can run before the timer does.
+            if (SafeFor == TimeSpan.Zero) End();
+            return _lostToken;
+        }
+    }
 
     public TimeSpan SafeFor
     {

@@ -106,10 +106,22 @@ internal static class QueueEndpoints
     {
         var (job, reason, retries) = await call.ReadJsonAsync(
             json => (JobReceipt.Read(json), json.Text("reason") ?? "", ReadRetries(json))).ConfigureAwait(false);
-        var table = TableOf(call, call.CreateClient(), retries);
+        var client = call.CreateClient();
+        var table = TableOf(call, client, retries);
         var stored = await ReadJobAsync(call, job).ConfigureAwait(false);
-        await ReplaceJobAsync(call, job, table.FailureWrites(job.Id, stored.Value.Memory, job.Attempt, reason))
-            .ConfigureAwait(false);
+        try
+        {
+            await ReplaceJobAsync(call, job, table.FailureWrites(job.Id, stored.Value.Memory, job.Attempt, reason))
+                .ConfigureAwait(false);
+        }
+        catch (RpcException e) when (job.Attempt < retries.MaxAttempts
+            && e.Trailers.GetValueBytes(Requests.Errors.Trailer) is { } details
+            && Error.Parser.ParseFrom(details).Code == ErrorCode.QuotaExceeded)
+        {
+            await RetryDelayLock.QueueAsync(client, new KvFence(job.Fence.Lock, job.Fence.Token),
+                retries.DelayAfter(job.Attempt), call.Ended).ConfigureAwait(false);
+            await LeaseEndpoints.RevokeAsync(call, job.Lease).ConfigureAwait(false);
+        }
         call.SendNoContent();
     }
 

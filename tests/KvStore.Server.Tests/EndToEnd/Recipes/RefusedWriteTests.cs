@@ -128,6 +128,45 @@ public sealed class RefusedWriteTests : IAsyncLifetime
             .WaitAsync(Patiently.Limit);
     }
 
+    [Fact]
+    public async Task At_a_quota_a_failed_job_waits_for_its_retry_delay()
+    {
+        var hour = TimeSpan.FromHours(1);
+        var queue = new KvWorkQueue(_client, "q", new() { RetryDelay = hour, MaxRetryDelay = 24 * hour });
+        var name = $"queue/q/jobs/{await queue.EnqueueAsync("job")}";
+        await _client.Keyspaces.SetQuotaAsync("default", 1);
+
+        await (await queue.TakeAsync(RecipeNode.Long)).FailAsync("first");
+        await EndDelayAsync(hour);
+        await (await queue.TakeAsync(RecipeNode.Long)).DisposeAsync();
+        await EndDelayAsync(2 * hour);
+        Assert.Equal(3, (await queue.TakeAsync(RecipeNode.Long)).Attempt);
+
+        async Task EndDelayAsync(TimeSpan expected)
+        {
+            Assert.Null(await queue.TryTakeAsync());
+            var lease = (await _client.Locks.DescribeAsync(name)).Holder!.Lease;
+            Assert.Equal(expected, (await _client.Leases.TimeToLiveAsync(lease)).TimeToLive);
+            await _client.Leases.RevokeAsync(lease);
+        }
+    }
+
+    [Fact]
+    public async Task A_lease_is_lost_after_a_pause_even_before_its_timer_has_fired()
+    {
+        var clock = new SkewedClock();
+        await using var client = await _node.ConnectAsync(clock);
+        var queue = new KvWorkQueue(client, "q");
+        await queue.EnqueueAsync("job");
+        var job = await queue.TakeAsync(RecipeNode.Long);
+        await _node.CrashAsync();
+
+        clock.Ahead = RecipeNode.Long.TimeToLive;
+
+        Assert.True(job.Lost.IsCancellationRequested);
+        await _node.InitializeAsync();
+    }
+
     [Theory]
     [InlineData(nameof(KvRateLimiter))]
     [InlineData(nameof(KvUniqueIds))]

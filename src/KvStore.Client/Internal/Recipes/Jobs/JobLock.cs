@@ -16,17 +16,18 @@ namespace KvStore.Client.Internal.Recipes.Jobs;
 internal sealed class JobLock
 {
     private readonly KvFence _fence;
+    private readonly Func<CancellationToken> _lost;
     private readonly Func<TimeSpan> _safeFor;
     private readonly Func<JobReleaseReason, Task> _release;
     private volatile bool _isFenceShared;
     private int _isReleased;
 
     public JobLock(KvLock held) =>
-        (_fence, Lease, Lost, _safeFor, _release) =
-            (held.Fence, held.Lease, held.Lost, () => held.SafeFor, _ => held.DisposeAsync().AsTask());
+        (_fence, Lease, _lost, _safeFor, _release) =
+            (held.Fence, held.Lease, () => held.Lost, () => held.SafeFor, _ => held.DisposeAsync().AsTask());
 
     public JobLock(KvFence fence, KvLease lease, Func<JobReleaseReason, Task> release) =>
-        (_fence, Lease, Lost, _safeFor, _release) = (fence, lease.Id, lease.Lost, () => lease.SafeFor, release);
+        (_fence, Lease, _lost, _safeFor, _release) = (fence, lease.Id, () => lease.Lost, () => lease.SafeFor, release);
 
     public ulong Token => _fence.Token;
 
@@ -37,7 +38,7 @@ internal sealed class JobLock
     /// </summary>
     public bool IsUncounted { get; private set; }
 
-    public CancellationToken Lost { get; }
+    public CancellationToken Lost => _lost();
 
     public TimeSpan SafeFor => IsReleased ? TimeSpan.Zero : _safeFor();
 
