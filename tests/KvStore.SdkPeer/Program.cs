@@ -1,31 +1,53 @@
-// The .NET side of tests/clients/test_scenarios.py.
-//   enqueue CONNECTION QUEUE PAYLOAD    adds a job
-//   tuples FILE                         prints the tuple key of each value in tests/clients/tuple-keys.json
-using System.Globalization;
+// Runs the commands of the scenarios in tests/clients with the .NET SDK. harness/drivers.py there has the protocol.
+using System.Reflection;
 using System.Text.Json;
-using KvStore.Client;
-using KvStore.Client.Recipes;
+using KvStore.SdkPeer;
 
-if (args is ["enqueue", var connection, var queue, var payload])
+var json = new JsonSerializerOptions { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
+Dictionary<string, object[]> clients = [];
+while (Console.ReadLine() is { } line)
 {
-    await using var client = await KvClient.ConnectAsync(connection);
-    await new KvWorkQueue(client, queue).EnqueueAsync(payload);
-    return;
+    var request = JsonSerializer.Deserialize<Request>(line, json)!;
+    if (!clients.TryGetValue(request.Client, out var commands))
+    {
+        var connection = new Connection();
+        clients[request.Client] = commands =
+        [
+            connection, new KeyCommands(connection), new TransactionCommands(connection), new WatchCommands(connection),
+            new LockCommands(connection), new QueueCommands(connection),
+        ];
+    }
+    _ = Task.Run(() => AnswerAsync(commands, request));
 }
-using var examples = JsonDocument.Parse(await File.ReadAllBytesAsync(args[1]));
-foreach (var example in examples.RootElement.GetProperty("values").EnumerateArray())
-    Console.WriteLine(KvKey.Of("n", Parse(example[0].GetString()!, example[1].GetString()!)).ToString());
 
-static KvKeyPart Parse(string type, string text) => type switch
+async Task AnswerAsync(object[] commands, Request request)
 {
-    "bool" => bool.Parse(text),
-    "date" => DateOnly.Parse(text, CultureInfo.InvariantCulture),
-    "double" => double.Parse(text, CultureInfo.InvariantCulture),
-    "uuid" => Guid.Parse(text),
-    "integer" when text.StartsWith('-') => long.Parse(text, CultureInfo.InvariantCulture),
-    "integer" => ulong.Parse(text, CultureInfo.InvariantCulture),
-    "decimal" => decimal.Parse(text, CultureInfo.InvariantCulture),
-    "time" => DateTimeOffset.Parse(text, CultureInfo.InvariantCulture),
-    "bytes" => Convert.FromHexString(text),
-    _ => text,
-};
+    object reply;
+    try
+    {
+        reply = new { request.Id, Result = await RunAsync(commands, request) };
+    }
+    catch (Exception e)
+    {
+        reply = new { request.Id, Error = ErrorReport.Of(e) };
+    }
+    Console.WriteLine(JsonSerializer.Serialize(reply, json));
+}
+
+// The command "get_many" is the method GetMany or GetManyAsync, and options are matched with its parameters by name.
+async Task<object?> RunAsync(object[] commands, Request request)
+{
+    var (target, method) = commands.SelectMany(each => each.GetType().GetMethods(), (each, member) => (each, member))
+        .Single(pair => SnakeCase(pair.member.Name.Replace("Async", "")) == request.Command);
+    var arguments = method.GetParameters().Select((parameter, index) =>
+        index < request.Args.Length ? request.Args[index].Deserialize(parameter.ParameterType, json)
+        : request.Options.Remove(SnakeCase(parameter.Name!), out var option)
+            ? option.Deserialize(parameter.ParameterType, json) : parameter.DefaultValue).ToArray();
+    if (request.Options.Count > 0) throw new NotSupportedException($"{method.Name} lacks one of the options.");
+    var result = method.Invoke(target, BindingFlags.DoNotWrapExceptions, null, arguments, null);
+    if (result is not Task task) return result;
+    await task;
+    return method.ReturnType.GetProperty(nameof(Task<object>.Result))?.GetValue(task);
+}
+
+static string SnakeCase(string name) => JsonNamingPolicy.SnakeCaseLower.ConvertName(name);

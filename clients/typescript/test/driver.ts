@@ -1,21 +1,33 @@
-// Runs the commands of tests/clients/test_scenarios.py with this SDK. tests/clients/commands.py is the Python
-// counterpart. The process prints its port, takes one command per HTTP request, and exits when its input is closed.
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { json } from "node:stream/consumers";
+// Runs the commands of the scenarios in tests/clients with this SDK. harness/drivers.py there has the protocol.
+import { createInterface } from "node:readline";
 import {
-  Client, KvError, parseTupleKey, tupleKey, type Change, type Leadership, type Lease, type Lock, type TupleElement,
-  type Watch,
+  Client, KvError, parseTupleKey, tupleKey, type Change, type Job, type Leader, type Leadership, type Lease,
+  type Lock, type ReadOptions, type TupleElement, type Watch,
 } from "@kvstore/client";
 
-const ttlMs = 600_000;
+/** The named arguments of all commands. Times are seconds. */
+interface Options {
+  timeout?: number; attempt_timeout?: number | null; keyspace?: string; authority?: string; user?: string;
+  password?: string; revision?: number; ttl?: number; keep_ttl?: boolean; lease?: string; limit?: number;
+  fence?: { lock: string; token: number }; consistency?: ReadOptions["consistency"]; reverse?: boolean; cursor?: string;
+  note?: string; throws?: boolean; after?: string; wait?: number; delay?: number; max_attempts?: number;
+  retry_delay?: number; deliveries?: number;
+}
+
+const longTtl = 600;
+const ms = (seconds?: number | null) => seconds === undefined || seconds === null ? undefined : seconds * 1000;
 const hex = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString("hex");
+const toFence = ({ fence }: Options) => fence && { lock: fence.lock, token: BigInt(fence.token) };
 
 const tupleElements: Record<string, (text: string) => TupleElement> = {
   bool: text => text === "true", date: date => ({ date }), double: text => ({ double: Number(text) }),
   uuid: uuid => ({ uuid }), integer: BigInt, decimal: decimal => ({ decimal }), string: String,
-  time: text => new Date(text), bytes: text => Buffer.from(text, "hex"),
+  time: time => /\.\d{4}/.test(time) ? { time } : new Date(time), bytes: text => Buffer.from(text, "hex"),
 };
+
+class Order {
+  constructor(readonly item: string, readonly count: number) {}
+}
 
 async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
   const all: T[] = [];
@@ -23,147 +35,223 @@ async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
   return all;
 }
 
-function connect(endpoints: string[], password: string, timeout: number) {
-  const timeoutMs = timeout * 1000;
-  const kv = new Client(endpoints, { credentials: { name: "app", password }, timeoutMs, attemptTimeoutMs: timeoutMs });
-  const held = new Map<string, Watch | Lease | Lock>();
-  const changes = new Map<string, AsyncIterator<Change>>();
+function dataCommands(client: () => Client) {
   return {
-    put: (key: string, value: string, ifRevision?: number) =>
-      kv.put(key, value, { ifRevision: ifRevision === undefined ? undefined : BigInt(ifRevision) }),
-    put_leased: (key: string, lease: string) => kv.put(key, "", { lease }),
-    put_fenced: (key: string, lock: string, token: number) =>
-      kv.put(key, "", { fence: { lock, token: BigInt(token) } }),
-    get: async (key: string) => (await kv.get(key))?.text,
-    get_many: async (keys: string[]) => (await kv.getMany(keys)).map(entry => entry?.text),
-    delete: (key: string) => kv.delete(key),
-    increment: (key: string) => kv.increment(key),
-    reserve: (key: string, max: number) => kv.update(key, { increment: 1, max }).then(entry => entry.text),
-    scan: async (prefix: string, limit?: number, reverse?: boolean) =>
-      (await collect(kv.scan({ prefix }, { limit, reverse, pageSize: 7 }))).map(entry => entry.keyText),
-    count: (prefix: string) => kv.count({ prefix }),
-    prefixes: async (prefix: string) => (await collect(kv.prefixes(prefix))).map(each => `${Buffer.from(each)}`),
-
+    put: (key: string, value: string, options: Options) => client().put(key, value, {
+      ifRevision: options.revision === undefined ? undefined : BigInt(options.revision), ttlMs: ms(options.ttl),
+      keepTtl: options.keep_ttl, lease: options.lease, fence: toFence(options),
+    }),
+    get: async (key: string, { consistency }: Options) => (await client().get(key, { consistency }))?.text,
+    get_many: async (keys: string[]) => (await client().getMany(keys)).map(entry => entry?.text),
+    delete: (key: string) => client().delete(key),
+    ttl_of: (key: string) => client().get(key).then(entry => entry?.ttlMs && entry.ttlMs / 1000),
+    set_ttl: (key: string, ttl?: number) => client().setTtl(key, ms(ttl) ?? null),
+    increment: (key: string) => client().increment(key),
+    reserve: (key: string, max: number) => client().update(key, { increment: 1, max }).then(entry => entry.text),
+    merge: (key: string, mergePatch: object) => client().update(key, { mergePatch }).then(() => client().getJson(key)),
+    scan: async (prefix: string, { limit, reverse }: Options) =>
+      (await collect(client().scan({ prefix }, { limit, reverse, pageSize: 3 }))).map(entry => entry.keyText),
+    async page(prefix: string, limit: number, { cursor }: Options) {
+      const page = await client().page({ prefix }, { limit, cursor });
+      return [page.entries.map(entry => entry.keyText), page.cursor];
+    },
+    count: (prefix: string) => client().count({ prefix }),
+    prefixes: async (prefix: string) => (await collect(client().prefixes(prefix))).map(each => `${Buffer.from(each)}`),
     async store_and_read(keyHex: string) {
-      const key = Buffer.from(keyHex, "hex");
-      await kv.put(key, key, { ttlMs });
+      const [kv, key] = [client(), Buffer.from(keyHex, "hex")];
+      await kv.put(key, key);
       const [entry, [listed]] = [await kv.get(key), await collect(kv.scan({ prefix: key }, { limit: 1 }))];
-      return [hex(entry?.value), hex(listed?.key), hex((await kv.getMany([key]))[0]?.value), Boolean(entry?.ttlMs)];
+      return [hex(entry?.value), hex(listed?.key), hex((await kv.getMany([key]))[0]?.value)];
     },
-    async increment_across_pause(key: string) {
-      const [send, now] = [fetch, performance.now];
-      const pause = (): void => void (performance.now = () => now.call(performance) + ttlMs);
-      // This timer fires during the backoff that follows the first attempt.
-      globalThis.fetch = (url, init) => send(url, init).finally(() => setTimeout(pause));
-      try {
-        await kv.increment(key);
-      } finally {
-        [globalThis.fetch, performance.now] = [send, now];
-      }
+    create_keyspace: (name: string) => client().createKeyspace(name),
+    drop_keyspace: (name: string) => client().dropKeyspace(name),
+    acquire_permit: async (name: string, limit: number) =>
+      (await client().acquirePermits(name, { limit, windowMs: 8e12 })).granted,
+
+    tuple_key: (type: string, text: string) => tupleKey("n", tupleElements[type](text)),
+    encode_again: (key: string) => tupleKey(...parseTupleKey(key)),
+    copy_json: async (source: string, target: string) => client().putJson(target, await client().getJson(source)),
+    put_json_keeping_ttl: (key: string, value: number) => client().putJson(key, value, { keepTtl: true }),
+    async add_to_order(key: string) {
+      const codec = { parse: (json: unknown) => new Order((json as Order).item, (json as Order).count) };
+      const order = await client().getJson(key, { codec });
+      if (order) await client().putJson(key, new Order(order.item, order.count + 1), { codec });
+      return order instanceof Order;
     },
-    async patch(key: string, document: object, mergePatch: object) {
-      await kv.putJson(key, document);
-      await kv.update(key, { mergePatch });
-      return kv.getJson(key);
-    },
+
     async sell(key: string, amount: number) {
-      const { succeeded, results } = await kv.commit({
+      const { succeeded, results } = await client().commit({
         if: [{ key, op: "ge", integer: amount }],
         then: [{ update: { key, increment: -amount } }],
         else: [{ get: { key } }],
       });
       return [succeeded, results[0]?.entries[0]?.text];
     },
-    transfer: (source: string, target: string) => kv.transaction(async tx => {
+    transfer: (source: string, target: string, options: Options) => client().transaction(async tx => {
       tx.putJson(source, (await tx.getJson<number>(source) ?? 0) - 1);
       tx.putJson(target, (await tx.getJson<number>(target) ?? 0) + 1);
-    }),
-    write_from_one_buffer: (prefix: string) => kv.transaction(async tx => {
-      const buffer = Buffer.from(`${prefix}1`);
-      await tx.get(buffer);
-      tx.put(buffer, buffer);
-      buffer.write("2", prefix.length);
-      tx.update(buffer, { append: { prefix: buffer, value: buffer } });
-      buffer.write("3", prefix.length);
-    }),
-    empty_transaction: () => kv.transaction(() => "result"),
-    scan_own_writes: (prefix: string, reverse: boolean) => kv.transaction(async tx => {
+      if (options.note) tx.put(options.note, "");
+    }, { fence: toFence(options) }),
+    edit_keeping_ttl: (key: string) =>
+      client().transaction(async tx => tx.putJson(key, (await tx.getJson<number>(key) ?? 0) + 1, { keepTtl: true })),
+    empty_transaction: () => client().transaction(() => "result"),
+    scan_own_writes: (prefix: string, reverse: boolean) => client().transaction(async tx => {
       tx.delete(`${prefix}1`);
       tx.put(`${prefix}25`, "new");
       const entries = await tx.scan({ prefix }, { limit: 2, reverse });
       return [...entries.map(entry => entry.keyText), (await tx.get(`${prefix}25`))?.text];
     }),
-    count_with_phantom: (prefix: string, least: number) => kv.transaction(async tx => {
+    read_with_interference: (key: string, until: number) => client().transaction(async tx => {
+      const value = await tx.getJson<number>(key) ?? 0;
+      if (value < until) await client().increment(key);
+      return value;
+    }),
+    count_with_phantom: (prefix: string, least: number) => client().transaction(async tx => {
       const { length } = await tx.scan({ prefix });
-      if (length === 0) await kv.put(`${prefix}phantom`, "");
+      if (length === 0) await client().put(`${prefix}phantom`, "");
       if (length < least) throw new RangeError("too few");
       return length;
     }),
-
-    async watch(prefix: string, after?: string) {
-      const watch = await kv.watch({ prefix }, { after, previous: true });
-      held.set(prefix, watch);
-      changes.set(prefix, watch[Symbol.asyncIterator]());
-    },
-    async next_change(prefix: string) {
-      const { type, entry, previous } = (await changes.get(prefix)?.next())?.value as Change;
-      return [type, entry.keyText, entry.text, previous?.text];
-    },
-    resume_token: (prefix: string) => (held.get(prefix) as Watch).resumeToken,
-    async lease(name: string, ttl: number) {
-      const lease = await kv.lease({ ttlMs: ttl * 1000 });
-      held.set(name, lease);
-      return lease.id;
-    },
-    async lock(name: string, wait?: number) {
-      const lock = await kv.lock(name, { ttlMs, waitMs: wait });
-      held.set(name, lock);
-      return lock.fence.token;
-    },
-    campaign: async (name: string, value: string) =>
-      void held.set(name, await kv.election(name).campaign(value, { ttlMs })),
-    proclaim: (name: string, value: string) => (held.get(name) as Leadership).proclaim(value),
-    async observe(name: string) {
-      for await (const leader of kv.election(name).observe()) return leader && `${Buffer.from(leader.value)}`;
-    },
-    lost: (name: string) => (held.get(name) as Lease).signal.aborted,
-    close: (name: string) => held.get(name)?.[Symbol.asyncDispose](),
-
-    enqueue: (queue: string, payload: string) => kv.queue(queue).enqueue(payload),
-    count_jobs: (queue: string) => kv.queue(queue).count(),
-    async abandon(queue: string) {
-      await using job = await kv.queue(queue).take({ ttlMs, waitMs: 0 });
-      return job?.text;
-    },
-    async work(queue: string, deliveries: number) {
-      const [stop, seen] = [new AbortController(), [] as [string, number][]];
-      await kv.queue(queue).work(async job => {
-        if (seen.push([job.text, job.attempt]) === deliveries) stop.abort();
-        if (job.text === "flaky" && job.attempt === 1) throw new Error("flaky");
-        if (job.text !== "plain") await job.complete(tx => tx.update(`${queue}/done`, { increment: 1 }));
-      }, { signal: stop.signal, ttlMs, retryDelayMs: 1, onError: () => undefined });
-      return seen;
-    },
-    acquire_permit: async (name: string, limit: number) =>
-      (await kv.acquirePermits(name, { limit, windowMs: 8e12 })).granted,
-
-    tuple_key: (type: string, text: string) => tupleKey("n", tupleElements[type](text)),
-    encode_again: (key: string) => tupleKey(...parseTupleKey(key)),
+    put_and_enqueue: (name: string, value: string, { throws }: Options) => client().transaction(tx => {
+      tx.put(name, value);
+      tx.enqueue(name, value);
+      if (throws) throw new RangeError("abandoned");
+    }),
   };
 }
 
-const connections = new Map<string, ReturnType<typeof connect>>();
-const server = createServer(async (request, response) => {
-  const [id, settings, command, args] = await json(request) as [string, Parameters<typeof connect>, string, unknown[]];
+function coordinationCommands(client: () => Client, held: Map<string, Watch | Lease | Lock | Job>) {
+  const [changes, leaders] = [new Map<string, AsyncIterator<Change>>(), new Map<string, AsyncIterator<unknown>>()];
+  const [cancellation, stop] = [new AbortController(), new AbortController()];
+  const hold = <T extends Watch | Lease | Lock | Job>(name: string, value: T): T => (held.set(name, value), value);
+  const release = (name: string) => held.get(name)?.[Symbol.asyncDispose]();
+  const complete = (queue: string, job: Job) => job.complete(tx => tx.update(`${queue}/done`, { increment: 1 }));
+  return {
+    release,
+    cancel: () => cancellation.abort(),
+    lost: (name: string) => (held.get(name) as Lease).signal.aborted,
+
+    async watch(prefix: string, { after }: Options) {
+      const watch = hold(prefix, await client().watch({ prefix }, { after, previous: true }));
+      changes.set(prefix, watch[Symbol.asyncIterator]());
+    },
+    async next_change(prefix: string) {
+      const change = (await changes.get(prefix)?.next())?.value as Change | undefined;
+      return change && [change.type, change.entry.keyText, change.entry.text, change.previous?.text];
+    },
+    resume_token: (prefix: string) => (held.get(prefix) as Watch).resumeToken,
+    close_watch: release,
+
+    lease: async (name: string, { ttl = longTtl }: Options) => hold(name, await client().lease({ ttlMs: ms(ttl) })).id,
+    lock: async (name: string, { ttl = longTtl, wait }: Options) =>
+      hold(name, await client().lock(name, { ttlMs: ms(ttl), waitMs: ms(wait), signal: cancellation.signal })).fence,
+    campaign: async (name: string, { ttl = longTtl }: Options) =>
+      hold(name, await client().election(name).campaign("first", { ttlMs: ms(ttl) })).fence,
+    proclaim: (name: string, value: string) => (held.get(name) as Leadership).proclaim(value),
+    async next_leader(name: string) {
+      if (!leaders.has(name)) leaders.set(name, client().election(name).observe()[Symbol.asyncIterator]());
+      const leader = (await leaders.get(name)?.next())?.value as Leader | undefined;
+      return leader && `${Buffer.from(leader.value)}`;
+    },
+
+    enqueue: (queue: string, payload: string, { delay }: Options) =>
+      client().queue(queue).enqueue(payload, { notBefore: delay ? new Date(Date.now() + delay * 1000) : undefined }),
+    count_jobs: (queue: string) => client().queue(queue).count(),
+    queue_status: (queue: string) =>
+      client().queue(queue).status().then(({ ready, delayed, deadLetters }) => [ready, delayed, deadLetters]),
+    async take(queue: string, { ttl = longTtl, wait = 0, max_attempts, retry_delay }: Options) {
+      const job = await client().queue(queue).take({
+        ttlMs: ms(ttl), waitMs: ms(wait), maxAttempts: max_attempts, retryDelayMs: ms(retry_delay),
+        maxRetryDelayMs: 86_400_000, signal: cancellation.signal,
+      });
+      return job && { ...hold(queue, job).fence, payload: job.text, attempt: job.attempt };
+    },
+    complete: (queue: string) => complete(queue, held.get(queue) as Job),
+    fail: (queue: string, reason: string) => (held.get(queue) as Job).fail(reason),
+    async work(queue: string, { deliveries, max_attempts: maxAttempts }: Options) {
+      const seen: [string, number][] = [];
+      await client().queue(queue).work(async job => {
+        if (seen.push([job.text, job.attempt]) === deliveries) stop.abort();
+        if (job.text === "flaky" && job.attempt === 1) throw new Error("flaky");
+        if (job.text !== "plain") await complete(queue, job);
+      }, { signal: stop.signal, ttlMs: ms(longTtl), retryDelayMs: 1, maxAttempts, onError: () => undefined });
+      return seen;
+    },
+    stop_work: () => stop.abort(),
+    dead_letters: async (queue: string) => (await collect(client().queue(queue).deadLetters()))
+      .map(({ id, text, attempts, reason }) => [id, text, attempts, reason]),
+    retry_dead_letter: (queue: string, id: string) => client().queue(queue).retryDeadLetter(id),
+    delete_dead_letter: (queue: string, id: string) => client().queue(queue).deleteDeadLetter(id),
+    retry_dead_letters: (queue: string) => client().queue(queue).retryDeadLetters(),
+    delete_dead_letters: (queue: string) => client().queue(queue).deleteDeadLetters(),
+  };
+}
+
+function newCommands() {
+  let kv: Client | undefined;
+  const client = () => kv as Client;
+  const held = new Map<string, Watch | Lease | Lock | Job>();
+  const lines: string[] = [];
+  const logger = { warn: (line: string) => void lines.push(line) };
+  return {
+    ...dataCommands(client),
+    ...coordinationCommands(client, held),
+    connect(endpoints: string[], { timeout, attempt_timeout, keyspace, authority, user, password = "" }: Options) {
+      kv = new Client(endpoints, {
+        timeoutMs: ms(timeout), attemptTimeoutMs: ms(attempt_timeout), keyspace, authorityFile: authority,
+        credentials: user ? { name: user, password } : undefined, spread: false, logger,
+      });
+    },
+    connect_string: (text: string) => void (kv = new Client(text, { logger })),
+    connect_environment(variable: string, text: string) {
+      process.env[variable] = text;
+      kv = new Client();
+    },
+    close: () => client().close(),
+    async disconnect() {
+      for (const each of held.values()) await each[Symbol.asyncDispose]();
+      // The SDK of release 0.5.0 cannot be closed.
+      await kv?.close?.();
+    },
+    logs: () => lines,
+    async trace_put(endpoints: string[], key: string) {
+      const spans: [string, object][] = [];
+      const startSpan = (name: string, { attributes }: { attributes: object }) => ({
+        spanContext: () => ({ traceId: "1".repeat(32), spanId: "2".repeat(16), traceFlags: 1 }),
+        setAttributes: (more: object) => Object.assign(attributes, more),
+        addEvent: (event: string, details: object) => Object.assign(attributes, { [event]: details }),
+        setStatus: (status: object) => Object.assign(attributes, status),
+        end: () => void spans.push([name, attributes]),
+      });
+      kv = new Client(endpoints, { timeoutMs: 120_000, tracer: { startSpan } });
+      await kv.put(key, key);
+      return spans;
+    },
+  };
+}
+
+function describe(error: unknown): object {
+  if (error instanceof KvError) return {
+    code: error.code, message: error.message, reason: error.reason, is_transient: error.isTransient,
+    outcome_unknown: error.outcomeUnknown, current_value: error.currentValue,
+  };
+  const { name, message, stack } = error as Error;
+  if (name === "RangeError" || name === "TypeError") return { code: "INVALID_ARGUMENT", message };
+  return name === "AbortError" ? { code: "CANCELLED", message } : { code: "UNEXPECTED", message: stack };
+}
+
+const clients = new Map<string, object>();
+createInterface(process.stdin).on("close", () => process.exit()).on("line", async line => {
+  const { id, client, command, args, options } =
+    JSON.parse(line) as { id: number; client: string; command: string; args: unknown[]; options: Options };
+  const commands = clients.get(client) ?? newCommands();
+  clients.set(client, commands);
   let reply: object;
   try {
-    if (!connections.has(id)) connections.set(id, connect(...settings));
-    const run = Reflect.get(connections.get(id) ?? {}, command) as (...args: unknown[]) => unknown;
-    reply = { result: await run(...args.map(arg => arg ?? undefined)) ?? null };
+    const run = Reflect.get(commands, command) as (...args: unknown[]) => unknown;
+    reply = { id, result: await run(...args.map(arg => arg ?? undefined), options) };
   } catch (error) {
-    reply = error instanceof KvError ? { problem: { ...error, status: error.status ?? null, detail: error.message,
-      retryAfterMs: undefined } } : { error: String(error), isBadValue: error instanceof RangeError };
+    reply = { id, error: describe(error) };
   }
-  response.end(JSON.stringify(reply, (_, value: unknown) => typeof value === "bigint" ? Number(value) : value));
-}).listen(0, "127.0.0.1", () => console.log((server.address() as AddressInfo).port));
-process.stdin.on("end", () => process.exit()).resume();
+  console.log(JSON.stringify(reply, (_, value: unknown) => typeof value === "bigint" ? Number(value) : value));
+});

@@ -1,0 +1,128 @@
+"""Gives the four clients one interface: `kv.put("key", "value")` runs the command `put` in a driver process.
+
+A driver reads one JSON line per command, `{id, client, command, args, options}`, and runs the commands concurrently.
+It answers with `{id, result}` or `{id, error}`, and exits when its input is closed.
+"""
+
+import itertools
+import json
+import os
+import subprocess
+import sys
+import threading
+import time
+import uuid
+from collections.abc import Callable
+from concurrent.futures import Future, wait
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from .waiting import TIME_LIMIT
+
+_COMMANDS = {
+    "dotnet": ["dotnet", os.environ["DOTNET_DRIVER"]],
+    "blocking": [sys.executable, "-m", "python_driver", "blocking"],
+    "typescript": ["node", "driver.js"],
+    "asyncio": [sys.executable, "-m", "python_driver", "asyncio"],
+}
+FLAVOURS = list(_COMMANDS)
+
+
+@dataclass
+class ClientError(Exception):
+    """An error of any SDK. An argument that the SDK itself refuses has the code INVALID_ARGUMENT."""
+
+    code: str
+    message: str
+    reason: str | None = None
+    is_transient: bool = False
+    outcome_unknown: bool = False
+    current_value: int | None = None
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}"
+
+
+class Driver:
+    """A process that runs clients of one flavour. `python_sdk` replaces the installed Python package."""
+
+    def __init__(self, flavour: str, python_sdk: Path | None = None) -> None:
+        self.flavour = flavour
+        self.python_sdk = python_sdk
+        environment = os.environ | ({"PYTHONPATH": str(python_sdk)} if python_sdk else {})
+        # Only the scenarios decide which certificate authority a client trusts.
+        environment.pop("NODE_EXTRA_CA_CERTS", None)
+        pipe = subprocess.PIPE
+        self.process = subprocess.Popen(_COMMANDS[flavour], stdin=pipe, stdout=pipe, env=environment)
+        self._ids = itertools.count()
+        self._mutex = threading.Lock()
+        self._pending: dict[int, Future[Any]] = {}
+        threading.Thread(target=self._read, daemon=True).start()
+
+    def start(self, **request: object) -> Future[Any]:
+        assert self.process.stdin
+        with self._mutex:
+            number = next(self._ids)
+            future = self._pending[number] = Future()
+            self.process.stdin.write(json.dumps({"id": number} | request).encode() + b"\n")
+            self.process.stdin.flush()
+        return future
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def _read(self) -> None:
+        assert self.process.stdout
+        for reply in map(json.loads, self.process.stdout):
+            future = self._pending.pop(reply["id"])
+            if "error" in reply:
+                future.set_exception(ClientError(**reply["error"]))
+            else:
+                future.set_result(reply.get("result"))
+        for future in list(self._pending.values()):
+            future.set_exception(RuntimeError(f"The driver for {self.flavour} has exited."))
+
+
+class Call:
+    """A command that may still be running."""
+
+    def __init__(self, future: Future[Any]) -> None:
+        self._future = future
+        self._started = time.monotonic()
+
+    @property
+    def is_done(self) -> bool:
+        return self._future.done()
+
+    def finishes_within(self, seconds: float) -> bool:
+        """Raises a TimeoutError once the command hangs."""
+        if time.monotonic() - self._started > TIME_LIMIT:
+            raise TimeoutError("The command did not finish.")
+        return bool(wait([self._future], seconds).done)
+
+    def result(self) -> Any:
+        return self._future.result(TIME_LIMIT)
+
+
+class Client:
+    """One client of an SDK. Each unknown attribute is a command that returns when it has finished."""
+
+    def __init__(self, driver: Driver) -> None:
+        self.driver = driver
+        self.id = uuid.uuid4().hex
+
+    def start(self, command: str, *args: object, **options: object) -> Call:
+        return Call(self.driver.start(client=self.id, command=command, args=args, options=options))
+
+    def __getattr__(self, command: str) -> Callable[..., Any]:
+        return lambda *args, **options: self.start(command, *args, **options).result()
+
+
+def error_of(command: Callable[..., object], *args: object, **options: object) -> ClientError:
+    try:
+        result = command(*args, **options)
+    except ClientError as error:
+        return error
+    raise AssertionError(f"The call did not fail, but returned {result!r}.")

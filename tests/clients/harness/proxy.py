@@ -1,0 +1,167 @@
+import re
+import socket
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+from .framing import HTTP2_PREFACE, Piece, http1_pieces, http2_pieces
+from .waiting import TIME_LIMIT
+
+
+class Interception:
+    """A barrier: the node has handled a request, and the proxy holds the response until the scenario decides."""
+
+    def __init__(self, pattern: str) -> None:
+        self.pattern = pattern
+        self.answered = Future[None]()
+        self.is_delivered = Future[bool]()
+
+    def wait(self) -> None:
+        self.answered.result(TIME_LIMIT)
+
+    def deliver(self) -> None:
+        self.is_delivered.set_result(True)
+
+    def lose(self) -> None:
+        """Cuts the connection instead of delivering the response."""
+        self.is_delivered.set_result(False)
+
+
+@dataclass(eq=False)
+class _Connection:
+    node: int
+    client: socket.socket
+    server: socket.socket
+    interceptions: dict[int, Interception] = field(default_factory=dict)
+    """By HTTP/2 stream."""
+
+    def cut(self) -> None:
+        for end in (self.client, self.server):
+            with suppress(OSError):  # The peer may have closed it already.
+                end.shutdown(socket.SHUT_RDWR)
+
+
+class Proxy:
+    """Has one port per node, and delays, drops and cuts what passes through, without TLS.
+
+    It replaces the nodes' addresses in responses with its own, so a client that discovers nodes cannot bypass it.
+    """
+
+    def __init__(self, ports: list[int]) -> None:
+        self._ports = ports
+        # These sockets keep the ports while nothing listens on them.
+        self._reservations = [socket.socket() for _ in ports]
+        for reservation in self._reservations:
+            reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+            reservation.bind(("127.0.0.1", 0))
+        self.addresses = [f"127.0.0.1:{each.getsockname()[1]}" for each in self._reservations]
+        self.endpoints = [f"http://{address}" for address in self.addresses]
+        self.accepted = 0
+        self.connections: set[_Connection] = set()
+        self._mutex = threading.Lock()
+        self._requests: list[tuple[int, bytes]] = []
+        self._armed: list[Interception] = []
+        self._frozen: set[int] = set()
+        self._listeners: dict[int, socket.socket] = {}
+        self.restore()
+
+    def nodes_of(self, pattern: str) -> list[int]:
+        """Returns the node of each matching request so far, including the requests that were dropped."""
+        return [node for node, request in list(self._requests) if _matches(pattern, request)]
+
+    def intercept(self, pattern: str) -> Interception:
+        """Holds the response to the next matching request."""
+        interception = Interception(pattern)
+        with self._mutex:
+            self._armed.append(interception)
+        return interception
+
+    def freeze(self, *nodes: int) -> None:
+        """Drops all data of these nodes, or of all nodes, but keeps their connections open."""
+        self._frozen |= set(nodes or range(len(self._ports)))
+
+    def take_down(self, *nodes: int) -> None:
+        """Cuts the connections to these nodes, or to all nodes, and refuses new ones."""
+        with self._mutex:
+            for node in nodes or list(self._listeners):
+                self._listeners.pop(node).shutdown(socket.SHUT_RDWR)
+            for connection in self.connections:
+                if connection.node not in self._listeners:
+                    connection.cut()
+
+    def restore(self) -> None:
+        """Cuts all connections, and lets new ones pass."""
+        self.take_down()
+        self._frozen = set()
+        for node, reservation in enumerate(self._reservations):
+            self._listeners[node] = socket.create_server(reservation.getsockname(), reuse_port=True)
+            _spawn(self._accept, node, self._listeners[node])
+
+    def close(self) -> None:
+        self.take_down()
+        for reservation in self._reservations:
+            reservation.close()
+
+    def _accept(self, node: int, listener: socket.socket) -> None:
+        with suppress(OSError), listener:  # Shutting the listener down ends the loop.
+            while True:
+                _spawn(self._serve, node, listener.accept()[0])
+
+    def _serve(self, node: int, client: socket.socket) -> None:
+        with client, socket.create_connection(("127.0.0.1", self._ports[node])) as server:
+            connection = _Connection(node, client, server)
+            with self._mutex:
+                if node not in self._listeners:
+                    return
+                self.accepted += 1
+                self.connections.add(connection)
+            for end in (client, server):
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            with suppress(OSError), client.makefile("rb") as source:  # Either peer may reset its connection.
+                is_http2 = source.peek().startswith(HTTP2_PREFACE[:3])
+                if is_http2:
+                    server.sendall(source.read(len(HTTP2_PREFACE)))
+                _spawn(self._relay_responses, connection, is_http2)
+                for piece in (http2_pieces if is_http2 else http1_pieces)(source):
+                    self._record(connection, piece)
+                    if node not in self._frozen:
+                        server.sendall(piece.data)
+            with self._mutex:
+                connection.cut()
+                self.connections.remove(connection)
+
+    def _record(self, connection: _Connection, piece: Piece) -> None:
+        if piece.message is None:
+            return
+        with self._mutex:
+            self._requests.append((connection.node, piece.message))
+            if interception := next((each for each in self._armed if _matches(each.pattern, piece.message)), None):
+                self._armed.remove(interception)
+                connection.interceptions[piece.stream] = interception
+
+    def _relay_responses(self, connection: _Connection, is_http2: bool) -> None:
+        with suppress(OSError), connection.server.makefile("rb") as source:  # Either peer may reset its connection.
+            for piece in (http2_pieces if is_http2 else http1_pieces)(source):
+                if piece.message and (interception := connection.interceptions.pop(piece.stream, None)):
+                    interception.answered.set_result(None)
+                    if not interception.is_delivered.result(TIME_LIMIT):
+                        break
+                if connection.node not in self._frozen:
+                    connection.client.sendall(self._with_own_addresses(piece.data))
+        connection.cut()
+
+    def _with_own_addresses(self, data: bytes) -> bytes:
+        # All these ports have five digits, so the lengths in the message stay correct.
+        for port, address in zip(self._ports, self.addresses, strict=True):
+            data = data.replace(f"127.0.0.1:{port}".encode(), address.encode())
+        return data
+
+
+def _matches(pattern: str, request: bytes) -> bool:
+    return re.search(pattern.encode(), request, re.DOTALL) is not None
+
+
+def _spawn(function: Callable[..., None], *args: object) -> None:
+    threading.Thread(target=function, args=args, daemon=True).start()

@@ -1,0 +1,48 @@
+from collections.abc import Callable
+from dataclasses import dataclass
+from enum import Enum
+
+from .drivers import FLAVOURS
+from .stage import Stage
+
+Body = Callable[[Stage], None]
+
+
+class Lane(Enum):
+    """The scenarios of a lane share its threads, whose number is the value."""
+
+    QUICK = 4
+    WAITING = 100
+    """The scenario mostly waits for a TTL or a timeout."""
+    SECURE = 1
+    """The scenario has the secure cluster to itself."""
+
+
+@dataclass(frozen=True)
+class Scenario:
+    body: Body
+    flavours: list[str]
+    lane: Lane
+    together: bool
+
+    @property
+    def name(self) -> str:
+        return self.body.__name__
+
+
+SCENARIOS: list[Scenario] = []
+
+
+def scenario(lane: Lane = Lane.QUICK, *, lacking: str = "", together: bool = False) -> Callable[[Body], Body]:
+    """Registers a scenario, which needs a planted fault of the same name in faults.toml.
+
+    Args:
+        lacking: A flavour that does not have the feature.
+        together: Runs the scenario once with the drivers of all flavours, because it does something expensive.
+    """
+
+    def register(body: Body) -> Body:
+        SCENARIOS.append(Scenario(body, [each for each in FLAVOURS if each != lacking], lane, together))
+        return body
+
+    return register

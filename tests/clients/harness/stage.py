@@ -1,0 +1,77 @@
+import uuid
+from contextlib import ExitStack
+from functools import cached_property
+from typing import Any
+
+from .cluster import AUTHORITY, PASSWORD, PLAIN, SECURE
+from .drivers import Client, Driver
+from .proxy import Proxy
+from .waiting import TIME_LIMIT
+
+PATIENT = TIME_LIMIT / 2
+"""The timeout of clients and of their attempts, so that a busy machine causes no retries."""
+
+
+class Stage:
+    """Provides what one run of a scenario uses, and cleans up afterwards."""
+
+    def __init__(self, drivers: list[Driver], rival: Driver, cleanup: ExitStack) -> None:
+        self.drivers = drivers
+        """The drivers under test. There is one, unless the scenario runs all flavours together."""
+        self.name = uuid.uuid4().hex
+        """A prefix of keys and names that no other run uses."""
+        self._rival = rival
+        self._cleanup = cleanup
+        self._clients: list[Client] = []
+
+    @cached_property
+    def kv(self) -> Client:
+        """The client under test."""
+        return self.connect()
+
+    @cached_property
+    def rival(self) -> Client:
+        """A client of another flavour."""
+        return self.connect(driver=self._rival)
+
+    @cached_property
+    def proxy(self) -> Proxy:
+        proxy = Proxy(PLAIN.ports)
+        self._cleanup.callback(proxy.close)
+        return proxy
+
+    def new_client(self, driver: Driver | None = None) -> Client:
+        """Returns a client that has yet to connect."""
+        self._clients.append(client := Client(driver or self.drivers[0]))
+        return client
+
+    def connect(self, endpoints: list[str] = PLAIN.endpoints, driver: Driver | None = None, **options: Any) -> Client:
+        client = self.new_client(driver)
+        client.connect(endpoints, **({"timeout": PATIENT, "attempt_timeout": PATIENT} | options))
+        return client
+
+    def connect_through_proxy(self, driver: Driver | None = None, **options: object) -> Client:
+        return self.connect(self.proxy.endpoints, driver, **options)
+
+    def connect_string(self, endpoints: list[str], settings: str = "", driver: Driver | None = None) -> Client:
+        client, timeouts = self.new_client(driver), f"Timeout={PATIENT:.0f}s;AttemptTimeout={PATIENT:.0f}s"
+        client.connect_string(f"{','.join(endpoints)};{timeouts};{settings}")
+        return client
+
+    def sign_in(self, driver: Driver | None = None, user: str = "app", password: str = PASSWORD) -> Client:
+        """Returns a client of the secure cluster."""
+        return self.connect(SECURE.endpoints, driver, authority=AUTHORITY, user=user, password=password)
+
+    def start_own_driver(self) -> Driver:
+        """Starts a process of the flavour under test, which the scenario may pause."""
+        driver = Driver(self.drivers[0].flavour, self.drivers[0].python_sdk)
+        self._cleanup.callback(driver.close)
+        return driver
+
+    def disconnect(self, *, wait: bool) -> None:
+        """Releases what the clients hold, and closes them."""
+        if "proxy" in vars(self):
+            self.proxy.restore()
+        for call in [client.start("disconnect") for client in self._clients]:
+            if wait:
+                call.result()

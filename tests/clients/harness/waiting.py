@@ -1,0 +1,22 @@
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+TIME_LIMIT = 240
+"""Only ends a scenario that hangs, which then raises a TimeoutError."""
+
+
+def wait_until(condition: Callable[[], Any]) -> Any:
+    """Returns the first result of the condition that is true."""
+    deadline = time.monotonic() + TIME_LIMIT
+    while not (result := condition()):
+        if time.monotonic() > deadline:
+            raise TimeoutError("The condition did not come true.")
+        time.sleep(0.1)
+    return result
+
+
+def growing(seconds: float) -> Iterator[float]:
+    """Yields ever longer TTLs or timeouts, because a busy machine can use up a short one. The loop must return."""
+    yield from (seconds, 3 * seconds, 9 * seconds)
+    raise AssertionError(f"The client failed even with {9 * seconds} s.")

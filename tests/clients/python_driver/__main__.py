@@ -1,0 +1,53 @@
+"""Runs the commands of the scenarios with the blocking or the asyncio client. harness/drivers.py has the protocol."""
+
+import asyncio
+import json
+import os
+import sys
+import threading
+import traceback
+from collections import defaultdict
+from typing import Any
+
+import kvstore
+
+from .calling import run_blocking
+from .commands import Commands
+
+IS_BLOCKING = sys.argv[1] == "blocking"
+clients = defaultdict[str, Commands](lambda: Commands(IS_BLOCKING))
+output = threading.Lock()
+
+
+def describe(error: BaseException) -> dict[str, object]:
+    if isinstance(error, kvstore.KvError):
+        members = ["code", "reason", "is_transient", "outcome_unknown", "current_value"]
+        return {"message": str(error)} | {member: getattr(error, member) for member in members}
+    if isinstance(error, ValueError | TypeError):
+        return {"code": "INVALID_ARGUMENT", "message": str(error)}
+    if isinstance(error, asyncio.CancelledError):
+        return {"code": "CANCELLED", "message": ""}
+    return {"code": "UNEXPECTED", "message": "".join(traceback.format_exception(error))}
+
+
+async def answer(commands: Commands, request: dict[str, Any]) -> None:
+    try:
+        reply = {"result": await getattr(commands, request["command"])(*request["args"], **request["options"])}
+    except (Exception, asyncio.CancelledError) as error:
+        reply = {"error": describe(error)}
+    with output:
+        print(json.dumps({"id": request["id"]} | reply), flush=True)
+
+
+loop = asyncio.new_event_loop()
+threading.Thread(target=loop.run_forever, daemon=True).start()
+running = set()
+for line in sys.stdin:
+    parsed = json.loads(line)
+    command = answer(clients[parsed["client"]], parsed)
+    if IS_BLOCKING:
+        threading.Thread(target=run_blocking, args=(command,), daemon=True).start()
+    else:
+        # The event loop refers to its tasks only weakly.
+        running.add(asyncio.run_coroutine_threadsafe(command, loop))
+os._exit(0)

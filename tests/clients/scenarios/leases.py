@@ -1,0 +1,134 @@
+"""The promises about leases, which also hold for the locks, leaderships and jobs that are kept with one."""
+
+import signal
+import time
+from typing import Any
+
+from harness.cluster import PLAIN
+from harness.drivers import Call, ClientError, error_of
+from harness.requests import GRANT, RENEWAL
+from harness.scenario import Lane, scenario
+from harness.stage import Stage
+from harness.waiting import growing, wait_until
+
+
+def held(call: Call) -> Any:
+    """Returns what a command has acquired, or None if a busy machine has let its lease expire first."""
+    try:
+        return call.result()
+    except ClientError as error:
+        if error.code not in ("LEASE_NOT_FOUND", "LEASE_LOST"):
+            raise
+        return None
+
+
+def wait_until_free(lock: str) -> None:
+    wait_until(lambda: "holder" not in PLAIN.lock(lock))
+
+
+@scenario(Lane.WAITING)
+def everything_that_is_held_is_renewed_many_times(stage: Stage) -> None:
+    kv = stage.kv
+    for ttl in growing(3):
+        names = {command: f"{stage.name}-{command}-{ttl}" for command in ["lease", "lock", "campaign", "take"]}
+        kv.enqueue(names["take"], "job")
+        # The renewals must start again after the client's last lease has been released.
+        kv.lease("previous")
+        kv.release("previous")
+        lease, *locks = [held(call) for call in [kv.start(command, name, ttl=ttl) for command, name in names.items()]]
+        if not (lease and all(locks)):
+            continue
+        end = time.monotonic() + 3 * ttl
+        while time.monotonic() < end and not any(map(kv.lost, names.values())):
+            time.sleep(0.5)
+        tokens = [PLAIN.lock(lock["lock"]).get("holder", {}).get("token") for lock in locks]
+        if not any(map(kv.lost, names.values())):
+            assert tokens == [str(lock["token"]) for lock in locks]
+            kv.put(stage.name, "", lease=lease)
+            return
+
+
+@scenario(Lane.WAITING)
+def a_lease_is_renewed_through_another_node_if_its_node_freezes(stage: Stage) -> None:
+    kv, proxy = stage.connect_through_proxy(attempt_timeout=None), stage.proxy
+    for ttl in growing(4):
+        proxy.restore()
+        name, earlier = str(ttl), len(proxy.nodes_of(RENEWAL))
+        if not held(kv.start("lease", name, ttl=ttl)):
+            continue
+        while len(renewals := proxy.nodes_of(RENEWAL)) == earlier and not kv.lost(name):
+            time.sleep(0.1)
+        proxy.freeze(*renewals[-1:])
+        end = time.monotonic() + 1.5 * ttl
+        while time.monotonic() < end and not kv.lost(name):
+            time.sleep(0.5)
+        if not kv.lost(name):
+            return
+
+
+@scenario()
+def releasing_a_lease_deletes_its_keys(stage: Stage) -> None:
+    lease = stage.kv.lease("lease")
+    stage.kv.put(stage.name, "", lease=lease)
+    assert [stage.kv.lost("lease"), stage.kv.count(stage.name)] == [False, 1]
+    stage.kv.release("lease")
+    assert error_of(stage.kv.put, f"{stage.name}/late", "", lease=lease).code == "LEASE_NOT_FOUND"
+    # A revocation returns before the lease's keys in other groups have been deleted.
+    wait_until(lambda: stage.kv.count(stage.name) == 0)
+
+
+@scenario(Lane.WAITING)
+def a_revoked_lease_is_lost_before_its_ttl_has_passed(stage: Stage) -> None:
+    for ttl in growing(3):
+        started = time.monotonic()
+        if lease := held(stage.kv.start("lease", str(ttl), ttl=ttl)):
+            PLAIN.send("DELETE", f"leases/{lease}")
+            while not stage.kv.lost(str(ttl)) and time.monotonic() - started < ttl:
+                time.sleep(0.1)
+            if time.monotonic() - started < 0.9 * ttl:
+                return
+
+
+def check_that_the_holder_learns_first(stage: Stage, command: str) -> None:
+    """The response that starts the TTL is late, and the holder is cut off as soon as it has the lock."""
+    for ttl in growing(6):
+        kv, name = stage.connect_through_proxy(), f"{stage.name}-{ttl}"
+        stage.rival.enqueue(name, "job")
+        grant = stage.proxy.intercept(GRANT)
+        acquiring = kv.start(command, name, ttl=ttl)
+        grant.wait()
+        # The delay is too short for a renewal to be due.
+        time.sleep(0.3 * ttl)
+        grant.deliver()
+        if lock := held(acquiring):
+            stage.proxy.freeze()
+            wait_until_free(lock["lock"])
+            assert kv.lost(name)
+            return
+
+
+@scenario(Lane.WAITING)
+def the_holder_of_a_lock_learns_of_its_loss_first(stage: Stage) -> None:
+    check_that_the_holder_learns_first(stage, "lock")
+
+
+@scenario(Lane.WAITING)
+def the_holder_of_a_job_learns_of_its_loss_first(stage: Stage) -> None:
+    check_that_the_holder_learns_first(stage, "take")
+
+
+@scenario(Lane.WAITING)
+def a_paused_worker_has_lost_its_job_and_cannot_complete_it(stage: Stage) -> None:
+    kv, queue = stage.connect(driver=stage.start_own_driver()), stage.name
+    kv.enqueue(queue, "job")
+    job = next(filter(None, (held(kv.start("take", queue, ttl=ttl)) for ttl in growing(2))))
+    kv.driver.process.send_signal(signal.SIGSTOP)
+    wait_until_free(job["lock"])
+    assert stage.rival.take(queue)["attempt"] > job["attempt"]
+    # This command is the first thing that the process does after the pause.
+    lost = kv.start("lost", queue)
+    kv.driver.process.send_signal(signal.SIGCONT)
+    assert lost.result()
+    assert error_of(kv.complete, queue).code == "FENCED"
+    stage.rival.complete(queue)
+    assert kv.get(f"{queue}/done") == "1"

@@ -1,0 +1,47 @@
+from pathlib import Path
+
+from harness.cluster import AUTHORITY, CERTIFICATES, SECURE
+from harness.drivers import Client, Driver, error_of
+from harness.scenario import Lane, scenario
+from harness.stage import Stage
+
+
+def connect_with(stage: Stage, settings: str, driver: Driver | None = None) -> Client:
+    return stage.connect_string(SECURE.endpoints, f"AuthorityFile={AUTHORITY};{settings}", driver)
+
+
+@scenario(Lane.SECURE)
+def a_wrong_password_is_not_retried(stage: Stage) -> None:
+    error = error_of(stage.sign_in(password="wrong").increment, stage.name)
+    assert (error.code, error.is_transient, error.outcome_unknown) == ("UNAUTHENTICATED", False, False)
+
+
+@scenario(Lane.SECURE, lacking="dotnet")
+def an_untrusted_certificate_is_a_permanent_error(stage: Stage) -> None:
+    error = error_of(stage.connect(SECURE.endpoints, timeout=30).increment, stage.name)
+    assert (error.is_transient, error.outcome_unknown) == (False, False)
+    assert "certificate" in error.message
+
+
+@scenario(Lane.SECURE)
+def a_client_certificate_identifies_its_user(stage: Stage) -> None:
+    files = CERTIFICATES / "client-kvctl"
+    assert connect_with(stage, f"CertificateFile={files}.crt;KeyFile={files}.key").increment(stage.name) == 1
+
+
+@scenario(Lane.SECURE, together=True)
+def calls_and_watches_survive_a_rotated_password(stage: Stage) -> None:
+    user, key, file = f"u{stage.name}", stage.name, Path(f"{stage.name}.password").absolute()
+    file.write_text("the first password\n")
+    SECURE.kvctl("user", "add", user, "--role", "admin", "--with-password", stdin=file.read_text())
+    clients = [connect_with(stage, f"User={user};PasswordFile={file}", driver) for driver in stage.drivers]
+    for kv in clients:
+        kv.watch(key)
+    token = SECURE.send("POST", "tokens", {"name": user, "password": file.read_text().strip()})["token"]
+    # The node closes all watches of the user together, so this one shows when that has happened.
+    with SECURE.open("GET", f"keyspaces/default/watch?key={key}", token=token) as watch:
+        file.write_text("the second password\n")
+        SECURE.kvctl("user", "password", user, stdin=file.read_text())
+        assert b"TOKEN_EXPIRED" in watch.read()
+    sums = [str(kv.increment(key)) for kv in clients]
+    assert [[kv.next_change(key)[2] for _ in clients] for kv in clients] == [sums] * len(clients)

@@ -1,0 +1,80 @@
+from harness.cluster import PLAIN
+from harness.drivers import error_of
+from harness.requests import watch_of
+from harness.scenario import Lane, scenario
+from harness.stage import Stage
+
+
+@scenario()
+def another_sdk_resumes_a_watch(stage: Stage) -> None:
+    kv, key, value = stage.kv, stage.name, "a\n\nb\u2028"
+    stage.rival.watch(key)
+    kv.put(key, value)
+    assert stage.rival.next_change(key) == ["put", key, value, None]
+    kv.delete(key)
+    kv.watch(key, after=stage.rival.resume_token(key))
+    kv.put(key, "later")
+    assert kv.next_change(key) == ["delete", key, "", value]
+
+
+@scenario()
+def a_watch_has_no_gap_and_no_duplicate_when_its_connection_is_cut(stage: Stage) -> None:
+    kv, key = stage.connect_through_proxy(), stage.name
+    kv.watch(key)
+    # The first cut comes before any change, when only the start of the watch gives a position.
+    for _ in range(3):
+        stage.proxy.take_down()
+        missed = stage.rival.increment(key)
+        stage.proxy.restore()
+        change = kv.start("next_change", key)
+        # A watch with a gap would otherwise wait forever.
+        while not change.finishes_within(0.2):
+            stage.rival.increment(key)
+        last = int(stage.rival.get(key))
+        assert change.result()[2] == str(missed)
+        for value in range(missed + 1, last + 1):
+            assert kv.next_change(key)[2] == str(value)
+
+
+@scenario(Lane.WAITING)
+def a_watch_leaves_a_frozen_node_for_another(stage: Stage) -> None:
+    kv, key = stage.connect_through_proxy(attempt_timeout=None), stage.name
+    kv.watch(key)
+    before = stage.proxy.nodes_of(watch_of(key))
+    stage.proxy.freeze(before[-1])
+    stage.rival.put(key, "value")
+    assert kv.next_change(key)[2] == "value"
+    assert stage.proxy.nodes_of(watch_of(key))[len(before)] != before[-1]
+
+
+@scenario()
+def a_waiting_watch_can_be_closed(stage: Stage) -> None:
+    stage.kv.watch(stage.name)
+    waiting = stage.kv.start("next_change", stage.name)
+    stage.kv.close_watch(stage.name)
+    stage.kv.put(stage.name, "too late")
+    assert waiting.result() is None
+
+
+@scenario()
+def a_large_change_reaches_a_slow_consumer_whole(stage: Stage) -> None:
+    values = [letter * 150_000 for letter in "aé😀"]
+    stage.kv.watch(stage.name)
+    for value in values:
+        stage.kv.put(stage.name, value)
+    assert [stage.kv.next_change(stage.name)[2] == value for value in values] == [True] * 3
+
+
+@scenario(together=True)
+def a_watch_reports_a_position_that_it_cannot_resume(stage: Stage) -> None:
+    keyspace, key = f"k{stage.name}", stage.name
+    PLAIN.send("POST", "keyspaces", {"name": keyspace})
+    clients = [stage.connect(driver=driver, keyspace=keyspace) for driver in stage.drivers]
+    clients[0].watch(key)
+    token = clients[0].resume_token(key)
+    clients[0].close_watch(key)
+    revisions = [clients[0].put(key, value) for value in "123"]
+    PLAIN.kvctl("--keyspace", keyspace, "compact", str(revisions[-1]))
+    for kv in clients:
+        assert error_of(kv.watch, key, after="malformed").code == "INVALID_ARGUMENT"
+        assert error_of(lambda kv=kv: (kv.watch(key, after=token), kv.next_change(key))).code == "COMPACTED"
