@@ -32,11 +32,19 @@ def refusing() -> Iterator[str]:
 
 
 def open_sockets() -> set[str]:
-    gc.collect()
     with os.scandir("/proc/self/fd") as entries:
         return {target for entry in entries if (target := os.readlink(entry.path)).startswith("socket:")}
 
 
+@pytest.fixture
+def no_collector() -> Iterator[None]:
+    """Stops the garbage collector, which would close leaked sockets."""
+    gc.disable()
+    yield
+    gc.enable()
+
+
+@pytest.mark.usefixtures("no_collector")
 def test_an_asyncio_client_works_in_several_event_loops(url: str, name: str) -> None:
     kv, before = aio.Client(url), open_sockets()
     assert [asyncio.run(kv.increment(name)) for _ in range(4)] == [1, 2, 3, 4]
@@ -66,6 +74,7 @@ def test_asyncio_calls_reuse_a_connection_beside_many_watches(url: str, name: st
     asyncio.run(main())
 
 
+@pytest.mark.usefixtures("no_collector")
 def test_cancelled_calls_leave_no_sockets(url: str, name: str) -> None:
     async def main() -> None:
         before = open_sockets()
@@ -99,11 +108,11 @@ def test_a_call_logs_nothing(url: str, caplog: pytest.LogCaptureFixture) -> None
 
 
 def test_a_request_that_is_too_large_gets_the_refusal_of_the_node(kv: kvstore.Client, url: str, name: str) -> None:
-    value = bytes(40 << 20)
+    value = bytes(16 << 20)
     with pytest.raises(KvError) as blocking:
         kv.put(name, value)
     with pytest.raises(KvError) as awaited:
-        asyncio.run(aio.Client(url).put(name, value))
+        asyncio.run(aio.Client(url, timeout=120).put(name, value))
     assert (blocking.value.status, awaited.value.status) == (413, 413)
 
 

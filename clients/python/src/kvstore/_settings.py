@@ -65,6 +65,7 @@ class Settings:
         if not (self.timeout > 0 and self.attempt_timeout > 0):
             raise ValueError("The timeout and the attempt timeout must be positive.")
         self.credentials = credentials or _credentials(named)
+        self.may_have_certificate = bool(tls or "CertificateFile" in named)
         self._tls = tls
         self._files = [named.get(name) for name in ("AuthorityFile", "CertificateFile", "KeyFile")]
         if "KeyFile" in named and "CertificateFile" not in named:

@@ -182,7 +182,10 @@ class Transport:
             if self.is_closed and not call.is_cleanup:
                 raise KvError("CLOSED", "The client was closed during the call.", outcome_unknown=may_write) from None
             self.runtime.pool.discard(endpoint)
-            raise network_error(endpoint, cause, outcome_unknown=may_write) from cause
+            error = network_error(endpoint, cause, outcome_unknown=may_write)
+            if self.settings.may_have_certificate and not response.status and error.code == "UNAVAILABLE":
+                error.detail += ". A node also closes the connection if it does not trust the client certificate."
+            raise error from cause
         finally:
             if not is_streaming:
                 response.close()
@@ -190,9 +193,10 @@ class Transport:
             return response
         if response.headers.get(b"content-type") == b"application/problem+json":
             raise KvError.from_problem(json.loads(response.content))
+        hint = " The port may require https://." if response.status == 421 else ""
         raise KvError(
             "UNAVAILABLE" if response.status >= 500 or response.status == 429 else "INTERNAL",
-            f"{endpoint.url} returned the status {response.status} without an error of KvStore's HTTP API.",
+            f"{endpoint.url} returned the status {response.status} without an error of KvStore's HTTP API.{hint}",
             status=response.status,
             outcome_unknown=may_write,
         )
