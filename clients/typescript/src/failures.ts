@@ -19,7 +19,8 @@ export function replyError(reply: Reply, mayWrite: boolean): KvError {
   return new KvError({
     code: status >= 500 || status === 429 ? "UNAVAILABLE" : "INTERNAL", status, outcomeUnknown: mayWrite,
     retryAfterMs: Number(reply.header("retry-after")) * 1000 || undefined,
-    detail: `${endpoint.url} returned the status ${status} without an error of KvStore's HTTP API.`,
+    detail: `${endpoint.url} returned the status ${status} without an error of KvStore's HTTP API.`
+      + (status === 421 ? " If the node requires TLS, use https://." : ""),
   });
 }
 
@@ -27,7 +28,7 @@ export function replyError(reply: Reply, mayWrite: boolean): KvError {
 export function connectionError({ url }: Endpoint, cause: unknown, mayWrite: boolean): KvError {
   // fetch wraps the error of the socket.
   const origin = ((cause as Error | undefined)?.cause ?? cause) as { code?: string; message?: string } | undefined;
-  const [code, text] = [`${origin?.code}`, origin?.message || origin?.code || String(cause)];
+  const [code, text] = [`${origin?.code}`, origin?.message?.trim() || origin?.code || String(cause)];
   if (untrusted.test(code)) {
     const detail = `The certificate of ${url} is not trusted: ${text}. `
       + "Set AuthorityFile to the cluster's CA certificate, and use a host name that the node's certificate includes.";

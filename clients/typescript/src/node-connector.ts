@@ -1,6 +1,6 @@
 import type { Connector, HttpRequest, Reply } from "./connector.js";
 import type { ClientOptions } from "./options.js";
-import { readFile, type Agent, type HttpModule } from "./platform.js";
+import { builtin, readFile, type Agent, type HttpModule } from "./platform.js";
 
 /** Idle connections are closed before a node or a load balancer closes them, which could break a request. */
 const idleMaxMs = 30_000;
@@ -9,17 +9,23 @@ const idleMaxMs = 30_000;
 export class NodeConnector implements Connector {
   readonly #plain: [HttpModule, Agent];
   readonly #secure: [HttpModule, Agent];
+  readonly #hasCertificate: boolean;
 
-  constructor(http: HttpModule, https: HttpModule, { authorityFile, certificateFile, keyFile }: ClientOptions) {
-    const read = (file: string | undefined): string | undefined => file === undefined ? undefined : readFile(file);
-    const readFiles = (): object =>
-      ({ ca: read(authorityFile), cert: read(certificateFile), key: read(keyFile ?? certificateFile) });
-    // A wrong path fails now instead of in the first call.
-    readFiles();
+  constructor(http: HttpModule, https: HttpModule, options: ClientOptions) {
+    // A wrong file fails now instead of in the first call.
+    readTlsFiles(options);
     // A resumed TLS session would keep the identity of a certificate that has been replaced.
     const secure = new https.Agent({ keepAlive: true, timeout: idleMaxMs, maxCachedSessions: 0 });
     const connect = secure.createConnection.bind(secure);
-    secure.createConnection = (options, callback) => connect({ ...options, ...readFiles() }, callback);
+    secure.createConnection = (address, callback) => {
+      try {
+        return connect({ ...address, secureContext: readTlsFiles(options) }, callback);
+      } catch (error) {
+        // The files may be halfway through a rotation, so the request is retried.
+        return callback(error);
+      }
+    };
+    this.#hasCertificate = options.certificateFile !== undefined;
     this.#plain = [http, new http.Agent({ keepAlive: true, timeout: idleMaxMs })];
     this.#secure = [https, secure];
   }
@@ -43,7 +49,12 @@ export class NodeConnector implements Connector {
       }
     });
     const cancel = (): void => request.destroy();
-    request.on("error", onError);
+    request.on("error", error => {
+      // A node refuses a client certificate by closing the connection, without an alert.
+      if (isSecure && this.#hasCertificate && !request.reusedSocket && error.code === "ECONNRESET")
+        error.message += ". The node may have refused the client certificate, so check its CA and its expiry.";
+      onError(error);
+    });
     request.end(body);
     return cancel;
   }
@@ -51,6 +62,17 @@ export class NodeConnector implements Connector {
   close(): void {
     this.#plain[1].destroy();
     this.#secure[1].destroy();
+  }
+}
+
+/** Returns the TLS context for the files, or undefined if there are none. */
+function readTlsFiles({ authorityFile, certificateFile, keyFile }: ClientOptions): object | undefined {
+  const files = [authorityFile, certificateFile, keyFile ?? certificateFile];
+  const [ca, cert, key] = files.map(file => file && readFile(file));
+  try {
+    return ca ?? key ? builtin("node:tls")?.createSecureContext({ ca, cert, key }) : undefined;
+  } catch (cause) {
+    throw new TypeError("CertificateFile and KeyFile must be the PEM files of a certificate and its key.", { cause });
   }
 }
 

@@ -8,6 +8,7 @@ interface Builtins {
   "node:fs": { readFileSync(path: string, encoding: "utf8"): string };
   "node:http": HttpModule;
   "node:https": HttpModule;
+  "node:tls": { createSecureContext(options: object): object };
   "node:util": { TextEncoder: typeof TextEncoder; TextDecoder: typeof TextDecoder };
 }
 
@@ -17,12 +18,13 @@ export interface HttpModule {
 }
 
 export interface Agent {
-  createConnection(options: object, callback: unknown): unknown;
+  createConnection(options: object, callback: (error: unknown) => void): unknown;
   destroy(): void;
 }
 
 interface ClientRequest {
-  on(event: "error", listener: (error: Error) => void): void;
+  reusedSocket: boolean;
+  on(event: "error", listener: (error: Error & { code?: string }) => void): void;
   end(body: string | Uint8Array | undefined): void;
   destroy(): void;
 }
