@@ -9,7 +9,7 @@ internal static partial class RequestTerms
     /// <summary>Only the start of a message is replaced, because the rest can quote a key.</summary>
     private static readonly (string Grpc, string Http)[] Fields =
     [
-        ("ttl_ms", "ttlMs"), ("keep_ttl", "keepTtl"), ("update.initial_ttl_ms", "initialTtlMs"),
+        ("ttl_ms", "ttlMs"), ("put.ttl_ms", "ttlMs"), ("update.initial_ttl_ms", "initialTtlMs"),
         ("update.numbered_put", "numberedPut"), ("put.lease", "lease"),
         ("put: there is no key", "setTtl: there is no key"),
         ("relation: exists takes EQUAL only", "op: exists can be used only with eq"),

@@ -28,8 +28,15 @@ internal sealed class TransactionJson(HttpCall call)
         Failure = { json.Objects("else", ReadOperation) },
     };
 
-    public List<Compare> ReadConditions(JsonInput json) =>
-        [.. json.Objects("if", ReadCondition).SelectMany(conditions => conditions)];
+    /// <summary>
+    /// A read token can become several conditions. The further ones come last, so that an index in a message is that of
+    /// the request.
+    /// </summary>
+    public List<Compare> ReadConditions(JsonInput json)
+    {
+        var conditions = json.Objects("if", ReadCondition);
+        return [.. conditions.SelectMany(parts => parts.Take(1)), .. conditions.SelectMany(parts => parts.Skip(1))];
+    }
 
     public TransactionOperation ReadOperation(JsonInput json)
     {
