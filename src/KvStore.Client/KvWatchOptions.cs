@@ -42,6 +42,11 @@ public sealed class KvWatchOptions
     /// </summary>
     public int BufferBytes { get; set; } = 4 << 20;
 
+    /// <summary>
+    /// How long an established watch tries to reconnect to a range before it fails, or null to try indefinitely.
+    /// </summary>
+    internal TimeSpan? OutageMax { get; init; }
+
     internal KvWatchOptions Checked()
     {
         if (FromRevision != 0 && ResumeFrom is not null)

@@ -23,6 +23,13 @@ public sealed class WatchPositionsTests
     }
 
     [Fact]
+    public void After_a_merge_the_positions_become_one_as_soon_as_none_is_ahead()
+    {
+        Assert.Equal([At("a", "g", 3, 15), At("g", "", 2, 20)], Two.With(At("a", "", 3, 15)).Entries);
+        Assert.Equal([At("a", "", 3, 20)], Two.With(At("a", "g", 3, 20)).With(At("g", "", 3, 20)).Entries);
+    }
+
+    [Fact]
     public void A_part_of_the_keys_can_be_resumed_and_more_than_them_cannot()
     {
         Assert.Equal([At("b", "g", 1, 10), At("g", "h", 2, 20)], Two.Within(new KvRange("b", "h")));

@@ -21,16 +21,21 @@ internal sealed class NodeWatchStream
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, IWatchListener> _listeners = [];
     private ulong _lastId;
+    private long _heardAt;
     private bool _isClosed;
 
     public NodeWatchStream(NodeConnection connection, Dispatcher dispatcher, ulong? relayedGroup)
     {
         _connection = connection;
         _dispatcher = dispatcher;
+        _heardAt = dispatcher.Now;
         var headers = relayedGroup is { } group
             ? new Metadata { { CallHeaders.WatchGroup, group.ToString(CultureInfo.InvariantCulture) } } : null;
         _call = new Protocol.V1.Watch.WatchClient(connection.Invoker).Watch(headers);
     }
+
+    /// <summary>The timestamp of the last response, or of the stream's creation.</summary>
+    public long HeardAt => Volatile.Read(ref _heardAt);
 
     public void Start()
     {
@@ -93,6 +98,7 @@ internal sealed class NodeWatchStream
             while (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
             {
                 _connection.Works();
+                Volatile.Write(ref _heardAt, _dispatcher.Now);
                 foreach (var update in _call.ResponseStream.Current.Updates) Hand(update);
             }
             End(new Failure(ErrorCode.Unavailable, $"{_connection.Address}: the node closed the watch stream"));
@@ -107,15 +113,12 @@ internal sealed class NodeWatchStream
     private void Hand(WatchUpdate update)
     {
         IWatchListener? listener;
-        lock (_gate)
-        {
-            if (!_listeners.TryGetValue(update.WatchId, out listener)) return;
-            if (update.UpdateCase == WatchUpdate.UpdateOneofCase.Ended) _listeners.Remove(update.WatchId);
-        }
-        listener.Updated(update);
+        lock (_gate) listener = _listeners.GetValueOrDefault(update.WatchId);
+        listener?.Updated(update);
     }
 
-    private void End(Failure failure)
+    /// <summary>Closes the stream, and reports the failure to its watches.</summary>
+    public void End(Failure failure)
     {
         IWatchListener[] left;
         lock (_gate)

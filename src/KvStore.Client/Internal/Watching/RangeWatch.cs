@@ -13,31 +13,52 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
     /// <summary>How long a node has to establish the watch before another node is tried.</summary>
     private static readonly TimeSpan EstablishTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ProbeAgeMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan JoinRetryPause = TimeSpan.FromSeconds(1);
     private const int SilentIntervalsMax = 3;
     private const uint SilenceMillisecondsMin = 2000;
 
-    private KvRange _interval = interval;
-    /// <summary>
-    /// The revision up to which all events have been delivered. It is null until a watch without a start revision is
-    /// established.
-    /// </summary>
-    private ulong? _revision = revision;
-    private bool _wasEstablished;
+    // It is not disposed, because another part may stop this one at any time.
+    private readonly CancellationTokenSource _stopped = new();
+    private ulong _revision = revision ?? 0;
+    /// <summary>False until a watch without a start revision is established.</summary>
+    private bool _hasRevision = revision is not null;
     private bool _followsFailure;
+    /// <summary>Whether other parts watch keys of the same range, as they do after a merge.</summary>
+    private bool _sharesRange;
+    /// <summary>The last buffered item, if it is a bookmark.</summary>
+    private WatchItem? _bookmark;
+    /// <summary>When <see cref="KvWatchOptions.OutageMax"/> is over, if no update has followed a failure.</summary>
+    private long? _outageEnd;
 
-    /// <summary>The revision up to which all events have been delivered, or 0 if it is not yet known.</summary>
-    public ulong Revision => _revision ?? 0;
+    /// <summary>The watched keys. Only <see cref="WatchParts"/> changes them.</summary>
+    public KvRange Interval { get; set; } = interval;
 
-    /// <summary>Runs until the watch is cancelled or fails with a non-transient error.</summary>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    /// <summary>Whether the part's start is a part of the watch's first position.</summary>
+    public bool IsInitial { get; init; }
+
+    /// <summary>While the part is joining others, the replica for its only attempt. Otherwise null.</summary>
+    public WatchRoute? JoinsAt { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>The replica that accepted the part last, or null if none has.</summary>
+    public WatchRoute? Place { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
+    /// <summary>The revision up to which all events have been buffered, or 0 if it is not yet known.</summary>
+    public ulong Revision { get => Volatile.Read(ref _revision); private set => Volatile.Write(ref _revision, value); }
+
+    public bool IsStopped => _stopped.IsCancellationRequested;
+
+    private bool IsOpening => IsInitial && Place is null;
+
+    /// <summary>Runs until the part is stopped or fails with a non-transient error.</summary>
+    public async Task RunAsync()
     {
         try
         {
-            await FollowAsync(cancellationToken).ConfigureAwait(false);
+            await FollowAsync(_stopped.Token).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        catch (Exception) when (IsStopped)
         {
-            // The consumer has stopped the watch, so there is no error to report.
+            // The consumer has stopped the watch or another part has replaced this one, so its failure is irrelevant.
             return;
         }
         catch (Exception e)
@@ -47,28 +68,35 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
         }
     }
 
-    /// <summary>Is called by the attempt when the node has established the watch.</summary>
-    public void Established(ResponseHeader header)
+    /// <summary>Makes <see cref="RunAsync"/> return. It runs no continuation, so the caller may hold a lock.</summary>
+    public void Stop() => _ = _stopped.CancelAsync();
+
+    /// <summary>
+    /// Is called by the attempt when the node has established the watch. The header's revision is beyond the requested
+    /// one if a merge has skipped revisions for these keys.
+    /// </summary>
+    public void Established(ResponseHeader header, WatchRoute place)
     {
-        _revision ??= header.Revision;
-        if (_wasEstablished) return;
-        _wasEstablished = true;
-        session.Established(new WatchPosition(_interval, header.RangeId, _revision.Value));
+        var (wasOpening, reached) = (IsOpening, Math.Max(Revision, header.Revision));
+        var position = new WatchPosition(Interval, header.RangeId, reached);
+        if (wasOpening) session.Established(position);
+        else if (reached > Revision || Place?.Route.RangeId != header.RangeId) AddBookmark(position);
+        (Revision, _hasRevision, _sharesRange) = (reached, true, session.Parts.KeysIn(place) != Interval);
+        Place = place;
+        JoinOthers(TimeSpan.Zero);
     }
 
     /// <summary>Is called by the attempt when the node has sent a bookmark.</summary>
     public void Bookmarked(ResponseHeader header)
     {
-        if (header.Revision < _revision)
+        if (header.Revision < Revision)
         {
             session.Fail(
-                new KvInternalException($"watch: a node went back from revision {_revision} to {header.Revision}"));
+                new KvInternalException($"watch: a node went back from revision {Revision} to {header.Revision}"));
             return;
         }
-        _revision = header.Revision;
-        // The bookmark is skipped while the consumer still has buffered items. It receives a later bookmark instead.
-        if (session.Buffer.IsEmpty)
-            session.Buffer.Add(new WatchItem(new WatchPosition(_interval, header.RangeId, header.Revision), [], 0));
+        AddBookmark(new WatchPosition(Interval, header.RangeId, header.Revision));
+        Advance(header.Revision);
     }
 
     /// <summary>
@@ -77,20 +105,41 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
     /// </summary>
     public bool Happened(ResponseHeader header, IReadOnlyList<KvWatchEvent> events, int bytes)
     {
-        if (events.Count > 0 && events[0].Revision <= _revision)
+        if (events.Count > 0 && events[0].Revision <= Revision)
         {
             session.Fail(
-                new KvInternalException($"watch: a node delivered revision {events[0].Revision} after {_revision}"));
+                new KvInternalException($"watch: a node delivered revision {events[0].Revision} after {Revision}"));
             return false;
         }
-        _revision = header.Revision;
-        return session.Buffer.Add(
-            new WatchItem(new WatchPosition(_interval, header.RangeId, header.Revision), events, bytes));
+        _bookmark = null;
+        var hasRoom = session.Buffer.Add(
+            new WatchItem(new WatchPosition(Interval, header.RangeId, header.Revision), events, bytes));
+        Advance(header.Revision);
+        return hasRoom;
+    }
+
+    private void AddBookmark(WatchPosition position)
+    {
+        if (_bookmark?.Position.Interval != position.Interval || !session.Buffer.TryAdvance(_bookmark, position))
+            session.Buffer.Add(_bookmark = new WatchItem(position, [], 0));
+    }
+
+    /// <summary>Call it after the update has been buffered, because another part may start at this revision.</summary>
+    private void Advance(ulong reached)
+    {
+        (Revision, _outageEnd) = (reached, null);
+        JoinOthers(JoinRetryPause);
+    }
+
+    private void JoinOthers(TimeSpan pause)
+    {
+        if (_sharesRange) session.Parts.Join(Place!, pause);
+        else if (JoinsAt is not null && session.Parts.TryReplaceOthers(this)) JoinsAt = null;
     }
 
     private async Task FollowAsync(CancellationToken cancellationToken)
     {
-        var deadline = dispatcher.DeadlineAfter(session.Timeout);
+        var openingEnd = dispatcher.DeadlineAfter(session.Timeout);
         for (var attempts = 0; ; attempts++)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -99,6 +148,11 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             {
                 var attempt = new WatchAttempt(this, dispatcher, place);
                 var outcome = await TryAsync(attempt, cancellationToken).ConfigureAwait(false);
+                if (JoinsAt is not null)
+                {
+                    session.Parts.Discard(this);
+                    return;
+                }
                 if (attempt.IsEstablished) attempts = 0;
                 _followsFailure = outcome.Failure is not null;
                 if (outcome.Failure is null)
@@ -117,14 +171,14 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             {
                 throw new KvNotFoundException($"watch: there is no keyspace '{session.Keyspace}'");
             }
-            if (failure == Dispatcher.Disposed || (!_wasEstablished && dispatcher.Now >= deadline))
-                throw Unavailable(failure);
-            await PauseAsync(attempts, failure, _wasEstablished ? null : deadline, cancellationToken)
-                .ConfigureAwait(false);
+            if (session.Options.OutageMax is { } outageMax) _outageEnd ??= dispatcher.DeadlineAfter(outageMax);
+            var deadline = IsOpening ? openingEnd : _outageEnd;
+            if (failure == Dispatcher.Disposed || dispatcher.Now >= deadline) throw Unavailable(failure);
+            await PauseAsync(attempts, failure, deadline, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private KvUnavailableException Unavailable(Failure last) => new(_wasEstablished ? $"watch: {last.Message}"
+    private KvUnavailableException Unavailable(Failure last) => new(!IsOpening ? $"watch: {last.Message}"
         : $"watch: not established within {FailureTranslation.Seconds(session.Timeout)}; last error: {last.Message}",
         KvOutcome.NotApplied, last.Cause) { Reason = last.Reason };
 
@@ -134,13 +188,17 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
     /// </summary>
     private WatchRoute? Aim(int attempts)
     {
-        if (dispatcher.Topology.Current.Find(session.Keyspace, _interval.Start.Memory.Span) is not { } route)
+        if (JoinsAt is not null) return JoinsAt;
+        if (dispatcher.Topology.Current.Find(session.Keyspace, Interval.Start.Memory.Span) is not { } route)
             return null;
-        if (!_wasEstablished) session.CheckStartRevision();
-        if (KeyIntervals.Behind(_interval, new KvBytes(route.End)) is { } rest)
+        if (IsOpening) session.CheckStartRevision();
+        if (KeyIntervals.Behind(Interval, new KvBytes(route.End)) is { } rest)
         {
-            session.Begin(rest, _revision);
-            _interval = _interval with { End = new KvBytes(route.End) };
+            // The start of an established part already covers the rest. The rest's own start must not replace it in
+            // the first position, because the consumer may not have received the events in between.
+            if (IsOpening) session.AwaitFurtherPart();
+            session.Parts.Split(this,
+                new RangeWatch(session, dispatcher, rest, _hasRevision ? Revision : null) { IsInitial = IsOpening });
         }
         return PlaceOf(route, attempts);
     }
@@ -192,10 +250,11 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
             }
             catch (TimeoutException)
             {
-                return new WatchOutcome(
-                    new Failure(ErrorCode.Unavailable,
-                        $"{attempt.Place.Connection.Address}: the watch received no update for "
-                        + $"{FailureTranslation.Seconds(limit)}"));
+                var silence = new Failure(ErrorCode.Unavailable,
+                    $"{attempt.Place.Connection.Address}: the watch received no update for "
+                    + $"{FailureTranslation.Seconds(limit)}");
+                attempt.CloseSilentRelay(limit, silence);
+                return new WatchOutcome(silence);
             }
         }
     }
@@ -221,10 +280,10 @@ internal sealed class RangeWatch(WatchSession session, Dispatcher dispatcher, Kv
 
     public WatchCreate Request(RangeRoute route) => new()
     {
-        Start = UnsafeByteOperations.UnsafeWrap(_interval.Start.Memory),
-        End = UnsafeByteOperations.UnsafeWrap(_interval.End.Memory),
+        Start = UnsafeByteOperations.UnsafeWrap(Interval.Start.Memory),
+        End = UnsafeByteOperations.UnsafeWrap(Interval.End.Memory),
         Route = new Route { RangeId = route.RangeId, Epoch = route.Epoch },
-        FromRevision = _revision is { } told ? told + 1 : 0,
+        FromRevision = _hasRevision ? Revision + 1 : 0,
         AllowFuture = session.Options.AllowFutureRevision,
         Previous = session.Options.Previous == KvWatchPrevious.Include,
         NoPuts = (session.Options.Kinds & KvWatchKinds.Puts) == 0,

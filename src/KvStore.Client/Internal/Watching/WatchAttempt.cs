@@ -14,6 +14,7 @@ internal sealed class WatchAttempt(RangeWatch part, Dispatcher dispatcher, Watch
     WatchAttempt? predecessor = null) : IWatchListener
 {
     private const int EventOverheadBytes = 200;
+    private const int IdleCapacityMax = 4;
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<WatchOutcome> _outcome =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -98,6 +99,17 @@ internal sealed class WatchAttempt(RangeWatch part, Dispatcher dispatcher, Watch
         Close();
     }
 
+    /// <summary>
+    /// Closes a relayed stream on which nothing has arrived for the given time. Its replica may be frozen, and only a
+    /// new stream is relayed to another one.
+    /// </summary>
+    public void CloseSilentRelay(TimeSpan silence, Failure failure)
+    {
+        if (place.RelayedGroup is not null && _registration is var (line, _)
+            && dispatcher.Elapsed(line.HeardAt) >= silence)
+            line.End(failure);
+    }
+
     public void Lost(Failure failure) => End(new WatchOutcome(failure));
 
     public void Updated(WatchUpdate update)
@@ -105,7 +117,7 @@ internal sealed class WatchAttempt(RangeWatch part, Dispatcher dispatcher, Watch
         Volatile.Write(ref _heardAt, dispatcher.Now);
         lock (_gate)
         {
-            if (_isOver) return;
+            if (_isOver || part.IsStopped) return;
             switch (update.UpdateCase)
             {
                 case WatchUpdate.UpdateOneofCase.Created when predecessor?.HandOver(this) == false:
@@ -116,7 +128,7 @@ internal sealed class WatchAttempt(RangeWatch part, Dispatcher dispatcher, Watch
                     predecessor = null;
                     IsEstablished = true;
                     Volatile.Write(ref _bookmarkMilliseconds, update.Created.BookmarkIntervalMs);
-                    part.Established(update.Header);
+                    part.Established(update.Header, place);
                     break;
                 case WatchUpdate.UpdateOneofCase.Events:
                     Gather(update);
@@ -157,6 +169,7 @@ internal sealed class WatchAttempt(RangeWatch part, Dispatcher dispatcher, Watch
         if (update.Events.More || update.Header.Revision <= _delivered) return;
         var (events, bytes) = (_events.ToArray(), _bytes);
         _events.Clear();
+        if (_events.Capacity > IdleCapacityMax) _events.Capacity = 0;
         _bytes = 0;
         if (!part.Happened(update.Header, events, bytes)) End(WatchOutcome.Interrupted);
     }

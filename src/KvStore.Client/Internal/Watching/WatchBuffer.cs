@@ -7,20 +7,14 @@ namespace KvStore.Client.Internal.Watching;
 /// </summary>
 internal sealed class WatchBuffer(int bytesMax)
 {
+    private const int IdleCapacityMax = 64;
+
     private readonly Lock _gate = new();
     private readonly Queue<WatchItem> _items = new();
     private readonly List<TaskCompletionSource> _waitingForRoom = [];
     private TaskCompletionSource? _waitingForItem;
     private long _bytes;
     private Exception? _failure;
-
-    public bool IsEmpty
-    {
-        get
-        {
-            lock (_gate) return _items.Count == 0;
-        }
-    }
 
     /// <returns>
     /// Whether the buffer has room for more items. If not, the producer must stop until <see cref="RoomAsync"/>
@@ -34,6 +28,19 @@ internal sealed class WatchBuffer(int bytesMax)
             _bytes += item.Bytes;
             _waitingForItem?.TrySetResult();
             return _bytes < bytesMax;
+        }
+    }
+
+    /// <summary>
+    /// Moves a buffered bookmark to a later position, so that bookmarks do not pile up for a slow consumer. Returns
+    /// false if the consumer has already taken the bookmark.
+    /// </summary>
+    public bool TryAdvance(WatchItem bookmark, WatchPosition position)
+    {
+        lock (_gate)
+        {
+            if (!bookmark.IsTaken) bookmark.Position = position;
+            return !bookmark.IsTaken;
         }
     }
 
@@ -60,11 +67,13 @@ internal sealed class WatchBuffer(int bytesMax)
             {
                 if (_items.TryDequeue(out var item))
                 {
+                    item.IsTaken = true;
                     _bytes -= item.Bytes;
                     if (_bytes <= bytesMax / 2) ResumeProducers();
                     return item;
                 }
                 if (_failure is not null) throw _failure;
+                if (_items.Capacity > IdleCapacityMax) _items.TrimExcess();
                 _waitingForItem = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 arrival = _waitingForItem.Task;
             }

@@ -27,28 +27,69 @@ internal sealed class WatchPositions
     /// <summary>Creates positions from entries that are in key order and do not overlap.</summary>
     public static WatchPositions Of(string keyspace, IEnumerable<WatchPosition> entries) => new(keyspace, [.. entries]);
 
-    /// <summary>Returns a copy in which the given position replaces the earlier positions of its interval.</summary>
+    /// <summary>
+    /// Creates positions from entries that do not overlap. Neighbours with the same range and revision are combined, so
+    /// that the number of entries follows the number of ranges.
+    /// </summary>
+    public static WatchPositions Combining(string keyspace, IEnumerable<WatchPosition> entries)
+    {
+        var combined = new List<WatchPosition>();
+        foreach (var next in entries.OrderBy(entry => entry.Interval.Start, KeyIntervals.KeyOrder))
+        {
+            if (combined is [.., var last] && last.Interval.End == next.Interval.Start
+                && (last.RangeId, last.Revision) == (next.RangeId, next.Revision))
+                combined[^1] = last with { Interval = last.Interval with { End = next.Interval.End } };
+            else combined.Add(next);
+        }
+        return Of(keyspace, combined);
+    }
+
+    /// <summary>
+    /// Returns a copy in which the keys of an interval have reached the given position. Keys that are already further
+    /// keep their position.
+    /// </summary>
     public WatchPositions With(WatchPosition position)
     {
         var at = Array.FindIndex(_entries, known => known.Interval == position.Interval);
-        if (at >= 0)
+        if (at >= 0 && _entries[at].RangeId == position.RangeId)
         {
+            if (_entries[at].Revision >= position.Revision) return this;
             var same = (WatchPosition[])_entries.Clone();
             same[at] = position;
             return new WatchPositions(Keyspace, same);
         }
         var entries = new List<WatchPosition>();
+        KvRange? rest = position.Interval;
         foreach (var known in _entries)
         {
-            // A range was split. The keys outside the new interval keep their earlier position.
-            if (KeyIntervals.Before(known.Interval, position.Interval.Start) is { } left)
-                entries.Add(known with { Interval = left });
-            if (KeyIntervals.Behind(known.Interval, position.Interval.End) is { } right)
-                entries.Add(known with { Interval = right });
+            if (known.Revision <= position.Revision)
+            {
+                Add(known, KeyIntervals.Before(known.Interval, position.Interval.Start));
+                Add(known, KeyIntervals.Behind(known.Interval, position.Interval.End));
+                continue;
+            }
+            entries.Add(known);
+            if (rest is not { } open) continue;
+            Add(position, KeyIntervals.Before(open, known.Interval.Start));
+            rest = KeyIntervals.Behind(open, known.Interval.End);
         }
-        entries.Add(position);
-        entries.Sort((a, b) => a.Interval.Start.Memory.Span.SequenceCompareTo(b.Interval.Start.Memory.Span));
-        return new WatchPositions(Keyspace, [.. entries]);
+        Add(position, rest);
+        return Combining(Keyspace, entries);
+
+        void Add(WatchPosition source, KvRange? keys)
+        {
+            if (keys is { } interval) entries.Add(source with { Interval = interval });
+        }
+    }
+
+    /// <summary>Returns the events of an item that lie after these positions.</summary>
+    public IReadOnlyList<KvWatchEvent> Undelivered(WatchItem item)
+    {
+        if (item.Events is not [var first, ..]) return item.Events;
+        var ahead = Array.FindAll(_entries, known => known.Revision >= first.Revision
+            && KeyIntervals.Overlap(known.Interval, item.Position.Interval) is not null);
+        return ahead.Length == 0 ? item.Events : item.Events.Where(change => !Array.Exists(ahead, known =>
+            known.Revision >= change.Revision && KeyIntervals.Contains(known.Interval, change.Entry.Key))).ToArray();
     }
 
     /// <summary>

@@ -10,12 +10,11 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
     KvClientOptions client)
 {
     private readonly Lock _gate = new();
-    private readonly CancellationTokenSource _ended = new();
-    private readonly List<Task> _running = [];
+    /// <summary>The positions at which the initial parts began, before any of their events.</summary>
     private readonly List<WatchPosition> _starts = [];
     private readonly TaskCompletionSource _allEstablished = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _unestablished;
-    private bool _isEstablished;
+    private WatchParts? _parts;
 
     public string Keyspace => keyspace;
 
@@ -27,49 +26,43 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
 
     public WatchBuffer Buffer { get; } = new(options.BufferBytes);
 
+    public WatchParts Parts => _parts!;
+
     public async IAsyncEnumerable<KvWatchBatch> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         BeginAll();
         try
         {
-            var positions = WatchPositions.Empty(keyspace);
             await _allEstablished.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
-            foreach (var start in _starts) positions = positions.With(start);
+            var positions = WatchPositions.Combining(keyspace, _starts);
             if (options.Bookmarks == KvWatchBookmarks.Deliver)
                 foreach (var start in positions.Entries)
                     yield return new KvWatchBatch([], start.RangeId, start.Revision, positions);
             while (true)
             {
                 var item = await Buffer.TakeAsync(cancellationToken).ConfigureAwait(false);
+                var events = positions.Undelivered(item);
                 positions = positions.With(item.Position);
-                if (item.Events.Count > 0 || options.Bookmarks == KvWatchBookmarks.Deliver)
-                    yield return new KvWatchBatch(item.Events, item.Position.RangeId, item.Position.Revision,
-                        positions);
+                if (events.Count > 0 || options.Bookmarks == KvWatchBookmarks.Deliver)
+                    yield return new KvWatchBatch(events, item.Position.RangeId, item.Position.Revision, positions);
             }
         }
         finally
         {
-            await EndAsync().ConfigureAwait(false);
+            await Parts.StopAsync().ConfigureAwait(false);
         }
     }
 
-    /// <summary>
-    /// Starts watching a further interval. Its events begin after the given revision, or at the current revision if
-    /// that is null.
-    /// </summary>
-    /// <exception cref="KvInvalidArgumentException">The caller specified a start revision, but the interval spans
-    /// several ranges.</exception>
-    public void Begin(KvRange interval, ulong? revision)
+    /// <summary>Makes the consumer wait for one more initial part, because an interval spans several ranges.</summary>
+    /// <exception cref="KvInvalidArgumentException">The caller specified a start revision.</exception>
+    public void AwaitFurtherPart()
     {
-        lock (_gate)
-        {
-            if (options.FromRevision != 0 && !_isEstablished)
-                throw new KvInvalidArgumentException(
-                    $"{nameof(KvWatchOptions.FromRevision)}: the interval spans several ranges, whose revisions are "
-                    + $"not comparable. Use {nameof(KvWatchOptions.ResumeFrom)} or watch each range separately.");
-            Run(interval, revision);
-        }
+        if (options.FromRevision != 0)
+            throw new KvInvalidArgumentException(
+                $"{nameof(KvWatchOptions.FromRevision)}: the interval spans several ranges, whose revisions are "
+                + $"not comparable. Use {nameof(KvWatchOptions.ResumeFrom)} or watch each range separately.");
+        lock (_gate) _unestablished++;
     }
 
     /// <summary>
@@ -78,7 +71,7 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
     /// </summary>
     public void CheckStartRevision()
     {
-        if (options.FromRevision == 0 || Volatile.Read(ref _isEstablished)) return;
+        if (options.FromRevision == 0) return;
         if (ColocationUnits.WhyDivisible(dispatcher.Topology.Current.RangesOf(keyspace), range) is { } reason)
             throw new KvInvalidArgumentException(
                 $"{nameof(KvWatchOptions.FromRevision)}: {reason}, so the revisions of the watched keys are not "
@@ -86,16 +79,13 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
                 + "snapshot.");
     }
 
-    /// <summary>Records that a node has accepted the watch of one range for the first time.</summary>
+    /// <summary>Records that a node has accepted an initial part for the first time.</summary>
     public void Established(WatchPosition start)
     {
         lock (_gate)
         {
-            if (_isEstablished) return;
             _starts.Add(start);
-            if (--_unestablished > 0) return;
-            _isEstablished = true;
-            _allEstablished.TrySetResult();
+            if (--_unestablished == 0) _allEstablished.TrySetResult();
         }
     }
 
@@ -105,47 +95,27 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
     public void Fail(Exception failure)
     {
         Buffer.Fail(failure);
-        lock (_gate)
-            if (!_isEstablished) _allEstablished.TrySetException(failure);
+        _allEstablished.TrySetException(failure);
     }
 
     private void BeginAll()
     {
-        lock (_gate)
-        {
-            if (options.ResumeFrom is not { } token)
-            {
-                Run(range, options.FromRevision == 0 ? null : options.FromRevision - 1);
-                return;
-            }
-            if (token.Positions.Keyspace != keyspace)
-                throw new KvInvalidArgumentException(
-                    $"The resume token belongs to keyspace '{token.Positions.Keyspace}', not to '{keyspace}'.");
-            var parts = token.Positions.Within(range)
-                ?? throw new KvInvalidArgumentException(
-                    "The resume token belongs to a watch that did not cover all of these keys.");
-            foreach (var part in parts) Run(part.Interval, part.Revision);
-        }
+        if (_parts is not null)
+            throw new InvalidOperationException("A watch can be enumerated only once. Call WatchAsync again.");
+        _parts = new WatchParts(this, dispatcher, range);
+        List<RangeWatch> initial = options.ResumeFrom is { } token
+            ? PositionsOf(token).ConvertAll(position => Initial(position.Interval, position.Revision))
+            : [Initial(range, options.FromRevision == 0 ? null : options.FromRevision - 1)];
+        _unestablished = initial.Count;
+        Parts.Start(initial);
+
+        RangeWatch Initial(KvRange interval, ulong? revision) =>
+            new(this, dispatcher, interval, revision) { IsInitial = true };
     }
 
-    /// <summary>Starts the <see cref="RangeWatch"/> that watches an interval. The caller must hold the lock.</summary>
-    private void Run(KvRange interval, ulong? revision)
-    {
-        if (!_isEstablished) _unestablished++;
-        var part = new RangeWatch(this, dispatcher, interval, revision);
-        _running.Add(Task.Run(() => part.RunAsync(_ended.Token)));
-    }
-
-    private async Task EndAsync()
-    {
-        await _ended.CancelAsync().ConfigureAwait(false);
-        while (true)
-        {
-            Task[] running;
-            lock (_gate) running = [.. _running.Where(task => !task.IsCompleted)];
-            if (running.Length == 0) break;
-            await Task.WhenAll(running).ConfigureAwait(false);
-        }
-        _ended.Dispose();
-    }
+    private List<WatchPosition> PositionsOf(KvResumeToken token) => token.Positions.Keyspace != keyspace
+        ? throw new KvInvalidArgumentException(
+            $"The resume token belongs to keyspace '{token.Positions.Keyspace}', not to '{keyspace}'.")
+        : token.Positions.Within(range) ?? throw new KvInvalidArgumentException(
+            "The resume token belongs to a watch that did not cover all of these keys.");
 }

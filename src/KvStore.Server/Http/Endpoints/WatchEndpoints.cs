@@ -1,5 +1,4 @@
 extern alias sdk;
-using System.Diagnostics;
 using System.Text.Json;
 using Grpc.Core;
 using KvStore.Server.Http.Json;
@@ -13,8 +12,8 @@ internal static class WatchEndpoints
     /// <summary>The buffer is small, because the memory budget counts only the event that is being sent.</summary>
     private const int BufferBytes = 64 << 10;
 
-    /// <summary>Each range reports its own progress, so most reports are omitted if there are many ranges.</summary>
-    private static readonly TimeSpan ProgressIntervalMin = TimeSpan.FromSeconds(1);
+    /// <summary>A watch that this node cannot continue ends, so that its client can try another node.</summary>
+    private static readonly TimeSpan OutageMax = TimeSpan.FromSeconds(10);
 
     public static async Task WatchAsync(HttpCall call)
     {
@@ -28,19 +27,21 @@ internal static class WatchEndpoints
             ResumeFrom = token is null ? null : KvResumeToken.Parse(token),
             FromRevision = token is null ? target.Number("fromRevision") ?? 0 : 0,
             Previous = target.Flag("previous") ? KvWatchPrevious.Include : KvWatchPrevious.Omit,
-            Bookmarks = KvWatchBookmarks.Deliver, BufferBytes = BufferBytes,
+            Bookmarks = KvWatchBookmarks.Deliver, BufferBytes = BufferBytes, OutageMax = OutageMax,
         };
         var client = call.CreateClient(type: MethodType.ServerStreaming);
-        long? sentAt = null;
+        var (reported, isReady) = (new HashSet<ulong>(), false);
         await foreach (var batch in client.WatchAsync(keys, options, call.Ended).ConfigureAwait(false))
         {
-            if (batch.Events.Count == 0 && sentAt is { } at && Stopwatch.GetElapsedTime(at) < ProgressIntervalMin)
-                continue;
-            var name = batch.Events.Count > 0 ? "change" : sentAt is null ? "ready" : "progress";
+            // Progress is a statement about all watched keys, so it waits until each of their ranges has reported.
+            reported.Add(batch.RangeId);
+            if (batch.ResumeToken.Positions.Entries.All(entry => reported.Contains(entry.RangeId))) reported.Clear();
+            else if (batch.Events.Count == 0) continue;
+            var name = batch.Events.Count > 0 ? "change" : isReady ? "progress" : "ready";
             await EventStream.SendAsync(call, name, batch.ResumeToken.ToString(),
                 json => json.WriteObjects("changes", batch.Events, change => Write(json, change)),
                 batch.Events.Sum(change => SizeOf(change.Entry) + SizeOf(change.Previous))).ConfigureAwait(false);
-            sentAt = Stopwatch.GetTimestamp();
+            isReady = true;
         }
     }
 
