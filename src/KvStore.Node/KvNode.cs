@@ -290,6 +290,14 @@ public sealed class KvNode : IDisposable
     /// </summary>
     public bool Hears(GroupId group) => _replicas.View.Find(group) is { StoppedReason: null };
 
+    /// <summary>
+    /// Whether callers should wait for the group's changes on this node. That requires a running replica that does not
+    /// lag behind a leader on another node.
+    /// </summary>
+    public bool Follows(GroupId group) => _replicas.View.Find(group) is { StoppedReason: null } replica
+        && (replica.View.IsLeader || replica.View.Leader == NodeId.None
+            || replica.Lag.Check(replica, _options, _services.Time.Now) is null);
+
     /// <summary>Whether a quorum of the group's voters may be running, as far as this node can tell.</summary>
     internal bool ReachesQuorumOf(ClusterMap map, GroupDescriptor group) => group.Voters.Count() / 2 < group.Voters
         .Count(voter => !map.IsLost(voter) && (voter.Node != Id ? !RoundTrips.Unresponsive.Contains(voter.Node)

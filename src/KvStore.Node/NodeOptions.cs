@@ -133,8 +133,8 @@ public sealed record NodeOptions
     /// <summary>A watch that has sent nothing for this long sends a bookmark with its current revision.</summary>
     public TimeSpan WatchBookmarkInterval { get; init; } = TimeSpan.FromSeconds(5);
     /// <summary>
-    /// A replica that has known no leader for this long cancels its watches, so that their clients move to another
-    /// node.
+    /// A replica that has known no leader or has lagged for this long ends its watches and lock waits, so that their
+    /// clients move to another node.
     /// </summary>
     public TimeSpan WatchLeaderlessMax { get; init; } = TimeSpan.FromSeconds(5);
 }

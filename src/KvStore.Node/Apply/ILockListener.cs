@@ -14,4 +14,7 @@ internal interface ILockListener
 
     /// <summary>Called when this node's replica of the group has stopped applying entries.</summary>
     void Fail(GroupId group, NodeError error);
+
+    /// <summary>Called repeatedly, on the replica's loop, while the replica may be missing changes.</summary>
+    void Lags(GroupId group, NodeError error);
 }

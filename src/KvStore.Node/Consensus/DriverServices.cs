@@ -1,3 +1,4 @@
+using KvStore.Node.Apply;
 using KvStore.Node.Disk;
 using KvStore.Node.Replicas;
 using KvStore.Node.Snapshots;
@@ -32,6 +33,9 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
 
     /// <summary>Logs leader changes.</summary>
     public required LeadershipLogger Leaders { get; init; }
+
+    /// <summary>Is informed at each tick of a replica that lags.</summary>
+    public required ILockListener LockWaits { get; init; }
 
     public required LedGroupCounter Led { get; init; }
 

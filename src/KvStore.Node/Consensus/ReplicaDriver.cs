@@ -184,6 +184,7 @@ internal sealed class ReplicaDriver
         LeadFirst(now);
         _log.NoticeRemoval();
         CatchUp(now);
+        if (Replica.Lag.Check(Replica, _services.Options, now) is { } lag) _services.LockWaits.Lags(Replica.Group, lag);
         _proposals.FailUndecided(now);
         Replica.RecoveryPoint.Tick(Replica, now);
         if (Replica.View.Leader == NodeId.None) _services.Leaders.Leaderless(Replica, now);

@@ -141,8 +141,8 @@ public sealed class LockOperations
     }
 
     /// <summary>
-    /// Calls back, on an apply worker, after each change of the lock's holder or value that this node applies, until
-    /// the watch is disposed.
+    /// Calls back, on a worker, after each change of the lock's holder or value that this node applies, until
+    /// the watch is disposed. It also calls back when the replica stops or lags, and describing the lock then fails.
     /// </summary>
     /// <exception cref="NodeException">The name is invalid, or this node has no replica of the lock's
     /// group.</exception>
@@ -152,15 +152,6 @@ public sealed class LockOperations
         return ValidateLocal(name, out var home) is { } error
             ? throw new NodeException(error) : _waits.Watch(home, name, changed);
     }
-
-    /// <summary>
-    /// Whether this node's replica of the lock's group knows a leader, and therefore receives changes.
-    /// </summary>
-    /// <exception cref="NodeException">The name is invalid, or this node has no replica of the lock's
-    /// group.</exception>
-    public bool KnowsLeaderOf(string name) =>
-        ValidateLocal(name, out var home) is { } error
-            ? throw new NodeException(error) : _replicas.View.Find(home)!.View.Leader != NodeId.None;
 
     /// <summary>
     /// Lists the locks that each lease holds or waits for, and omits leases without any. The read is linearizable.

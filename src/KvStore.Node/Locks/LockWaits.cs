@@ -71,14 +71,7 @@ internal sealed class LockWaits : ILockListener
     /// </summary>
     public void Replaced(GroupId group, LogIndex index, LockTable locks)
     {
-        List<LockWait> waiting;
-        List<LockChangeSubscription> watching;
-        lock (Gate)
-        {
-            waiting = [.. _waits.Where(pair => pair.Key.Item1 == group).SelectMany(pair => pair.Value)];
-            watching = [.. _watches.Where(pair => pair.Key.Item1 == group).SelectMany(pair => pair.Value)];
-        }
-        foreach (var wait in waiting)
+        foreach (var wait in WaitsOf(group))
         {
             var result = locks.ResultFor(wait.Lock, wait.Lease);
             if (result is { IsGranted: true } held)
@@ -86,14 +79,37 @@ internal sealed class LockWaits : ILockListener
             else if (result is null)
                 wait.Happened(index, new LockEvent(LockEventKind.Dropped, wait.Lock, wait.Lease, 0));
         }
-        foreach (var watch in watching) watch.Changed();
+        NotifyAll(group);
     }
 
     public void Fail(GroupId group, NodeError error)
     {
-        List<LockWait> waiting;
-        lock (Gate) waiting = [.. _waits.Where(pair => pair.Key.Item1 == group).SelectMany(pair => pair.Value)];
-        foreach (var wait in waiting) wait.Complete(default, error);
+        foreach (var wait in WaitsOf(group)) wait.Complete(default, error);
+        NotifyAll(group);
+    }
+
+    /// <summary>
+    /// Fails only the queued claims, which stay in their queues. The leader answers the others, whatever this replica
+    /// has applied.
+    /// </summary>
+    public void Lags(GroupId group, NodeError error)
+    {
+        foreach (var wait in WaitsOf(group))
+            if (wait.Queued.IsCompleted) wait.Complete(default, error with { OutcomeUnknown = true });
+        NotifyAll(group);
+    }
+
+    /// <summary>Makes every subscriber read its lock, which fails unless the replica is up to date.</summary>
+    private void NotifyAll(GroupId group)
+    {
+        List<LockChangeSubscription> watching;
+        lock (Gate) watching = [.. _watches.Where(pair => pair.Key.Item1 == group).SelectMany(pair => pair.Value)];
+        foreach (var watch in watching) watch.Changed();
+    }
+
+    private List<LockWait> WaitsOf(GroupId group)
+    {
+        lock (Gate) return [.. _waits.Where(pair => pair.Key.Item1 == group).SelectMany(pair => pair.Value)];
     }
 
     private List<LockWait> WaitsFor(GroupId group, in LockEvent what)

@@ -50,6 +50,7 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     public RecoveryPointTracker RecoveryPoint { get; } = new();
     public RangeLoadTracker Load { get; } = new();
     public DeletionAdmission Deletions { get; } = new();
+    public ReplicaLag Lag { get; } = new();
 
     public ReplicaView View { get => Volatile.Read(ref _view); set => Volatile.Write(ref _view, value); }
 

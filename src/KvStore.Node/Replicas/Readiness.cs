@@ -25,8 +25,12 @@ internal static class Readiness
     /// false until the replica has caught up.
     /// </summary>
     public static bool IsCurrent(GroupReplica replica, MonotonicTime now) =>
-        replica is { StoppedReason: null, Corruption: null, Receiving: null, HasCaughtUp: true }
-        && replica.Machine is { Reconciliation.BlocksRequests: false } && now - replica.FreshSince <= LagMax;
+        replica is { StoppedReason: null, Corruption: null, Receiving: null }
+        && replica.Machine is { Reconciliation.BlocksRequests: false } && IsFresh(replica, now);
+
+    /// <summary>Whether a replica has recently applied everything that was committed.</summary>
+    public static bool IsFresh(GroupReplica replica, MonotonicTime now) =>
+        replica.HasCaughtUp && now - replica.FreshSince <= LagMax;
 
     /// <summary>
     /// Returns the reason why the node is not ready, or null if it is. A ready node has the cluster map. Its meta

@@ -1,3 +1,4 @@
+using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
@@ -19,6 +20,8 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
     private RangeReader? _store;
     private WatchReader? _reader;
     private MonotonicTime _now;
+    /// <summary>The commit index at the last call of <see cref="ObserveProgress"/> that returned true.</summary>
+    private LogIndex _awaited;
 
     public RangeDescriptor Range { get; } = range;
     public IReadOnlyCollection<Watcher> Watchers => _watchers.Values;
@@ -28,9 +31,6 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
 
     /// <summary>The revision up to which all events have been delivered to live watchers.</summary>
     public Revision Position => _reader!.Cursor.Position;
-
-    /// <summary>The time since which the replica has known no leader, or null if it knows one.</summary>
-    public MonotonicTime? LeaderlessSince { get; set; }
 
     bool IWatchMatcher.GoesOn => true;
 
@@ -44,6 +44,17 @@ internal sealed class RangeFeed(RangeDescriptor range) : IWatchMatcher
         if (watcher.State == WatcherState.Live) _live.Remove(watcher);
         watcher.State = WatcherState.Gone;
         watcher.DropReader();
+    }
+
+    /// <summary>
+    /// Returns whether bookmarks may be sent now. A client takes a bookmark as a sign of health, so the replica must
+    /// have applied all entries that were committed when bookmarks were last allowed.
+    /// </summary>
+    public bool ObserveProgress(GroupReplica replica)
+    {
+        if (!IsAttached || replica.Lag.IsSuspected || replica.Applied < _awaited) return false;
+        _awaited = replica.Commit;
+        return true;
     }
 
     public bool IsAttachedTo(RangeReader store) => _reader is not null && _store == store;

@@ -87,7 +87,9 @@ internal sealed class WatchHub : NodeWorker
         {
             var expires = _time.Now + RangeFeed.HoldMax;
             var cursor = WatchCursors.Open(query, owned);
-            var watch = new Watch(query, owned.Descriptor, query.From ?? cursor.Position.Next, sink, _budget)
+            // The cursor is beyond the requested revision if a merge has skipped revisions for these keys.
+            var first = query.From is { } from && from > cursor.Position ? from : cursor.Position.Next;
+            var watch = new Watch(query, owned.Descriptor, first, sink, _budget)
             {
                 NewestAtStart = query.From is null ? cursor.Position : owned.Store.Revision,
             };
@@ -216,7 +218,7 @@ internal sealed class WatchHub : NodeWorker
 
     /// <summary>
     /// Returns the store that the feed should read, or null if there is none. Ends the feed's watches if the range's
-    /// epoch has changed, or if the replica has stopped or has had no leader for too long.
+    /// epoch has changed, or if the replica has stopped or has been out of date for too long.
     /// </summary>
     private RangeReader? Follow(RangeFeed feed, MonotonicTime now)
     {
@@ -229,15 +231,9 @@ internal sealed class WatchHub : NodeWorker
                     ?? new NodeError(NodeErrorCode.NotLeader, $"this node has no replica of group {feed.Range.Group}"));
             return null;
         }
-        if (replica.View.Leader != NodeId.None) feed.LeaderlessSince = null;
-        else feed.LeaderlessSince ??= now;
-        if (feed.LeaderlessSince is { } since && now - since >= _options.WatchLeaderlessMax)
+        if (replica.Lag.Check(replica, _options, now) is { } lag)
         {
-            EndAll(feed,
-                new NodeError(NodeErrorCode.Unavailable,
-                    $"this node has seen no leader of group {replica.Group} for "
-                    + $"{_options.WatchLeaderlessMax.TotalSeconds:0.#} s and may be missing events; resume the watch "
-                    + "on another node"));
+            EndAll(feed, lag);
             return null;
         }
         if (replica.Machine is not { } machine)
@@ -355,12 +351,12 @@ internal sealed class WatchHub : NodeWorker
 
     private void Tick(RangeFeed feed, MonotonicTime now)
     {
+        var mayReport = _view().Find(feed.Range.Group) is { } replica && feed.ObserveProgress(replica);
         foreach (var watcher in feed.Watchers)
         {
             if (watcher.Reader is not null && now >= watcher.ReaderExpires) watcher.DropReader();
-            if (!feed.IsAttached || now - watcher.LastSentAt < _options.WatchBookmarkInterval || !watcher.Watch.IsEmpty)
-                continue;
-            Bookmark(feed, watcher, now);
+            if (mayReport && now - watcher.LastSentAt >= _options.WatchBookmarkInterval && watcher.Watch.IsEmpty)
+                Bookmark(feed, watcher, now);
         }
     }
 

@@ -7,6 +7,9 @@ namespace KvStore.Node.Watches;
 internal sealed class Watcher(Watch watch, ulong number, WriteCursor cursor, MonotonicTime cursorExpires)
     : IWatchMatcher
 {
+    /// <summary>A larger list is freed after each batch, because no budget counts it.</summary>
+    private const int IdleCapacityMax = 16;
+
     private readonly List<WatchEvent> _gathered = [];
 
     public Watch Watch { get; } = watch;
@@ -43,6 +46,7 @@ internal sealed class Watcher(Watch watch, ulong number, WriteCursor cursor, Mon
     {
         var events = _gathered.ToArray();
         _gathered.Clear();
+        if (_gathered.Capacity > IdleCapacityMax) _gathered.Capacity = 0;
         return new WatchBatch(WatchBatchKind.Events, events, through) { Bytes = events.Sum(e => e.Bytes) };
     }
 

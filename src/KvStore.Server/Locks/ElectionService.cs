@@ -11,13 +11,9 @@ namespace KvStore.Server.Locks;
 /// <summary>
 /// Implements kvstore.v1.Election. An election is the lock of the same name, and the lock's holder is the leader.
 /// </summary>
-/// <param name="leaderlessMax">
-/// How long the election's group may have no known leader before this node closes its Observe streams.
-/// </param>
-internal sealed class ElectionService(LockRequests requests, TimeSpan leaderlessMax) : Election.ElectionBase
+/// <param name="readMax">How long an Observe stream waits for a read before this node closes it.</param>
+internal sealed class ElectionService(LockRequests requests, TimeSpan readMax) : Election.ElectionBase
 {
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
-
     public override Task<AcquireLockResponse> Campaign(AcquireLockRequest request, ServerCallContext context) =>
         requests.ServeAsync(context, request.Name, CallEffect.Writes, () => requests.ClaimAsync(request, context),
             (channel, options) => new Election.ElectionClient(channel).CampaignAsync(request, options).ResponseAsync);
@@ -64,31 +60,18 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan leaderless
 
     /// <summary>
     /// Reads the state after each change notification, so observers always see the newest leader and never see a
-    /// duplicate. A replica without a known Raft leader receives no changes, so its observers must reconnect elsewhere.
+    /// duplicate. A replica that stops or lags also notifies, and the read then fails.
     /// </summary>
     private async Task ObserveHereAsync(string name, IServerStreamWriter<LeaderResponse> responseStream,
         CancellationToken cancellationToken)
     {
-        var (changes, seen, heardAt) = (1, 0, requests.Now);
         var wake =
             Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
         try
         {
-            using var watch = requests.Locks.Watch(name, () =>
+            using var watch = requests.Locks.Watch(name, () => wake.Writer.TryWrite(true));
+            for (LeaderResponse? last = null; ; await wake.Reader.ReadAsync(cancellationToken).ConfigureAwait(false))
             {
-                Interlocked.Increment(ref changes);
-                wake.Writer.TryWrite(true);
-            });
-            await using var looks =
-                new Timer(_ => wake.Writer.TryWrite(true), null, TimeSpan.Zero, CheckInterval).ConfigureAwait(false);
-            LeaderResponse? last = null;
-            while (true)
-            {
-                await wake.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-                if (requests.Locks.KnowsLeaderOf(name)) heardAt = requests.Now;
-                else if (requests.Now - heardAt >= leaderlessMax) throw NoLeader();
-                if (Volatile.Read(ref changes) is var now && now == seen) continue;
-                seen = now;
                 var leader = await ReadInTimeAsync(name, cancellationToken).ConfigureAwait(false);
                 if (leader.Equals(last)) continue;
                 await responseStream.WriteAsync(leader, cancellationToken).ConfigureAwait(false);
@@ -104,21 +87,18 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan leaderless
     private async Task<LeaderResponse> ReadInTimeAsync(string name, CancellationToken cancellationToken)
     {
         using var time = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        time.CancelAfter(leaderlessMax);
+        time.CancelAfter(readMax);
         try
         {
             return await ReadAsync(name, time.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw NoLeader();
+            throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
+                $"this node could not read the election for {readMax.TotalSeconds:0.#} s, so changes may be missed; "
+                + "observe through another node"));
         }
     }
-
-    private NodeException NoLeader() =>
-        new(new NodeError(NodeErrorCode.Unavailable,
-            $"the election's group has had no leader known to this node for {leaderlessMax.TotalSeconds:0.#} s, so "
-            + "changes may be missed; observe through another node"));
 
     private async Task<LeaderResponse> ReadAsync(string name, CancellationToken cancellationToken)
     {

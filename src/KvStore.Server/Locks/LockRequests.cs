@@ -27,21 +27,23 @@ internal sealed class LockRequests(KvNode node, Router router, LockAccessRules c
 
     public LockOperations Locks => node.Locks;
 
-    public MonotonicTime Now => time.Now;
-
     /// <summary>Like <see cref="ServeAsync"/>, but for a stream that follows the lock's state.</summary>
     public Task FollowAsync(ServerCallContext context, string name, Func<Task> here, Func<GrpcChannel, Task> there) =>
-        node.Locks.IsHere(name) || Router.IsForwarded(context) || node.Locks.HomeOf(name) is not { } home
+        Router.IsForwarded(context) || node.Locks.HomeOf(name) is not { } home || node.Follows(home)
             ? here() : router.RelayAsync(home, here, there);
 
     /// <summary>
-    /// Serves the call locally if this node has a replica of the lock's group, and otherwise forwards it to a node that
-    /// has one.
+    /// Serves the call locally if this node has a replica of the lock's group that does not lag, and otherwise forwards
+    /// it to a node that has one.
     /// </summary>
     public Task<TResponse> ServeAsync<TResponse>(ServerCallContext context, string name, CallEffect effect,
         Func<Task<TResponse>> here, Func<GrpcChannel, CallOptions, Task<TResponse>> there) =>
-        router.ServeAsync(context, new Routing(ReplicaRequirement.Any, effect),
+        router.ServeAsync(context, new Routing(ReplicaFor(name), effect),
             () => node.Locks.HomeOf(name) ?? throw NoMap(), static home => home, _ => here(), there);
+
+    private ReplicaRequirement ReplicaFor(string name) =>
+        node.Locks.HomeOf(name) is { } home && node.Hears(home) && !node.Follows(home)
+            ? ReplicaRequirement.Leader : ReplicaRequirement.Any;
 
     private static NodeException NoMap() =>
         new(new NodeError(NodeErrorCode.Unavailable, "this node has not received the cluster map yet; retry shortly"));

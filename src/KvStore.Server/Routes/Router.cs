@@ -162,7 +162,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     /// request: it has a replica, the request was already forwarded, or no replica is known.
     /// </summary>
     public GrpcChannel? ChannelToReplica(GroupId group, ServerCallContext context) =>
-        node.Hears(group) || IsForwarded(context) || node.Map?.Find(group) is null ? null : ChannelTo(
+        node.Follows(group) || IsForwarded(context) || node.Map?.Find(group) is null ? null : ChannelTo(
             node.NodeToAsk(group, NodeId.None, _turns.AddOrUpdate(group, 0, static (_, n) => (n + 1) & int.MaxValue)));
 
     private GrpcChannel Open(NodeId id, string address, bool hasTls) =>

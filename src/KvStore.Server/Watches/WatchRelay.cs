@@ -12,11 +12,15 @@ using V1 = KvStore.Protocol.V1;
 namespace KvStore.Server.Watches;
 
 /// <summary>
-/// Relays a whole watch stream to a replica, for a client that can reach only a node without one. The replica checks
-/// the caller's permissions, and flow control reaches it through the relay.
+/// Relays a whole watch stream to a replica, for a client that can reach only a node whose own replica is missing or
+/// lags. The replica checks the caller's permissions, and flow control reaches it through the relay.
 /// </summary>
 internal static class WatchRelay
 {
+    /// <summary>Whether the client has asked this node to find a replica for the stream.</summary>
+    public static bool IsRequested(ServerCallContext context) =>
+        context.RequestHeaders.GetValue(CallHeaders.WatchGroup) is not null;
+
     /// <summary>Returns the channel to relay to, or null if this node serves the stream.</summary>
     public static GrpcChannel? TargetOf(ServerCallContext context, Router router)
     {
@@ -36,12 +40,16 @@ internal static class WatchRelay
     }
 
     /// <summary>
-    /// Throws if the replica can no longer serve watches. This closes the stream, so that the client's next stream is
-    /// relayed to another replica.
+    /// Returns an error if the replica can no longer serve watches. A stream that may be relayed is closed with it,
+    /// even if the replica is on this node, so that the client's next stream is relayed to another replica.
     /// </summary>
+    public static RpcException? FailureOf(WatchResponse response) =>
+        response.Updates.Select(update => update.Ended?.Error)
+            .FirstOrDefault(error => error?.Code is ErrorCode.Unavailable or ErrorCode.NotLeader) is { } ended
+            ? Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, ended.Message)) : null;
+
     private static void RequireServing(WatchResponse response)
     {
-        if (response.Updates.Any(update => update.Ended?.Error?.Code is ErrorCode.Unavailable or ErrorCode.NotLeader))
-            throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, "the replica cannot serve watches"));
+        if (FailureOf(response) is { } failure) throw failure;
     }
 }

@@ -19,7 +19,10 @@ internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan b
         IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _closing.Token);
-        var stream = new WatchStream(node, ranges, responseStream, bookmarkInterval, accessOf(context));
+        var stream = new WatchStream(node, ranges, responseStream, bookmarkInterval, accessOf(context))
+        {
+            MayBeRelayed = router is not null && WatchRelay.IsRequested(context),
+        };
         try
         {
             if (router is not null && WatchRelay.TargetOf(context, router) is { } target)
@@ -30,6 +33,10 @@ internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan b
             && !context.CancellationToken.IsCancellationRequested)
         {
             throw Errors.ToRpc(NodeError.Stopping);
+        }
+        catch (OperationCanceledException) when (stream.Failure is { } failure)
+        {
+            throw failure;
         }
     }
 

@@ -34,6 +34,12 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     private bool _isSignalled;
     private readonly SemaphoreSlim _signal = new(0);
 
+    /// <summary>Whether the stream is cancelled with a <see cref="Failure"/> when its replica cannot serve.</summary>
+    public bool MayBeRelayed { get; init; }
+
+    /// <summary>The status for the client, if the stream has cancelled itself.</summary>
+    public RpcException? Failure { get; private set; }
+
     /// <summary>
     /// Runs until the client half-closes or disconnects, or until <paramref name="ended"/> is cancelled.
     /// </summary>
@@ -250,7 +256,11 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
                 await _signal.WaitAsync(ended.Token).ConfigureAwait(false);
                 lock (_lock) _isSignalled = false;
                 // If Fill returns null because an answer was just queued, that answer's signal starts the next round.
-                while (Fill() is { } response) await writer.WriteAsync(response).ConfigureAwait(false);
+                while (Fill() is { } response)
+                {
+                    await writer.WriteAsync(response).ConfigureAwait(false);
+                    if (MayBeRelayed && WatchRelay.FailureOf(response) is { } failure) throw Failure = failure;
+                }
             }
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException or IOException

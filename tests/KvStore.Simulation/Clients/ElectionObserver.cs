@@ -10,12 +10,12 @@ namespace KvStore.Simulation.Clients;
 
 /// <summary>
 /// Observes an election at one node, as the server does for its callers: it reads once, and then after each change that
-/// the node tells, until the node dies or knows no leader of the election's group for long.
+/// the node tells, until the node dies or a read fails.
 /// </summary>
 internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck check, VirtualNode node)
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LeaderlessMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReadMax = TimeSpan.FromSeconds(5);
     /// <summary>From the node to who observes.</summary>
     private static readonly TimeSpan Way = TimeSpan.FromMicroseconds(300);
 
@@ -36,12 +36,9 @@ internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck che
         var life = node.Life;
         _changes++;
         if (Watch(life) is not { } watch) return;
-        var (seen, heardAt) = (0, Run.Cluster.Clock.Now);
-        while (!life.HasEnded && !isDone() && !Run.IsHalted && Hears(life) is { } hears)
+        var seen = 0;
+        while (!life.HasEnded && !isDone() && !Run.IsHalted)
         {
-            var now = Run.Cluster.Clock.Now;
-            if (hears) heardAt = now;
-            else if (now - heardAt >= LeaderlessMax) break;
             if (_changes == seen)
             {
                 await WakeAsync();
@@ -50,7 +47,7 @@ internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck che
             var changes = _changes;
             var called = client.Time;
             var reply =
-                await Run.ClientNetwork.CallAsync<LockDescription>(node, LeaderlessMax,
+                await Run.ClientNetwork.CallAsync<LockDescription>(node, ReadMax,
                     (at, answer) => _caller.Describe(at, check.Election, answer));
             if (!reply.IsAnswered || life.HasEnded) break;
             seen = changes;
@@ -74,20 +71,6 @@ internal sealed class ElectionObserver(SimulatedClient client, ElectionCheck che
             });
         }
         catch (Exception refused) when (refused is NodeException or LifeEndedException)
-        {
-            return null;
-        }
-    }
-
-    /// <summary>Null: not here any more.</summary>
-    private bool? Hears(NodeLife life)
-    {
-        if (life.HasEnded) return null;
-        try
-        {
-            return node.Node.Locks.KnowsLeaderOf(check.Election);
-        }
-        catch (NodeException)
         {
             return null;
         }
