@@ -179,15 +179,15 @@ export class Transport {
           fail(cause);
         }
       }, fail);
-      const abandon = (reason: unknown): void => {
+      const abandon = (reason: Error): void => {
         finish();
-        reject(reason as Error);
+        reject(reason);
         cancel();
       };
       const timeOut = (): void => abandon(new KvError(
         { code: "DEADLINE_EXCEEDED", detail: `${endpoint.url} did not answer in time.`, outcomeUnknown: mayWrite }));
       stops.push(startNetworkTimer(timeOut, limitMs), onAbort(this.closed, () => abandon(closedError(mayWrite))));
-      if (!call.finishesAttempt) stops.push(onAbort(call.signal, abandon));
+      if (!call.finishesAttempt) stops.push(onAbort(call.signal, reason => abandon(reason as Error)));
     });
   }
 }
