@@ -21,8 +21,11 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
     /// keys reach, it is parsed again only after a closing brace, and only a limited number of times.
     /// </summary>
     private const int LongBytes = 64 << 10, LongParsesMax = 16;
-    /// <summary>Each nesting level of a transaction takes three nesting levels of JSON.</summary>
-    private const int DepthMax = 3 * StateMachine.Transactions.TransactionLimits.EtcdDepthMax + 2;
+    /// <summary>
+    /// Each nesting level of a transaction takes three nesting levels of JSON. One further level is parsed, so that its
+    /// refusal names the limit of transactions.
+    /// </summary>
+    private const int DepthMax = 3 * (StateMachine.Transactions.TransactionLimits.EtcdDepthMax + 1) + 2;
 
     private readonly Lock _lock = new();
     private readonly Reservation _memory = CallMemory.Of(http).Request;
