@@ -13,7 +13,7 @@ namespace KvStore.Server.Grpc;
 /// </summary>
 internal static class Reflection
 {
-    private static readonly FileDescriptor[] Served =
+    public static readonly FileDescriptor[] Served =
     [
         KvReflection.Descriptor, WatchReflection.Descriptor, LeaseReflection.Descriptor, LockReflection.Descriptor,
         ClusterReflection.Descriptor, MembersReflection.Descriptor, RecoveryReflection.Descriptor,

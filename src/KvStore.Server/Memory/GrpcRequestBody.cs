@@ -11,8 +11,8 @@ namespace KvStore.Server.Memory;
 
 /// <summary>
 /// The request body as the gRPC server reads it. When the header of a large message arrives, the caller is
-/// authenticated and memory is reserved before the message is received. The gRPC server consumes only whole messages,
-/// so every read begins with a header.
+/// authenticated and memory is reserved before the message is received. The reservation grows by the objects of
+/// the message before it is parsed. The gRPC server consumes only whole messages, so every read begins with a header.
 /// </summary>
 internal sealed class GrpcRequestBody(HttpContext http, EarlyAuthenticator authenticator, int messageBytesMax)
     : PipeReader, IRequestBodyPipeFeature
@@ -28,27 +28,29 @@ internal sealed class GrpcRequestBody(HttpContext http, EarlyAuthenticator authe
 
     public PipeReader Reader => this;
 
+    private IMethod? Method => http.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method;
+
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (_isReleasedByRead && _receiving == 0) _memory!.Release();
         var read = await _body.ReadAsync(cancellationToken).ConfigureAwait(false);
-        if (_receiving == 0 && LengthOf(read.Buffer) is > EarlyAuthenticator.OpenRequestBytesMax and var length)
+        try
         {
-            try
-            {
+            if (_receiving == 0 && LengthOf(read.Buffer) is > EarlyAuthenticator.OpenRequestBytesMax and var length)
                 await AdmitAsync(length).ConfigureAwait(false);
-            }
-            catch
+            if (_receiving > 0 && read.Buffer.Length - HeaderBytes >= _receiving)
             {
-                _body.AdvanceTo(read.Buffer.Start);
-                throw;
+                _memory!.Keep(_receiving);
+                new ParsingMemory(_memory)
+                    .Add(ParsedSize.Of(Method?.FullName ?? "", read.Buffer.Slice(HeaderBytes, _receiving)));
+                _receiving = 0;
             }
         }
-        if (_receiving > 0 && read.Buffer.Length - HeaderBytes >= _receiving)
+        catch
         {
-            _memory!.Keep(_receiving);
-            _receiving = 0;
+            _body.AdvanceTo(read.Buffer.Start);
+            throw;
         }
         return read;
     }
@@ -89,7 +91,6 @@ internal sealed class GrpcRequestBody(HttpContext http, EarlyAuthenticator authe
         await _memory.HoldAsync(length, call.CancellationToken).ConfigureAwait(false);
         _memory.Transfer(length);
         _receiving = length;
-        _isReleasedByRead =
-            http.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type == MethodType.DuplexStreaming;
+        _isReleasedByRead = Method?.Type == MethodType.DuplexStreaming;
     }
 }

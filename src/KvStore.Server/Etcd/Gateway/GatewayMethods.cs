@@ -109,7 +109,7 @@ internal sealed class GatewayMethods : ServiceBinderBase
         HttpContext http, int bytesMax)
         where TRequest : class => new(http, Descriptors.Inputs[method.FullName], bytesMax);
 
-    private static class Descriptors
+    internal static class Descriptors
     {
         private static readonly ServiceDescriptor[] Services =
         [
