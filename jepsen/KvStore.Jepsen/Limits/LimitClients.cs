@@ -3,29 +3,49 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Grpc.Net.Client.Configuration;
 using KvStore.Client;
+using KvStore.Jepsen.Apis;
+using KvStore.Jepsen.Processes;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Jepsen.Limits;
 
 /// <summary>
-/// The connections that the limit tests use. Most calls use gRPC directly, because the SDK would reject an excessive
-/// request before sending it, or would retry after the server's refusal.
+/// The connections that the limit tests use. A limit that several APIs can reach is tested through their adapters. The
+/// others use gRPC directly, because the SDK would reject an excessive request before sending it, or would retry after
+/// the server's refusal.
 /// </summary>
 internal sealed class LimitClients : IAsyncDisposable
 {
-    public const string EtcdKeyspace = "etcd";
+    public const string EtcdKeyspace = NodeApis.EtcdKeyspace;
     public const int Mebibyte = 1 << 20, KeyBytesMax = 4096;
     public const ulong TtlMillisecondsMax = 9_000_000_000_000;
+    private const int AttemptsMax = 100;
     private static readonly TimeSpan Backoff = TimeSpan.FromMilliseconds(200);
     private readonly IReadOnlyList<string> _endpoints;
     private readonly List<GrpcChannel> _channels = [];
+    private readonly List<HttpClient> _httpClients = [];
 
-    public LimitClients(IReadOnlyList<string> endpoints, LimitSizes sizes)
+    /// <param name="apis">The names of the APIs to test, or null for all.</param>
+    /// <exception cref="UsageException">There is no such API.</exception>
+    public LimitClients(ProcessCluster cluster, LimitSizes sizes, string[]? apis)
     {
-        (_endpoints, Sizes) = (endpoints, sizes);
-        Sdk = KvClient.Create(endpoints, new KvClientOptions { Timeout = TimeSpan.FromSeconds(60) });
+        (_endpoints, Sizes) = (cluster.Endpoints, sizes);
+        Sdk = KvClient.Create(_endpoints, new KvClientOptions { Timeout = TimeSpan.FromSeconds(60) });
         Channel = Connect(node: 1);
+        (Apis, ApisWithoutRetries) = (Select(Channel, AttemptsMax), Select(Connect(node: 1, attemptsMax: 1), 1));
+
+        SelectedApis Select(GrpcChannel channel, int attemptsMax)
+        {
+            _httpClients.Add(new(new TransientRetries(attemptsMax, Backoff)) { Timeout = Timeout.InfiniteTimeSpan });
+            return new(NodeApis.Of(cluster.Nodes[0].Ports, channel, _httpClients[^1], Sdk), apis);
+        }
     }
+
+    /// <summary>The APIs of node 1.</summary>
+    public SelectedApis Apis { get; }
+
+    /// <summary>The same APIs, for requests that are so expensive that they may never meet their deadline.</summary>
+    public SelectedApis ApisWithoutRetries { get; }
 
     public LimitSizes Sizes { get; }
 
@@ -62,11 +82,11 @@ internal sealed class LimitClients : IAsyncDisposable
         new ParallelOptions { MaxDegreeOfParallelism = callers }, async (number, _) => await call(number));
 
     /// <summary>Opens a connection that stays open until the clients are disposed.</summary>
-    public GrpcChannel Connect(int node)
+    public GrpcChannel Connect(int node, int attemptsMax = AttemptsMax)
     {
         var retries = new RetryPolicy
         {
-            MaxAttempts = 100, InitialBackoff = Backoff, MaxBackoff = Backoff, BackoffMultiplier = 1,
+            MaxAttempts = attemptsMax, InitialBackoff = Backoff, MaxBackoff = Backoff, BackoffMultiplier = 1,
             // A node gives a call ten seconds by default, which a busy machine can exceed.
             RetryableStatusCodes = { StatusCode.Unavailable, StatusCode.DeadlineExceeded },
         };
@@ -75,7 +95,7 @@ internal sealed class LimitClients : IAsyncDisposable
             HttpHandler = new SocketsHttpHandler { UseProxy = false }, DisposeHttpClient = true,
             MaxReceiveMessageSize = null, MaxRetryAttempts = null, MaxRetryBufferSize = null,
             MaxRetryBufferPerCallSize = null,
-            ServiceConfig = new()
+            ServiceConfig = attemptsMax == 1 ? null : new()
             {
                 MethodConfigs = { new() { Names = { MethodName.Default }, RetryPolicy = retries } },
             },
@@ -94,21 +114,10 @@ internal sealed class LimitClients : IAsyncDisposable
             Puts = { Enumerable.Range(first, count).Select(i => new PutRequest { Key = Key($"{prefix}/{i}") }) },
         }).ResponseAsync;
 
-    /// <summary>Runs the operations together with a write, so that every replica executes them.</summary>
-    public Task<TransactionResponse> CommitAsync(IEnumerable<TransactionOperation> operations, string keyspace = "") =>
-        Kv.TransactionAsync(new TransactionRequest
-        {
-            Keyspace = keyspace,
-            Success = { operations, new TransactionOperation { Put = new() { Key = Key("committed") } } },
-        }).ResponseAsync;
-
-    /// <summary>Grants a lease in the group that stores the test's keys (see <see cref="Key"/>).</summary>
-    public async Task<ulong> GrantAsync(ulong ttlMilliseconds = TtlMillisecondsMax) =>
-        (await Leases.GrantAsync(new LeaseGrantRequest { TtlMs = ttlMilliseconds, NearKey = Key("") })).Lease;
-
     public async ValueTask DisposeAsync()
     {
         foreach (var channel in _channels) channel.Dispose();
+        foreach (var http in _httpClients) http.Dispose();
         await Sdk.DisposeAsync();
     }
 }

@@ -19,6 +19,9 @@ internal sealed record LimitSizes(int MemoryMebibytes, int ValueBytes, int Lease
     /// </summary>
     public static LimitSizes Small { get; } = new(1024, 1536 << 10, 8, 22_000, 1000);
 
+    /// <summary>Whether these are the sizes of a full run, with or without enough memory.</summary>
+    public bool IsFull => Revisions == Full.Revisions;
+
     /// <summary>Whether the memory may run out before a limit is reached.</summary>
     public bool IsShortOfMemory => MemoryMebibytes <= ShortMemoryMebibytes;
 
@@ -37,5 +40,6 @@ internal sealed record LimitSizes(int MemoryMebibytes, int ValueBytes, int Lease
         // Use long election timeouts, so that CPU contention between the three nodes and their clients causes no
         // elections.
         ["ElectionTimeoutMinMilliseconds"] = 1500, ["ElectionTimeoutMaxMilliseconds"] = 3000,
-    }.ToDictionary(each => $"KVSTORE_{each.Key}", each => each.Value.ToString(CultureInfo.InvariantCulture));
+    }.Select(each => (each.Key, Value: each.Value.ToString(CultureInfo.InvariantCulture)))
+        .Append((Key: "ConsoleWrites", Value: "true")).ToDictionary(each => $"KVSTORE_{each.Key}", each => each.Value);
 }

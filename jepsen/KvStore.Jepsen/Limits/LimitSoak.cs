@@ -11,13 +11,14 @@ namespace KvStore.Jepsen.Limits;
 internal static class LimitSoak
 {
     public const string Usage =
-        "soak limits [--size full|small] [--memory enough|short] [--only all|NAME,…] [--every N]";
+        "soak limits [--size full|small] [--memory enough|short] [--api all|NAME,…] [--only all|NAME,…] [--every N]";
 
     public static async Task<int> RunAsync(string[] rest, TextWriter output, CancellationToken cancellationToken)
     {
         // Accept --seed but ignore it. The suite passes a seed to every command, and this command makes no random
         // choices.
-        var arguments = new Arguments(rest, "size", "memory", "only", "every", "server", "directory", "seed");
+        var arguments =
+            new Arguments(rest, "size", "memory", "api", "only", "every", "server", "directory", "seed");
         var sizes = arguments.Text("size") switch
         {
             null or "full" => LimitSizes.Full,
@@ -31,10 +32,11 @@ internal static class LimitSoak
             "short" => [sizes.WithShortMemory()],
             var other => throw new UsageException($"--memory {other}: expected enough or short"),
         };
+        var apis = arguments.Text("api") is { } names and not "all" ? names.Split(',') : null;
         var (server, began, peaks) = (arguments.Server(), Stopwatch.GetTimestamp(), new List<string>());
         foreach (var round in rounds)
         {
-            var limits = Choose(arguments.Text("only") ?? (round == LimitSizes.Full ? "all" : null));
+            var limits = Choose(arguments.Text("only") ?? (round == LimitSizes.Full ? "all" : null), round);
             var every = arguments.Integer("every", limits.Count, 1, 100);
             var directory = arguments.Text("directory") is { } parent
                 ? Path.Combine(parent, $"{round.MemoryMebibytes}")
@@ -43,7 +45,7 @@ internal static class LimitSoak
             await using var cluster = await ProcessCluster.StartAsync(
                 new() { Server = server, Directory = directory, Environment = round.ToEnvironment() },
                 cancellationToken);
-            await using var clients = new LimitClients(cluster.Endpoints, round);
+            await using var clients = new LimitClients(cluster, round, apis);
             var run = new LimitRound(cluster, clients, new(cluster, clients.Sdk, directory), output, cancellationToken);
             try
             {
@@ -65,21 +67,24 @@ internal static class LimitSoak
 
     /// <summary>
     /// Returns the limits to test. In the default order, a limit comes last if reaching it slows down every later
-    /// operation or causes later lease grants to be refused.
+    /// operation or causes later lease grants to be refused. The first limits need nodes whose memory is still free.
     /// </summary>
-    private static List<ILimit> Choose(string? names)
+    private static List<ILimit> Choose(string? names, LimitSizes sizes)
     {
         List<ILimit> all =
         [
-            new UpdateSizes(),
+            new BodyShapes(), new TransactionShapes(), new WatchStreams(), new KeyedPatches(), new UpdateSizes(),
             new RecordSizes(), new TransactionSizes(), new RecipeSizes(), new EtcdResponseSizes(), new QueuedWrites(),
             new SlowReaders(), new Watches(), new History(), new SnapshotHolds(), new SpreadPrefixes(),
             new Keyspaces(), new Ranges(), new Sessions(), new IdempotencyKeys(), new Locks(), new Leases(),
         ];
         // By default, only a full-size round tests the limit on the number of ranges. Reaching that limit takes minutes
         // of splits, and no setting lowers it, so it is too slow for --size small. In the round with little memory, a
-        // reseeded node has no room for that many ranges.
-        if (names is null) return all.FindAll(limit => limit is not Ranges);
+        // reseeded node has no room for that many ranges. A small run sends the expensive bodies only in that round,
+        // where they are the greater danger.
+        if (names is null)
+            return all.FindAll(limit => limit is not Ranges
+                && (sizes.IsShortOfMemory || limit is not (BodyShapes or TransactionShapes)));
         return names == "all" ? all : [.. names.Split(',').Select(name => all.Find(each => each.GetType().Name == name)
             ?? throw new UsageException(
                 $"--only {name}: expected one of {string.Join(", ", all.Select(each => each.GetType().Name))}"))];

@@ -8,8 +8,11 @@ namespace KvStore.Jepsen.Limits;
 internal static class Refusals
 {
     public const string Invalid = "InvalidArgument", Exhausted = "ResourceExhausted";
-    public const string Precondition = "PreconditionFailed";
+    public const string Precondition = "Precondition";
     private const string Trailer = "kvstore-error-bin";
+
+    /// <summary>etcd's clients recognize this refusal by its exact text, so it cannot name its limit.</summary>
+    private const string EtcdTooLarge = "etcdserver: request is too large";
 
     public static async Task ExpectAsync(string code, string text, Func<Task> call)
     {
@@ -28,7 +31,7 @@ internal static class Refusals
             await call();
             return true;
         }
-        catch (Exception e) when (Has(e, code) && Has(e, text))
+        catch (Exception e) when (Has(e, code) && (Has(e, text) || Has(e, EtcdTooLarge)))
         {
             return false;
         }

@@ -14,6 +14,9 @@ internal sealed class Fault(string nemesis, string what, long begin)
     /// <summary>The end time, or null while the fault is active.</summary>
     public long? End { get; set; }
 
+    /// <summary>The id of the only node that the fault affects, or null if it may affect any node.</summary>
+    public int? Node { get; set; }
+
     /// <summary>The groups whose leader this fault killed.</summary>
     public IReadOnlyList<ulong> LeaderlessGroups { get; init; } = [];
 }

@@ -20,6 +20,8 @@ internal static class NemesisList
         new RecoveryNemesis(),
         new RegionNemesis(),
         new PlacementNemesis(),
+        new FreezeNemesis(),
+        new StallNemesis(),
     ];
 
     /// <param name="names">Comma-separated nemesis names, or "none" for a run without faults.</param>

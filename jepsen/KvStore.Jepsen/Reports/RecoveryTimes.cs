@@ -16,8 +16,7 @@ internal sealed record RecoveryTimes(IReadOnlyList<(TimeSpan Time, Fault Fault)>
     /// The longest acceptable recovery time. It allows for a restart, an election and the clients' retries. It is
     /// higher on a machine that runs other tests at the same time, because nodes restart more slowly there.
     /// </summary>
-    public static readonly TimeSpan Allowed =
-        TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("KV_BUSY_MACHINE") == "yes" ? 30 : 5);
+    public static readonly TimeSpan Allowed = TimeSpan.FromSeconds(Machine.IsBusy ? 30 : 5);
 
     public static RecoveryTimes None { get; } = new([]);
 

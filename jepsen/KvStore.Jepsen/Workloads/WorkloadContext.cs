@@ -1,3 +1,4 @@
+using KvStore.Jepsen.Nemeses;
 using KvStore.Jepsen.Processes;
 using KvStore.Jepsen.Recording;
 
@@ -7,6 +8,10 @@ namespace KvStore.Jepsen.Workloads;
 /// <param name="Client">A client with default timeouts.</param>
 /// <param name="Recorder">The run's recorder. Its clock starts again when the load begins.</param>
 /// <param name="Directory">The output directory of the run.</param>
-/// <param name="Endpoints">The client address of each node, without a scheme.</param>
+/// <param name="Faults">The faults that have been injected so far.</param>
 internal sealed record WorkloadContext(ClusterClient Client, Recorder Recorder, string Directory,
-    IReadOnlyList<string> Endpoints);
+    ProcessCluster Cluster, FaultLog Faults)
+{
+    /// <inheritdoc cref="ProcessCluster.Endpoints"/>
+    public IReadOnlyList<string> Endpoints => Cluster.Endpoints;
+}

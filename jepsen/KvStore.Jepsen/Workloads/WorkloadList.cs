@@ -2,6 +2,7 @@ using KvStore.Client;
 using KvStore.Jepsen.Workloads.AcrossRanges;
 using KvStore.Jepsen.Workloads.EtcdApi;
 using KvStore.Jepsen.Workloads.HttpApi;
+using KvStore.Jepsen.Workloads.Liveness;
 
 namespace KvStore.Jepsen.Workloads;
 
@@ -73,6 +74,11 @@ internal static class WorkloadList
         },
         new("http", "increments through the HTTP API, which are retried and repeated with idempotency keys",
             () => new HttpWorkload(), CounterHistory.Judge)
+        {
+            SupportsTls = false,
+        },
+        new("progress", "calls and watches through every API and node, which must not hang",
+            () => new ProgressWorkload(), ProgressHistory.Judge)
         {
             SupportsTls = false,
         },

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using KvStore.Jepsen.Apis;
 using KvStore.Protocol.V1;
 using static KvStore.Jepsen.Limits.LimitClients;
 
@@ -6,10 +7,12 @@ namespace KvStore.Jepsen.Limits.Fills;
 
 /// <summary>
 /// Fills a group's space for idempotency keys, with the write ids that the HTTP API derives from them. Each key stores
-/// the result of a failed compare-and-swap, which contains a 1 MiB value.
+/// the result of a failed compare-and-swap, which is almost as large as a result that is never discarded.
 /// </summary>
 internal sealed class IdempotencyKeys : ILimit
 {
+    private const string Full = "idempotency keys";
+    private const int ValueBytes = 900;
     private const ulong NamedSession = 1UL << 31, FirstSequence = 1UL << 40;
 
     /// <summary>
@@ -21,15 +24,18 @@ internal sealed class IdempotencyKeys : ILimit
 
     public async Task FillAsync(LimitClients clients)
     {
-        await clients.PutAsync(Key("idempotent"), Mebibyte);
+        await clients.PutAsync(Key("idempotent"), ValueBytes);
         _age.Start();
-        await Refusals.ExhaustAsync("idempotency keys", clients.Sizes.GroupMebibytes, 1, i => SwapAsync(clients, i));
+        var keysMax = clients.Sizes.GroupMebibytes * Mebibyte / 2 / ValueBytes;
+        await Refusals.ExhaustAsync(Full, keysMax, 64, i => SwapAsync(clients, i));
+        await clients.Apis.EachAsync<HttpAdapter>(
+            http => Refusals.ExhaustAsync(Full, keysMax, 1, i => http.MergeOnceAsync("z/keyed", "{}", $"fill-{i}")));
         await clients.PutAsync(Key("idempotent"), 0);
     }
 
     public async Task CheckAsync(LimitClients clients)
     {
-        if (_age.Elapsed < Retention && (await SwapAsync(clients, 0)).Current?.Value.Length != Mebibyte)
+        if (_age.Elapsed < Retention && (await SwapAsync(clients, 0)).Current?.Value.Length != ValueBytes)
             throw new InvalidOperationException("A repeated write did not return the result of its idempotency key.");
     }
 

@@ -1,4 +1,4 @@
-using KvStore.Protocol.V1.Locking;
+using KvStore.Jepsen.Apis;
 using static KvStore.Jepsen.Limits.LimitClients;
 using static KvStore.Jepsen.Limits.Refusals;
 
@@ -15,24 +15,26 @@ internal sealed class Locks : ILimit
 
     public async Task FillAsync(LimitClients clients)
     {
-        _lease = await clients.GrantAsync();
-        await ExpectAsync(Invalid, $"{NameBytes}", () => ClaimAsync(clients, new string('n', NameBytes + 1), _lease));
-        await ExpectAsync(Invalid, $"{ValueBytes}", () => ClaimAsync(clients, "value", _lease, ValueBytes + 1));
-        await RepeatAsync(1 + Waiting, Callers,
-            async _ => await ClaimAsync(clients, "queue", await clients.GrantAsync()));
-        await ExpectAsync(Exhausted, Full, () => ClaimAsync(clients, "queue", _lease));
-        await ClaimAsync(clients, "there is room for other locks", _lease);
+        _lease = await clients.Apis.InTurn(0).GrantAsync(TtlMillisecondsMax);
+        await RepeatAsync(1 + Waiting, Callers, async i =>
+        {
+            var api = clients.Apis.InTurn(i);
+            await ClaimAsync(api, "queue", await api.GrantAsync(TtlMillisecondsMax));
+        });
+        await clients.Apis.EachAsync<INativeApi>(NodeApis.DefaultKeyspace, async api =>
+        {
+            await ExpectAsync(Invalid, $"{NameBytes}", () => ClaimAsync(api, new string('n', NameBytes + 1), _lease));
+            await ExpectAsync(Invalid, $"{ValueBytes}", () => ClaimAsync(api, "value", _lease, ValueBytes + 1));
+            await ExpectAsync(Exhausted, Full, () => ClaimAsync(api, "queue", _lease));
+            await ClaimAsync(api, "there is room for other locks", _lease);
+        });
         await ExhaustAsync(Full, TableBytes / ValueBytes - Waiting, Callers,
-            i => ClaimAsync(clients, $"{i}", _lease));
+            i => ClaimAsync(clients.Apis.InTurn(i), $"{i}", _lease));
     }
 
-    public Task CheckAsync(LimitClients clients) =>
-        ExpectAsync(Exhausted, Full, () => ClaimAsync(clients, "one more", _lease));
+    public Task CheckAsync(LimitClients clients) => clients.Apis.EachAsync<INativeApi>(NodeApis.DefaultKeyspace,
+        api => ExpectAsync(Exhausted, Full, () => ClaimAsync(api, "one more", _lease)));
 
-    private static Task<AcquireLockResponse> ClaimAsync(LimitClients clients, string name, ulong lease,
-        int valueBytes = ValueBytes) => new Protocol.V1.Locking.Lock.LockClient(clients.Channel).AcquireAsync(new()
-        {
-            Name = name.PadRight(NameBytes, '.'), Lease = lease, Value = Bytes(valueBytes), WaitMs = 1,
-            WaitEnd = WaitEnd.KeepPlace,
-        }).ResponseAsync;
+    private static Task ClaimAsync(INativeApi api, string name, ulong lease, int valueBytes = ValueBytes) =>
+        api.ClaimAsync(name.PadRight(NameBytes, '.'), lease, Bytes(valueBytes));
 }

@@ -1,4 +1,4 @@
-using KvStore.Protocol.V1;
+using KvStore.Jepsen.Apis;
 using static KvStore.Jepsen.Limits.LimitClients;
 using static KvStore.Jepsen.Limits.Refusals;
 
@@ -11,31 +11,32 @@ internal sealed class RecordSizes : ILimit
 {
     public async Task FillAsync(LimitClients clients)
     {
-        foreach (var (keyspace, key, value) in SizesOf(clients))
+        await clients.Apis.EachAsync<IApi>(async api =>
         {
-            await clients.PutAsync(Key("record", key), value, keyspace);
-            await ExpectAsync(Invalid, $"limit is {key}", () => clients.PutAsync(Key("record", key + 1), 0, keyspace));
-            await ExpectAsync(Invalid, $"limit is {value}", () => clients.PutAsync(Key("record"), value + 1, keyspace));
-        }
-        await PutAsync(TtlMillisecondsMax);
-        await ExpectAsync(Invalid, $"{TtlMillisecondsMax}", () => PutAsync(TtlMillisecondsMax + 1));
+            var (key, value) = LimitsOf(clients, api);
+            await api.PutAsync(Key("record", key - api.FramingBytes), Bytes(api.FramingBytes == 0 ? value : 0));
+            await api.PutAsync(Key($"record/{api.Name}"), Bytes(value - api.FramingBytes));
+            await ExpectAsync(Invalid, $"{key}", () => api.PutAsync(Key("record", key + 1), Bytes(0)));
+            await ExpectAsync(Invalid, $"{value}", () => api.PutAsync(Key("record"), Bytes(value + 1)));
+        });
+        await clients.Apis.EachAsync<INativeApi>(NodeApis.DefaultKeyspace, async api =>
+        {
+            await PutAsync(TtlMillisecondsMax);
+            await ExpectAsync(Invalid, $"{TtlMillisecondsMax}", () => PutAsync(TtlMillisecondsMax + 1));
 
-        Task PutAsync(ulong ttl) => clients.Kv.PutAsync(new PutRequest { Key = Key("ttl"), TtlMs = ttl }).ResponseAsync;
+            Task PutAsync(ulong ttl) => api.CommitAsync([new() { Put = new() { Key = Key("ttl"), TtlMs = ttl } }]);
+        });
     }
 
-    public async Task CheckAsync(LimitClients clients)
+    public Task CheckAsync(LimitClients clients) => clients.Apis.EachAsync<IApi>(async api =>
     {
-        foreach (var (keyspace, key, value) in SizesOf(clients))
-        {
-            var found = await clients.Kv.GetAsync(new GetRequest { Keyspace = keyspace, Key = Key("record", key) });
-            if (found.Kv?.Value.Length != value)
-                throw new InvalidOperationException($"The largest record of the keyspace {keyspace} is lost.");
-        }
-    }
+        var (key, value) = LimitsOf(clients, api);
+        if (await api.GetAsync(Key("record", key - api.FramingBytes)) is null
+            || (await api.GetAsync(Key($"record/{api.Name}")))?.Length != value - api.FramingBytes)
+            throw new InvalidOperationException("The longest key or the largest value is lost.");
+    });
 
-    private static (string Keyspace, int Key, int Value)[] SizesOf(LimitClients clients) =>
-    [
-        ("default", KeyBytesMax, Math.Min(clients.Sizes.ValueBytes, 3 * Mebibyte)),
-        (EtcdKeyspace, clients.Sizes.ValueBytes, clients.Sizes.ValueBytes),
-    ];
+    private static (int Key, int Value) LimitsOf(LimitClients clients, IApi api) => api.Keyspace == EtcdKeyspace
+        ? (clients.Sizes.ValueBytes, clients.Sizes.ValueBytes)
+        : (KeyBytesMax, Math.Min(clients.Sizes.ValueBytes, 3 * Mebibyte));
 }

@@ -1,4 +1,4 @@
-using KvStore.Client;
+using KvStore.Jepsen.Apis;
 using static KvStore.Jepsen.Limits.Refusals;
 
 namespace KvStore.Jepsen.Limits.Fills;
@@ -11,7 +11,10 @@ internal sealed class UpdateSizes : ILimit
 {
     private const string Key = "updates/document";
 
-    public async Task FillAsync(LimitClients clients)
+    public Task FillAsync(LimitClients clients) =>
+        clients.Apis.EachAsync<IPatchApi>(NodeApis.DefaultKeyspace, FillAsync);
+
+    private static async Task FillAsync(IPatchApi api)
     {
         await MergeAsync(new string('[', 64) + new string(']', 64));
         await ExpectAsync(Precondition, "64", () => MergeAsync(new string('[', 65) + new string(']', 65)));
@@ -25,10 +28,9 @@ internal sealed class UpdateSizes : ILimit
         await PatchAsync(15);
         await ExpectAsync(Precondition, "16777216", () => PatchAsync(16));
 
-        Task MergeAsync(string patch) => clients.Sdk.UpdateAsync(Key, KvUpdate.JsonMergePatch(patch)).AsTask();
+        Task MergeAsync(string patch) => api.MergeAsync(Key, patch);
 
-        Task PatchAsync(int operations) => clients.Sdk.UpdateAsync(Key, KvUpdate.JsonPatch(
-            $"[{string.Join(',', Enumerable.Repeat("""{"op":"replace","path":"/0","value":10}""", operations))}]"))
-            .AsTask();
+        Task PatchAsync(int operations) => api.PatchAsync(Key,
+            $"[{string.Join(',', Enumerable.Repeat("""{"op":"replace","path":"/0","value":10}""", operations))}]");
     }
 }

@@ -37,7 +37,8 @@ internal sealed class EtcdConnection(IReadOnlyList<string> endpoints, Random ran
         foreach (var channel in _channels) channel.Dispose();
     }
 
-    private static GrpcChannel Open(string endpoint) => GrpcChannel.ForAddress($"http://{endpoint}", new()
+    /// <summary>Opens a channel that reconnects quickly and repeats no call.</summary>
+    public static GrpcChannel Open(string endpoint) => GrpcChannel.ForAddress($"http://{endpoint}", new()
     {
         HttpHandler = new SocketsHttpHandler { UseProxy = false }, DisposeHttpClient = true,
         InitialReconnectBackoff = Backoff, MaxReconnectBackoff = Backoff,

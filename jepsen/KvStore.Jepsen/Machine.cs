@@ -1,0 +1,8 @@
+namespace KvStore.Jepsen;
+
+/// <summary>The machine on which the runner and its nodes run.</summary>
+internal static class Machine
+{
+    /// <summary>Whether other tests share the CPUs, which calls for longer time limits.</summary>
+    public static bool IsBusy { get; } = Environment.GetEnvironmentVariable("KV_BUSY_MACHINE") == "yes";
+}
