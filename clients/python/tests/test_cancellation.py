@@ -57,6 +57,25 @@ def test_a_job_that_arrives_during_a_cancellation_keeps_its_attempt(kv: kvstore.
         assert (job and job.attempt) == 1
 
 
+def test_a_job_that_arrives_as_the_event_loop_stops_keeps_its_attempt(kv: kvstore.Client, url: str, name: str) -> None:
+    async def main() -> None:
+        parse = json.loads
+
+        def stop(data: bytes) -> object:
+            asyncio.get_running_loop().stop()
+            return parse(data)
+
+        with mock.patch("json.loads", stop):
+            async with aio.Client(url).queue(name, JobPolicy(ttl=600, max_attempts=1)).take():
+                pytest.fail("The loop has not stopped.")
+
+    kv.queue(name).enqueue("job")
+    with pytest.raises(RuntimeError, match="Event loop stopped"):
+        asyncio.run(main())
+    with kv.queue(name).take(wait=0) as job:
+        assert (job and job.attempt) == 1
+
+
 def test_a_job_whose_handler_has_returned_is_completed(kv: kvstore.Client, url: str, name: str) -> None:
     async def main() -> None:
         with anyio.CancelScope() as scope:

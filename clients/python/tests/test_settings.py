@@ -1,13 +1,14 @@
+import os
 from pathlib import Path
 
 import pytest
 
 import kvstore
-from kvstore._settings import Settings
+from kvstore._settings import Settings, _load_tls
 
 
 def parse(text: str) -> Settings:
-    return Settings(text, None, None, None, None, None, None)
+    return Settings(text, None, None, None, None, None, None, None)
 
 
 def test_a_connection_string_has_the_syntax_of_dotnet() -> None:
@@ -18,6 +19,19 @@ def test_a_connection_string_has_the_syntax_of_dotnet() -> None:
     assert (settings.credentials, settings.timeout) == (("app", "a;'b"), 62.5)
     scoped = parse("Endpoints=http://proxy/kv/;DefaultKeyspace=shop;LockScope=Keyspace;AttemptTimeout=250ms")
     assert (scoped.endpoints[0].path, scoped.lock_name("a"), scoped.attempt_timeout) == ("/kv", "a@shop", 0.25)
+
+
+def test_a_list_of_urls_is_an_order_of_preference() -> None:
+    urls = [f"http://127.0.0.1:{port}" for port in range(1, 21)]
+    for endpoints, is_ordered in [(urls, True), (",".join(urls), True), (f"{','.join(urls)};Timeout=1s", False)]:
+        tried = kvstore.aio.Client(endpoints)._transport.process.endpoints
+        assert ([endpoint.url for endpoint in tried] == urls) == is_ordered
+
+
+def test_public_authorities_are_trusted_without_a_system_store(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("SSL_CERT_FILE", os.devnull)
+    _load_tls.cache_clear()
+    assert parse("https://kv:1").tls().get_ca_certs()
 
 
 def test_a_password_file_is_read_at_each_sign_in(tmp_path: Path) -> None:
@@ -33,7 +47,7 @@ def test_a_password_file_is_read_at_each_sign_in(tmp_path: Path) -> None:
     [
         ("", "No endpoint"),
         ("kv", "'kv' is not a valid endpoint"),
-        ("https://app:secret@kv:1", "'kv:1' is not a valid endpoint"),
+        ("ftp://app:secret@kv:1", "'kv:1' is not a valid endpoint"),
         ("kv:1;Colour=red", "the unknown name 'Colour'"),
         ("kv:1;User=app;Password=a;secret=b", "Part 4 of the connection string has an unknown name"),
         ("kv:1;User=app;Password=a;secret", "Part 4 of the connection string has no '='"),
@@ -41,7 +55,8 @@ def test_a_password_file_is_read_at_each_sign_in(tmp_path: Path) -> None:
         ("kv:1;User=app", "either Password or PasswordFile"),
         ("kv:1;Endpoints=kv:2", "sets Endpoints again"),
         ("kv:1;Timeout=5", "Expected a duration"),
-        ("kv:1;Prefix=shop/", "does not support Prefix"),
+        ("http://kv:1,Password=secret", "'Password' is not a valid endpoint"),
+        pytest.param(f"kv:1;Prefix={'a' * 513}", "the limit is 512", id="long prefix"),
         ("http://kv:1;User=app;Password=secret", "does not use TLS"),
     ],
 )

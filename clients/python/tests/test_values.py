@@ -1,11 +1,13 @@
 import copy
 import dataclasses
 import enum
+import json
 import pickle
+import sys
 from collections.abc import Callable
 from datetime import UTC, datetime
 from decimal import Decimal
-from typing import Any
+from typing import Any, Literal
 from uuid import UUID
 
 import pydantic
@@ -52,6 +54,44 @@ def test_dataclasses_and_pydantic_models_need_no_glue(kv: kvstore.Client, name: 
     assert kv.transaction(lambda tx: tx.get_json(name, model=list[Customer])) == [CUSTOMER]
     with pytest.raises(ValueError, match=f"(?s)value of b'{name}' is not a valid Order"):
         kv.get_json(name, model=Order)
+
+
+@dataclasses.dataclass
+class Part:
+    id: UUID
+    made: datetime
+    prices: dict[str, Decimal]
+    colours: set[Colour]
+    scan: bytes
+    parts: "list[Part] | None" = None
+    sides: tuple[Literal["left", "right"], ...] = ("left",)
+    uses: int = dataclasses.field(default=0, init=False)
+
+
+def test_a_dataclass_needs_no_pydantic(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "pydantic", None)
+    part = Part(UUID(int=7), CUSTOMER.since, {"net": PRICE}, {Colour.RED}, b"\xfb\xff")
+    whole = dataclasses.replace(part, parts=[part])
+    part.uses, codec = 3, kvstore.JsonCodec()
+    data = codec.encode(whole)
+    assert codec.decode(data, Part) == whole
+    with pytest.raises(ValueError, match=r"\$.parts\[\].uses is not a valid int"):
+        codec.decode(data.replace(b'"uses":3', b'"uses":true'), Part)
+    with pytest.raises(ValueError, match=r"\$.id is missing"):
+        codec.decode(b"{}", Part)
+
+
+def test_a_payload_that_is_not_json_raises_the_error_of_the_json_module(kv: kvstore.Client, name: str) -> None:
+    kv.queue(name).enqueue("{")
+    with kv.queue(name).take() as job:
+        assert job
+        with pytest.raises(json.JSONDecodeError, match=job.id):
+            job.json()
+
+
+def test_a_bound_can_be_none_in_a_range_that_is_limited_otherwise(kv: kvstore.Client, name: str) -> None:
+    kv.put(name, "")
+    assert kv.count(Range(prefix=name, start=None)) == 1  # type: ignore[arg-type]
 
 
 def test_a_codec_applies_to_every_read(url: str, name: str) -> None:

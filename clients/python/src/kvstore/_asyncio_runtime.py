@@ -32,11 +32,17 @@ class AsyncioRuntime(Runtime):
 
     async def connect(self, host: str, port: int, tls: ssl.SSLContext | None, deadline: float) -> Connection:
         is_address = ":" in host or host.replace(".", "").isdigit()
-        async with asyncio.timeout(_clock.until(deadline)):
-            _, connection = await self._loop.create_connection(
-                _Connection, host, port, ssl=tls, happy_eyeballs_delay=None if is_address else 0.25
-            )
-        return connection
+        delay = None if is_address else 0.25
+        connecting = self._loop.create_connection(_Connection, host, port, ssl=tls, happy_eyeballs_delay=delay)
+        if not isinstance(asyncio.current_task(), _ProtectedTask):
+            async with asyncio.timeout(_clock.until(deadline)):
+                return (await connecting)[1]
+        # `asyncio.timeout` works by cancelling its task, which a protected task ignores.
+        task = self._keep(_ProtectedTask(connecting))
+        await asyncio.wait([task], timeout=_clock.until(deadline))
+        if asyncio.Task.cancel(task):
+            raise TimeoutError
+        return task.result()[1]
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)

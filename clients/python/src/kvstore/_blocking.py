@@ -215,7 +215,7 @@ class Client(_JsonReader[aio.Client]):
         timeout: float | None = None,
         attempt_timeout: float | None = None,
         lock_scope: LockScope | None = None,
-        spread: bool = True,
+        spread: bool | None = None,
         codec: Codec | None = None,
         tracer: "Tracer | None" = None,
     ) -> None:

@@ -40,8 +40,8 @@ class Call:
             "Sec-KvStore-Client: 1",
             *[f"{name}: {value}" for name, value in self.headers.items()],
         ]
-        if token:
-            lines.append(f"Authorization: Bearer {token}")
+        if authorization := f"Bearer {token}" if token else endpoint.authorization:
+            lines.append(f"Authorization: {authorization}")
         if self.method != "GET":
             lines.append(f"Content-Length: {len(body)}")
         if not all(map(str.isprintable, lines)):

@@ -8,29 +8,17 @@ from . import op, update, when
 from ._asyncio_runtime import AsyncioRuntime
 from ._call import Call
 from ._codec import DEFAULT_CODEC, Codec
-from ._events import EventStream
 from ._lease import Lease, hold_lease
 from ._lock import Election, Lock, claim
 from ._queue import Queue
-from ._reads import JsonReader, get_entry, key_path, read_page, read_pages, revision_of
+from ._reads import JsonReader, get_entry, key_path, read_entry, read_page, read_pages, read_result, revision_of
 from ._runtime import Runtime
 from ._settings import Credentials, LockScope, Settings
 from ._transaction import Transaction, note_write, run_transaction
 from ._transport import Transport
 from ._types import Bytes, CommitResult, Consistency, Entry, Fence, JobPolicy, Page, Permits, Range
 from ._watch import Watch
-from ._wire import (
-    Json,
-    fence_member,
-    key_query,
-    milliseconds,
-    range_query,
-    read_bytes,
-    read_entry,
-    read_result,
-    segment,
-    to_bytes,
-)
+from ._wire import Json, fence_member, key_query, milliseconds, read_bytes, segment, to_bytes
 from .update import Update
 
 if TYPE_CHECKING:
@@ -51,7 +39,8 @@ class Client(JsonReader):
         timeout: The time limit of a request with all its retries. The default is 30.
         attempt_timeout: The time after which a request moves to the next node. It starts at 5 and then doubles.
         lock_scope: With "keyspace", locks, elections and jobs are separate from those of other keyspaces.
-        spread: Whether each process tries the nodes in a random order instead of the given one.
+        spread: Whether each process tries the nodes in a random order. By default it does so for a connection string,
+            and keeps the order of a list of URLs.
         codec: Replaces JSON as the format of typed values.
         tracer: An OpenTelemetry tracer, which receives one span per request.
     """
@@ -68,14 +57,13 @@ class Client(JsonReader):
         timeout: float | None = None,
         attempt_timeout: float | None = None,
         lock_scope: LockScope | None = None,
-        spread: bool = True,
+        spread: bool | None = None,
         codec: Codec | None = None,
         tracer: "Tracer | None" = None,
     ) -> None:
-        settings = Settings(endpoints, keyspace, credentials, tls, timeout, attempt_timeout, lock_scope)
-        self._codec = codec or DEFAULT_CODEC
-        self._transport = Transport(self._runtime_type, settings, spread, self._codec, tracer)
-        self._keyspace = self._transport.keyspace
+        settings = Settings(endpoints, keyspace, credentials, tls, timeout, attempt_timeout, lock_scope, spread)
+        self._transport = Transport(self._runtime_type, settings, codec or DEFAULT_CODEC, tracer)
+        self._keyspace, self._prefix = self._transport.keyspace, self._transport.prefix
 
     async def __aenter__(self) -> Self:
         return self
@@ -133,7 +121,7 @@ class Client(JsonReader):
         fence: Fence | None = None,
     ) -> int:
         """Stores a value as JSON, like `put`. The value can be or contain dataclasses and pydantic models."""
-        data = self._codec.encode(value)
+        data = self._transport.codec.encode(value)
         return await self.put(key, data, ttl=ttl, keep_ttl=keep_ttl, lease=lease, if_revision=if_revision, fence=fence)
 
     async def set_ttl(self, key: Bytes, ttl: float | None, *, fence: Fence | None = None) -> bool:
@@ -165,10 +153,10 @@ class Client(JsonReader):
         Without `return_document`, the result of a patch has an empty value, which saves its transfer.
         """
         query = {"ttlMs": milliseconds(ttl), "lease": lease}
-        call = self._write("PATCH", key, change.json, query, if_revision, fence)
+        call = self._write("PATCH", key, self._prefix.add_to(change.json), query, if_revision, fence)
         if not return_document:
             call.headers["Prefer"] = "return=minimal"
-        return read_entry(await self._transport.json(call), self._codec)
+        return read_entry(self._transport, await self._transport.json(call))
 
     async def scan(
         self,
@@ -182,10 +170,11 @@ class Client(JsonReader):
         max_staleness: float | None = None,
     ) -> AsyncGenerator[Entry, None]:
         """Yields the entries of a prefix or a range. The pages are not one snapshot; use a transaction for that."""
-        query = _list_query(keys, reverse, keys_only) | _read_query(consistency, max_staleness)
+        query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness)
+        query |= {"reverse": reverse, "keysOnly": keys_only}
         async for page in read_pages(self._transport, query, limit, page_size):
             for item in page["items"]:
-                yield read_entry(item, self._codec)
+                yield read_entry(self._transport, item)
 
     async def page(
         self,
@@ -199,22 +188,23 @@ class Client(JsonReader):
         max_staleness: float | None = None,
     ) -> Page:
         """Returns one page of a prefix or a range. It ends after `limit` entries (at most 10,000) or about 1 MiB."""
-        query = _list_query(keys, reverse, keys_only) | _read_query(consistency, max_staleness)
+        query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness)
+        query |= {"reverse": reverse, "keysOnly": keys_only}
         page = await read_page(self._transport, query, limit, cursor or None)
-        return Page([read_entry(item, self._codec) for item in page["items"]], page.get("cursor"))
+        return Page([read_entry(self._transport, item) for item in page["items"]], page.get("cursor"))
 
     async def prefixes(self, prefix: Bytes, delimiter: Bytes = "/") -> AsyncGenerator[bytes, None]:
         """Yields the distinct prefixes that end at the first delimiter after `prefix`, like subdirectories."""
-        query = range_query(prefix) | key_query(delimiter=delimiter) | {"keysOnly": True}
+        query = self._prefix.range_query(prefix) | key_query(delimiter=delimiter) | {"keysOnly": True}
         async for page in read_pages(self._transport, query):
             for item in page.get("prefixes", ()):
-                yield read_bytes(item, "prefix")
+                yield self._prefix.remove(read_bytes(item, "prefix"))
 
     async def count(
         self, keys: Bytes | Range = b"", *, consistency: Consistency | None = None, max_staleness: float | None = None
     ) -> int:
         """Counts the keys of a prefix or a range."""
-        query = range_query(keys) | _read_query(consistency, max_staleness)
+        query = self._prefix.range_query(keys) | _read_query(consistency, max_staleness)
         return int((await self._transport.json(Call("count", "GET", f"{self._keyspace}/count", query=query)))["count"])
 
     async def commit(
@@ -226,12 +216,14 @@ class Client(JsonReader):
         fence: Fence | None = None,
     ) -> CommitResult:
         """Runs `then` if all conditions hold, and otherwise `otherwise`, atomically over any keys."""
-        success, failure = [each.json for each in then], [each.json for each in otherwise]
-        body = fence_member(fence) | {"if": [each.json for each in conditions], "then": success, "else": failure}
+        stored = self._prefix.add_to
+        success, failure = [stored(each.json) for each in then], [stored(each.json) for each in otherwise]
+        checks = [stored(each.json) for each in conditions]
+        body = fence_member(fence) | {"if": checks, "then": success, "else": failure}
         is_write = any("get" not in each for each in success + failure)
         call = Call("transaction", "POST", f"{self._keyspace}/transactions", body, is_write=is_write)
         result = await self._transport.json(call)
-        results = [read_result(each, self._codec) for each in result["results"]]
+        results = [read_result(self._transport, each) for each in result["results"]]
         return CommitResult(result["succeeded"], results, result.get("warning"))
 
     async def transaction(self, body: Callable[[Transaction], Awaitable[T]], *, fence: Fence | None = None) -> T:
@@ -252,8 +244,7 @@ class Client(JsonReader):
             after: Continues after the `resume_token` of an earlier watch of the same keys.
             previous: Includes the entry that each change replaced.
         """
-        query = range_query(keys) | {"previous": previous}
-        watch = Watch(EventStream(self._transport, f"{self._keyspace}/watch", query, after), after, self._codec)
+        watch = Watch(self._transport, self._prefix.range_query(keys) | {"previous": previous}, after)
         try:
             await watch._receive(math.inf)
             yield watch
@@ -284,6 +275,7 @@ class Client(JsonReader):
 
     async def acquire_permits(self, name: str, *, limit: int, window: float, permits: int = 1) -> Permits:
         """Takes permits from a rate limiter. All its callers must use the same limit and window."""
+        self._prefix.refuse("Rate limiters")
         body = {"limit": limit, "windowMs": milliseconds(window), "permits": permits}
         path = f"{self._keyspace}/rate-limiters/{segment(name)}/acquire"
         result = await self._transport.json(Call("rate_limiter.acquire", "POST", path, body, is_write=True))
@@ -313,10 +305,6 @@ class Client(JsonReader):
         note_write(self._transport, key)
         operation = "update" if method == "PATCH" else method.lower()
         return Call(operation, method, key_path(self._transport, key), body, query, headers, is_write=True)
-
-
-def _list_query(keys: Bytes | Range, reverse: bool, keys_only: bool) -> Json:
-    return range_query(keys) | {"reverse": reverse, "keysOnly": keys_only}
 
 
 def _read_query(consistency: Consistency | None, max_staleness: float | None) -> Json:

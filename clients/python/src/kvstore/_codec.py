@@ -1,10 +1,10 @@
 """Converts typed values to and from the bytes that are stored."""
 
-import functools
 import json
 from typing import Any, Protocol, TypeVar, overload
 
 from ._json import ExactFloat, dumps, loads
+from ._models import convert
 
 T = TypeVar("T")
 
@@ -19,16 +19,13 @@ class Codec(Protocol):
 
 
 class JsonCodec:
-    """The default codec. A model is any type that pydantic can validate, such as a dataclass or `list[Order]`."""
+    """The default codec. A model is a dataclass, a type such as `list[Order]`, or any type of pydantic."""
 
     def encode(self, value: Any) -> bytes:
         return dumps(value)
 
     def decode(self, data: bytes, model: Any) -> Any:
-        if model is None:
-            return loads(data)
-        # The JSON parser of pydantic would round a decimal number.
-        return _validator(model).validate_python([json.loads(data, parse_float=ExactFloat)], strict=False)[0]
+        return loads(data) if model is None else convert(json.loads(data, parse_float=ExactFloat), model)
 
 
 DEFAULT_CODEC: Codec = JsonCodec()
@@ -58,6 +55,8 @@ class Decodable:
         data, name = self._content()
         try:
             return self._codec.decode(data, model)
+        except json.JSONDecodeError as error:
+            raise json.JSONDecodeError(f"The {name} is not valid JSON. {error.msg}", error.doc, error.pos) from None
         except ValueError as error:
             expected = "valid JSON" if model is None else f"a valid {getattr(model, '__name__', model)}"
             raise ValueError(f"The {name} is not {expected}. {error}") from error
@@ -70,13 +69,3 @@ def with_codec(decodable: D, codec: Codec) -> D:
     if codec is not DEFAULT_CODEC:
         object.__setattr__(decodable, "_codec", codec)
     return decodable
-
-
-@functools.cache
-def _validator(model: Any) -> Any:
-    try:
-        from pydantic import TypeAdapter
-    except ImportError as cause:
-        raise ImportError("Reading a value as a model needs pydantic 2. Install kvstore-client[models].") from cause
-    # Only an enclosing type can pass settings to a dataclass.
-    return TypeAdapter(tuple[model], config={"val_json_bytes": "base64", "hide_input_in_errors": True})

@@ -6,8 +6,9 @@ from dataclasses import dataclass
 from . import _clock
 from ._call import Call
 from ._errors import KvError
+from ._failures import network_error
 from ._response import Response
-from ._transport import Transport, backoff, network_error
+from ._transport import Transport, backoff
 from ._wire import Json
 
 # A healthy node sends an event about every 5 s.

@@ -31,6 +31,7 @@ class Queue:
     """A work queue, which .NET clients share under the same name. Each job is delivered at least once."""
 
     def __init__(self, transport: Transport, name: str, policy: JobPolicy) -> None:
+        transport.prefix.refuse("Queues")
         self._transport = transport
         self._path = f"{transport.keyspace}/queues/{segment(name)}"
         keyspace_locks = policy.keyspace_locks or transport.settings.lock_scope == "keyspace"
@@ -169,7 +170,7 @@ class Queue:
         except BaseException:
             is_interrupted = True
             if claimed:
-                self._transport.runtime.protect(give_back())
+                await self._transport.runtime.protect(give_back())()
             raise
         return claimed[0] if claimed else None
 

@@ -8,8 +8,8 @@ from ._codec import with_codec
 from ._errors import KvError
 from ._response import Response
 from ._transport import Transport
-from ._types import Bytes, Entry
-from ._wire import Json, key_query, to_bytes, url_key
+from ._types import Bytes, Entry, OperationResult
+from ._wire import Json, key_query, read_bytes, to_bytes, url_key
 
 T = TypeVar("T")
 
@@ -31,9 +31,9 @@ class JsonReader:
 
 
 def key_path(transport: Transport, key: Bytes) -> str:
-    if not to_bytes(key):
+    if not (stored := transport.prefix.add(key)):
         raise ValueError("A key must not be empty.")
-    return f"{transport.keyspace}/keys/{url_key(key)}"
+    return f"{transport.keyspace}/keys/{url_key(stored)}"
 
 
 def revision_of(response: Response) -> int:
@@ -59,6 +59,26 @@ async def get_entry(transport: Transport, key: Bytes, query: Json) -> Entry | No
         int(headers.get(b"kvstore-ttl-ms", 0)) / 1000 or None,
     )
     return with_codec(entry, transport.codec)
+
+
+def read_entry(transport: Transport, members: Json) -> Entry:
+    entry = Entry(
+        transport.prefix.remove(read_bytes(members, "key")),
+        read_bytes(members, "value"),
+        int(members.get("modRevision", 0)),
+        int(members.get("createRevision", 0)),
+        int(members.get("version", 0)),
+        members.get("lease"),
+        members["ttlMs"] / 1000 if "ttlMs" in members else None,
+    )
+    return with_codec(entry, transport.codec)
+
+
+def read_result(transport: Transport, members: Json) -> OperationResult:
+    if "changed" in members:
+        return OperationResult([read_entry(transport, members)], int(members["changed"]))
+    entries = [read_entry(transport, item) for item in members.get("items", ())]
+    return OperationResult(entries, members.get("count") or members.get("deleted", 0), members.get("id"))
 
 
 async def read_page(transport: Transport, query: Json, limit: int, cursor: str | None) -> Json:

@@ -51,6 +51,12 @@ class Response:
         else:
             self.connection.close()
 
+    def on_message_begin(self) -> None:
+        # A proxy can send 408 before it closes an idle connection, and a slow reader receives both responses at once.
+        if self._is_complete:
+            raise ConnectionError("a second response has arrived")
+        self.headers.clear()
+
     def on_header(self, name: bytes, value: bytes) -> None:
         self.headers[name.lower()] = value
 
@@ -71,7 +77,8 @@ class Response:
                 self._parser.feed_data(data)
             except (HttpParserError, HttpParserUpgrade) as cause:
                 self._is_reusable = False
-                raise ConnectionError("the response is not HTTP/1.1") from cause
+                if not self._is_complete:
+                    raise ConnectionError("the response is not HTTP/1.1") from cause
         elif self.status >= 200 and not self.headers.keys() & {b"content-length", b"transfer-encoding"}:
             self._is_complete = True
         else:

@@ -1,14 +1,17 @@
 """Combines the arguments of a client with a connection string, which has the syntax of the .NET SDK."""
 
+import base64
 import functools
 import os
 import re
 import ssl
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
+
+import certifi
 
 LockScope = Literal["cluster", "keyspace"]
 Credentials = tuple[str, str | Callable[[], str]]
@@ -36,6 +39,8 @@ class Endpoint:
     path: str
     """The path below which a proxy serves the node."""
     has_tls: bool
+    authorization: str = field(repr=False)
+    """The header for the user name and the password in the URL, which a proxy can require."""
 
 
 class Settings:
@@ -50,12 +55,16 @@ class Settings:
         timeout: float | None,
         attempt_timeout: float | None,
         lock_scope: LockScope | None,
+        spread: bool | None,
     ) -> None:
+        if isinstance(endpoints, str) and re.fullmatch(r"\s*https?://[^;]*", endpoints):
+            endpoints = endpoints.split(",")
+        # A list of URLs is an order of preference, whereas many processes share one connection string.
+        self.spread = endpoints is None or isinstance(endpoints, str) if spread is None else spread
         if endpoints is None and not (endpoints := os.environ.get(VARIABLE)):
             raise ValueError(f"No endpoint was given. Pass a connection string, or set the variable {VARIABLE}.")
         named = _parse(endpoints) if isinstance(endpoints, str) else {"Endpoints": ",".join(endpoints)}
-        if "Prefix" in named:
-            raise ValueError("The Python SDK does not support Prefix. Use DefaultKeyspace, or add it to each key.")
+        self.prefix = named.get("Prefix", "")
         self.keyspace = named.get("DefaultKeyspace", "default") if keyspace is None else keyspace
         self.lock_scope = lock_scope or named.get("LockScope", "cluster").lower()
         if self.lock_scope not in ("cluster", "keyspace"):
@@ -65,13 +74,12 @@ class Settings:
         if not (self.timeout > 0 and self.attempt_timeout > 0):
             raise ValueError("The timeout and the attempt timeout must be positive.")
         self.credentials = credentials or _credentials(named)
-        self.may_have_certificate = bool(tls or "CertificateFile" in named)
         self._tls = tls
         self._files = [named.get(name) for name in ("AuthorityFile", "CertificateFile", "KeyFile")]
         if "KeyFile" in named and "CertificateFile" not in named:
             raise ValueError("The connection string has a KeyFile, but no CertificateFile.")
-        needs_tls = bool(self.credentials or tls or any(self._files))
-        self.endpoints = _endpoints(named.get("Endpoints", ""), needs_tls)
+        self.has_tls_settings = bool(tls or any(self._files))
+        self.endpoints = _endpoints(named.get("Endpoints", ""), self.has_tls_settings or bool(self.credentials))
         if any(self._files):
             self.tls()
 
@@ -82,6 +90,7 @@ class Settings:
 
     def lock_name(self, name: str) -> str:
         """Returns the name that a lock or an election has in the cluster."""
+        name = name and self.prefix + name
         is_scoped = name and self.lock_scope == "keyspace" and self.keyspace != "default"
         return f"{name}@{self.keyspace}" if is_scoped else name
 
@@ -90,6 +99,9 @@ class Settings:
 def _load_tls(authority: str | None, certificate: str | None, key: str | None, _versions: object) -> ssl.SSLContext:
     try:
         context = ssl.create_default_context(cafile=authority)
+        if not authority:
+            # Python has no system store in some containers and in some installations on macOS.
+            context.load_verify_locations(certifi.where())
         if certificate:
             context.load_cert_chain(certificate, key)
     except ssl.SSLError as cause:
@@ -151,19 +163,21 @@ def _endpoints(text: str, needs_tls: bool) -> list[Endpoint]:
         url = given if "://" in given else f"{'https' if needs_tls else 'http'}://{given}"
         if given.isdigit() and endpoints:
             url = re.sub(r"(:\d+)?$", f":{given}", endpoints[-1].url, count=1)
-        url = url.rstrip("/")
+        user, _, authority = urlsplit(url).netloc.rpartition("@")
+        url = url.replace(f"//{user}@", "//", 1).rstrip("/")
         parts = urlsplit(url)
         # Only a URL can omit the port.
         port = r"(:\d{1,5})" + ("?" if "://" in given else "")
         if not re.fullmatch(rf"https?://([\w.-]+|\[[\w:.%]+\]){port}(/[!-~]*)?", url) or not parts.hostname:
-            shown = given.rpartition("@")[2]
+            shown = given.rpartition("@")[2].partition("=")[0]
             raise ValueError(f"'{shown}' is not a valid endpoint. Expected HOST:PORT or http[s]://HOST:PORT.")
         has_tls = parts.scheme == "https"
         if needs_tls and not has_tls:
             raise ValueError(f"'{url}' does not use TLS, which credentials and tls require. Use https://.")
-        authority = parts.netloc.encode("idna").decode() if not parts.netloc.isascii() else parts.netloc
+        authority = authority if authority.isascii() else authority.encode("idna").decode()
+        basic = user and "Basic " + base64.b64encode(unquote(user if ":" in user else f"{user}:").encode()).decode()
         number = parts.port or (443 if has_tls else 80)
-        endpoints.append(Endpoint(url, parts.hostname, number, authority, parts.path, has_tls))
+        endpoints.append(Endpoint(url, parts.hostname, number, authority, parts.path, has_tls, basic))
     if not endpoints:
         raise ValueError("No endpoint was given. Specify at least one node as HOST:PORT.")
     return endpoints

@@ -7,10 +7,10 @@ from . import _clock, op, when
 from ._call import Call
 from ._codec import with_codec
 from ._errors import KvError
-from ._reads import JsonReader, get_entry, read_pages
+from ._reads import JsonReader, get_entry, read_entry, read_pages
 from ._transport import Transport, backoff
 from ._types import Bytes, Entry, Range
-from ._wire import Json, range_query, read_entry, to_bytes, to_range
+from ._wire import Json, to_bytes, to_range
 from .update import Update
 
 T = TypeVar("T")
@@ -40,13 +40,14 @@ class Transaction(JsonReader):
             return self._entry_after_write(key)
         if key not in self._reads:
             entry = self._reads[key] = await get_entry(self._transport, key, {})
-            self._conditions.append(when.mod_revision(key, "==", entry.mod_revision if entry else 0).json)
+            unchanged = when.mod_revision(key, "==", entry.mod_revision if entry else 0)
+            self._conditions.append(self._transport.prefix.add_to(unchanged.json))
         return self._reads[key]
 
     async def scan(self, keys: Bytes | Range, *, limit: int | None = None, reverse: bool = False) -> list[Entry]:
         """Returns the entries of a prefix or a range. The transaction also conflicts with keys that others add."""
         bounds = to_range(keys)
-        prefix, start, end = to_bytes(bounds.prefix), to_bytes(bounds.start), to_bytes(bounds.end)
+        prefix, start, end = to_bytes(bounds.prefix), to_bytes(bounds.start or b""), to_bytes(bounds.end or b"")
         written = {
             key: self._entry_after_write(key)
             for key in self._writes
@@ -55,9 +56,10 @@ class Transaction(JsonReader):
         stored: dict[bytes, Entry | None] = {}
         # Each buffered write can hide one stored entry.
         needed = None if limit is None else limit + len(written)
-        async for page in read_pages(self._transport, range_query(keys) | {"reverse": reverse}, needed):
+        query = self._transport.prefix.range_query(keys) | {"reverse": reverse}
+        async for page in read_pages(self._transport, query, needed):
             self._conditions.append({"unchanged": page["readToken"]})
-            items = (read_entry(item, self._transport.codec) for item in page["items"])
+            items = (read_entry(self._transport, item) for item in page["items"])
             stored |= {entry.key: entry for entry in items}
         entries = [entry for entry in (stored | written).values() if entry]
         return sorted(entries, key=lambda entry: entry.key, reverse=reverse)[:limit]
@@ -144,7 +146,7 @@ async def run_transaction(
             if not attempt._conditions or (await transport.json(check))["succeeded"]:
                 raise
         else:
-            writes = [*attempt._writes.values(), *attempt._jobs]
+            writes = [transport.prefix.add_to(write) for write in [*attempt._writes.values(), *attempt._jobs]]
             # The server refuses an empty transaction, but completing a job needs no other writes.
             if path == check.path and not attempt._conditions and not writes:
                 return result

@@ -1,7 +1,6 @@
 import json
 import os
 import random
-import ssl
 import uuid
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -10,7 +9,9 @@ from . import _clock
 from ._call import Call
 from ._codec import Codec
 from ._errors import KvError
+from ._failures import UNTRUSTED, network_error, response_error
 from ._json import dumps
+from ._prefix import KeyPrefix
 from ._process import ProcessState
 from ._response import Response
 from ._runtime import Runtime
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 # Nodes remember a result for five minutes. A later retry could apply the write again.
 _WRITE_TIMEOUT_MAX = 240
 _SEQUENCE_MAX = 1_000_000
-_UNTRUSTED = "UNTRUSTED_CERTIFICATE"
+_CLOSED_AFTER_HANDSHAKE = "CLOSED_AFTER_HANDSHAKE"
 
 
 def backoff(failures: int) -> float:
@@ -31,36 +32,21 @@ def backoff(failures: int) -> float:
     return random.uniform(0, min(0.01 * 2 ** min(failures, 7), 1))
 
 
-def network_error(endpoint: Endpoint, cause: OSError, *, outcome_unknown: bool = False) -> KvError:
-    code = "DEADLINE_EXCEEDED" if isinstance(cause, TimeoutError) else "UNAVAILABLE"
-    detail = f"{endpoint.url} did not answer: {cause!r}"
-    if isinstance(cause, ssl.SSLCertVerificationError):
-        code = _UNTRUSTED
-        detail = (
-            f"The certificate of {endpoint.url} is not trusted: {cause.verify_message}. Pass the cluster's certificate "
-            "authority in AuthorityFile or tls, and connect to a name that the certificate contains."
-        )
-    elif getattr(cause, "reason", None) == "WRONG_VERSION_NUMBER":
-        detail += ". The port does not seem to use TLS."
-    error = KvError(code, detail, outcome_unknown=outcome_unknown)
-    error.__cause__ = cause
-    return error
-
-
 class Transport:
     """Sends requests to a node that works. It signs in, retries, and applies each write exactly once."""
 
-    def __init__(
-        self, runtime_type: type[Runtime], settings: Settings, spread: bool, codec: Codec, tracer: "Tracer | None"
-    ) -> None:
+    def __init__(self, runtime_type: type[Runtime], settings: Settings, codec: Codec, tracer: "Tracer | None") -> None:
         self.settings = settings
         self.codec = codec
+        self.prefix = KeyPrefix(settings.prefix)
         self.keyspace = f"keyspaces/{segment(settings.keyspace)}"
         """The path of the client's keyspace."""
         self.is_closed = False
+        self._has_connected = False
+        """Whether any request has received a response, which shows that the client certificate is accepted."""
         self._tracer = tracer
         self._token: str | None = None
-        self._new_process = partial(ProcessState, settings.endpoints, spread, runtime_type)
+        self._new_process = partial(ProcessState, settings.endpoints, settings.spread, runtime_type)
         self._processes: dict[int, ProcessState] = {}
         """A forked process keeps its parent's state, because finalizing it could disturb the parent's connections."""
 
@@ -119,7 +105,7 @@ class Transport:
         body = dumps(call.body) if isinstance(call.body, dict) else call.body or b""
         process, deadline = self.process, _clock.after(call.wait + timeout)
         may_have_applied = has_new_token = has_answer = False
-        failures, patience = 0, 1
+        failures, refusals, patience = 0, 0, 1
         while True:
             endpoint = token = None
             try:
@@ -145,12 +131,16 @@ class Transport:
                         self._token = None
                     has_new_token = True
                     continue
-                if not endpoint or not (error.is_transient or error.code == _UNTRUSTED):
+                if not endpoint or not (error.is_transient or error.code == UNTRUSTED):
                     raise
                 if span:
                     span.add_event("attempt failed", {"kvstore.attempt": failures + 1, "error.type": error.code})
+                # A node that is stopping also closes new connections, but it does not do so again and again.
+                refusals += error.reason == _CLOSED_AFTER_HANDSHAKE
+                if refusals > len(process.endpoints) + 1 and not self._has_connected:
+                    raise KvError(UNTRUSTED, error.detail, outcome_unknown=may_have_applied) from error.__cause__
                 # One node can have a bad certificate, but waiting does not help if no other node answers either.
-                if error.code == _UNTRUSTED and not has_answer and failures + 1 >= len(process.endpoints):
+                if error.code == UNTRUSTED and not has_answer and failures + 1 >= len(process.endpoints):
                     raise
                 process.fail_over(endpoint, error)
                 if error.code == "DEADLINE_EXCEEDED":
@@ -175,6 +165,7 @@ class Transport:
         try:
             await response.connection.send(request, deadline)
             await response.read_head(deadline)
+            self._has_connected = True
             if is_streaming := call.is_stream and response.status < 300:
                 return response
             await response.read_content(deadline)
@@ -183,23 +174,16 @@ class Transport:
                 raise KvError("CLOSED", "The client was closed during the call.", outcome_unknown=may_write) from None
             self.runtime.pool.discard(endpoint)
             error = network_error(endpoint, cause, outcome_unknown=may_write)
-            if self.settings.may_have_certificate and not response.status and error.code == "UNAVAILABLE":
-                error.detail += ". A node also closes the connection if it does not trust the client certificate."
+            if self.settings.has_tls_settings and not response.status and error.code == "UNAVAILABLE":
+                error.reason = _CLOSED_AFTER_HANDSHAKE
+                error.detail += ". A node closes the connection if the client certificate is missing or not trusted."
             raise error from cause
         finally:
             if not is_streaming:
                 response.close()
-        if response.status < 300:
-            return response
-        if response.headers.get(b"content-type") == b"application/problem+json":
-            raise KvError.from_problem(json.loads(response.content))
-        hint = " The port may require https://." if response.status == 421 else ""
-        raise KvError(
-            "UNAVAILABLE" if response.status >= 500 or response.status == 429 else "INTERNAL",
-            f"{endpoint.url} returned the status {response.status} without an error of KvStore's HTTP API.{hint}",
-            status=response.status,
-            outcome_unknown=may_write,
-        )
+        if response.status >= 300:
+            raise response_error(response, may_write=may_write)
+        return response
 
     async def _connect(self, call: Call, endpoint: Endpoint, deadline: float) -> Response:
         """Returns an empty response that owns a connection to the node."""

@@ -23,7 +23,7 @@ class Range:
     end: Bytes = b""
 
     def __post_init__(self) -> None:
-        if self.prefix is None or self.start is None or self.end is None:
+        if self.prefix is None or (None in (self.start, self.end) and not (self.prefix or self.start or self.end)):
             raise TypeError('A prefix or a bound must not be None. To select all keys, pass "".')
 
     @classmethod

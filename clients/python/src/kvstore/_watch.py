@@ -2,11 +2,12 @@ from collections import deque
 from typing import Self, cast
 
 from . import _clock
-from ._codec import Codec
 from ._errors import KvError
 from ._events import EventStream
+from ._reads import read_entry
+from ._transport import Transport
 from ._types import Change
-from ._wire import Json, read_entry
+from ._wire import Json
 
 
 class Watch:
@@ -15,9 +16,9 @@ class Watch:
     It raises COMPACTED if it falls behind the history that the cluster keeps. A wait that is cancelled loses no change.
     """
 
-    def __init__(self, events: EventStream, after: str | None, codec: Codec) -> None:
-        self._events = events
-        self._codec = codec
+    def __init__(self, transport: Transport, query: Json, after: str | None) -> None:
+        self._transport = transport
+        self._events = EventStream(transport, f"{transport.keyspace}/watch", query, after)
         self._pending = deque[Json]()
         self._resume_token = self._received_token = after
         self._is_closed = self._ends_quietly = False
@@ -36,8 +37,8 @@ class Watch:
         if self._is_closed:
             raise KvError("CLOSED", "The watch has been closed. Start another one after its resume_token.")
         change = self._pending.popleft()
-        previous = read_entry(change["previous"], self._codec) if "previous" in change else None
-        return Change(change["type"], read_entry(change["entry"], self._codec), previous)
+        previous = read_entry(self._transport, change["previous"]) if "previous" in change else None
+        return Change(change["type"], read_entry(self._transport, change["entry"]), previous)
 
     def close(self) -> None:
         """Ends the watch and any loop over it. Any thread can close a blocking watch."""

@@ -6,8 +6,7 @@ from datetime import datetime, timedelta
 from typing import Any
 from urllib.parse import quote
 
-from ._codec import Codec, with_codec
-from ._types import Bytes, Entry, Fence, OperationResult, Range
+from ._types import Bytes, Fence, Range
 
 Json = dict[str, Any]
 
@@ -43,17 +42,11 @@ def url_key(key: Bytes) -> str:
 
 def key_query(**keys: Bytes) -> Json:
     """Returns the query parameters that select keys, in the encoding that reaches every key."""
-    return {"keyEncoding": "base64url"} | {name: url_key(key) for name, key in keys.items() if to_bytes(key)}
+    return {"keyEncoding": "base64url"} | {name: url_key(key) for name, key in keys.items() if key}
 
 
 def to_range(keys: Bytes | Range) -> Range:
     return keys if isinstance(keys, Range) else Range(prefix=keys)
-
-
-def range_query(keys: Bytes | Range) -> Json:
-    """Returns the query parameters of a range or a prefix."""
-    bounds = to_range(keys)
-    return key_query(prefix=bounds.prefix, start=bounds.start, end=bounds.end)
 
 
 def bytes_members(**members: Bytes) -> Json:
@@ -78,23 +71,3 @@ def fence_member(fence: Fence | None) -> Json:
 def read_bytes(members: Json, name: str) -> bytes:
     encoded = members.get(f"{name}Base64")
     return to_bytes(members.get(name, "")) if encoded is None else base64.b64decode(encoded)
-
-
-def read_entry(members: Json, codec: Codec) -> Entry:
-    entry = Entry(
-        read_bytes(members, "key"),
-        read_bytes(members, "value"),
-        int(members.get("modRevision", 0)),
-        int(members.get("createRevision", 0)),
-        int(members.get("version", 0)),
-        members.get("lease"),
-        members["ttlMs"] / 1000 if "ttlMs" in members else None,
-    )
-    return with_codec(entry, codec)
-
-
-def read_result(members: Json, codec: Codec) -> OperationResult:
-    if "changed" in members:
-        return OperationResult([read_entry(members, codec)], int(members["changed"]))
-    entries = [read_entry(item, codec) for item in members.get("items", ())]
-    return OperationResult(entries, members.get("count") or members.get("deleted", 0), members.get("id"))

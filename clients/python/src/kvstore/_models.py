@@ -1,0 +1,89 @@
+"""Converts parsed JSON to a model. Dataclasses of the usual standard types need no library."""
+
+import base64
+import dataclasses
+import functools
+from collections.abc import Callable
+from datetime import date, datetime, time
+from decimal import Decimal
+from enum import EnumType
+from types import NoneType, UnionType
+from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
+from uuid import UUID
+
+from ._json import ExactFloat
+
+_NUMBERS = (int, ExactFloat)
+# For each model, the JSON types that can represent it, and their conversion.
+_SCALARS: dict[object, tuple[tuple[type, ...], Callable[[Any], object]]] = {
+    float: (_NUMBERS, float),
+    Decimal: ((*_NUMBERS, str), lambda value: Decimal(str(value))),
+    bytes: ((str,), lambda text: base64.b64decode(text, "-_", validate=True)),
+    UUID: ((str,), UUID),
+    **{model: ((str,), model.fromisoformat) for model in (datetime, date, time)},
+    **{model: ((model,), model) for model in (str, int, bool, list, dict)},
+}
+
+
+def convert(value: Any, model: Any, path: str = "$") -> Any:
+    """Raises `ValueError` if the value does not fit. The message has the path, but not the value."""
+    origin, arguments = get_origin(model), get_args(model)
+    if model is Any or (origin is Literal and value in arguments):
+        return value
+    if origin in (Union, UnionType):
+        if type(value) in arguments:
+            return value
+        if len(others := set(arguments) - {NoneType}) == 1:
+            return convert(value, others.pop(), path)
+    elif (origin in (list, set, frozenset) and arguments) or (origin is tuple and arguments[1:] == (...,)):
+        return origin(convert(item, arguments[0], f"{path}[]") for item in convert(value, list, path))
+    elif origin is dict and arguments[:1] == (str,):
+        return {name: convert(item, arguments[1], f"{path}.*") for name, item in convert(value, dict, path).items()}
+    elif _is_plain_dataclass(model):
+        return _convert_dataclass(convert(value, dict, path), model, path)
+    elif origin is None and (model in _SCALARS or isinstance(model, EnumType)):
+        types, parse = _SCALARS.get(model) or ((*_NUMBERS, str, bool), model)
+        try:
+            if type(value) not in types:
+                raise ValueError
+            return parse(value)
+        except (ValueError, ArithmeticError):
+            raise ValueError(f"{path} is not a valid {model.__name__}.") from None
+    elif origin is Literal and all(type(each) in (str, int) for each in arguments):
+        raise ValueError(f"{path} is not one of {arguments}.")
+    return _validator(model).validate_python([value], strict=False)[0]
+
+
+def _is_plain_dataclass(model: Any) -> bool:
+    """False if pydantic has made the class or one of its fields."""
+    if not (isinstance(model, type) and dataclasses.is_dataclass(model)) or hasattr(model, "__pydantic_validator__"):
+        return False
+    return not any(type(field.default).__module__ == "pydantic.fields" for field in dataclasses.fields(model))
+
+
+def _convert_dataclass(members: dict[str, Any], model: Any, path: str) -> Any:
+    fields, hints, values = dataclasses.fields(model), _type_hints(model), {}
+    for field in fields:
+        if field.name in members:
+            values[field.name] = convert(members[field.name], hints[field.name], f"{path}.{field.name}")
+        elif field.init and field.default is field.default_factory is dataclasses.MISSING:
+            raise ValueError(f"{path}.{field.name} is missing.")
+    instance = model(**{field.name: values.pop(field.name) for field in fields if field.init and field.name in values})
+    for name, value in values.items():
+        object.__setattr__(instance, name, value)
+    return instance
+
+
+@functools.cache
+def _type_hints(model: Any) -> dict[str, Any]:
+    return get_type_hints(model, localns={model.__name__: model}, include_extras=True)
+
+
+@functools.cache
+def _validator(model: Any) -> Any:
+    try:
+        from pydantic import TypeAdapter
+    except ImportError as cause:
+        raise ImportError(f"Reading the type {model} needs pydantic 2. Install kvstore-client[models].") from cause
+    # Only an enclosing type can pass settings to a dataclass.
+    return TypeAdapter(tuple[model], config={"val_json_bytes": "base64", "hide_input_in_errors": True})
