@@ -89,9 +89,10 @@ def test_a_payload_that_is_not_json_raises_the_error_of_the_json_module(kv: kvst
             job.json()
 
 
-def test_a_bound_can_be_none_in_a_range_that_is_limited_otherwise(kv: kvstore.Client, name: str) -> None:
+def test_none_is_an_open_bound_of_a_read(kv: kvstore.Client, name: str) -> None:
     kv.put(name, "")
     assert kv.count(Range(prefix=name, start=None)) == 1  # type: ignore[arg-type]
+    assert kv.page(Range(start=None), limit=1).entries  # type: ignore[arg-type]
 
 
 def test_a_codec_applies_to_every_read(url: str, name: str) -> None:
@@ -130,8 +131,9 @@ def test_copies_keep_all_digits(kv: kvstore.Client, name: str, duplicate: Callab
         lambda kv: list(kv.scan(None)),
         lambda kv: list(kv.prefixes(None)),
         lambda kv: kv.watch(None).__enter__(),
-        lambda kv: kv.transaction(lambda tx: tx.scan(Range(start=None))),  # type: ignore[arg-type]
+        lambda kv: kv.transaction(lambda tx: tx.scan(None)),
         lambda kv: op.delete(Range(prefix=None)),  # type: ignore[arg-type]
+        lambda kv: op.delete(Range(start=None)),  # type: ignore[arg-type]
         lambda kv: kv.get_many("key"),
     ],
 )

@@ -30,6 +30,8 @@ class Call:
     attempt_timeout: float | None = None
     is_wanted: Callable[[], bool] | None = None
     """The call is not retried once this returns false."""
+    endpoint: Endpoint | None = None
+    """The node that receives the call's only attempt, instead of the current one."""
 
     def head(self, endpoint: Endpoint, token: str | None, body: bytes) -> bytes:
         """Returns the request line and the headers."""

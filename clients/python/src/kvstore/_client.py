@@ -39,8 +39,8 @@ class Client(JsonReader):
         timeout: The time limit of a request with all its retries. The default is 30.
         attempt_timeout: The time after which a request moves to the next node. It starts at 5 and then doubles.
         lock_scope: With "keyspace", locks, elections and jobs are separate from those of other keyspaces.
-        spread: Whether each process tries the nodes in a random order. By default it does so for a connection string,
-            and keeps the order of a list of URLs.
+        spread: Whether each process discovers the cluster's other nodes and uses a random one. By default it does so
+            for a connection string, and uses a list of URLs only in its order.
         codec: Replaces JSON as the format of typed values.
         tracer: An OpenTelemetry tracer, which receives one span per request.
     """

@@ -31,7 +31,13 @@ def response_error(response: Response, *, may_write: bool) -> KvError:
     if response.headers.get(b"content-type", b"").startswith(b"application/problem+json"):
         # A proxy's own problem document has other members, and is treated like its other responses.
         with suppress(ValueError, KeyError, TypeError):
-            return KvError.from_problem(json.loads(response.content))
+            error = KvError.from_problem(json.loads(response.content))
+            if error.status == 409 and error.detail.startswith("this node belongs to another cluster"):
+                # This says nothing about the call or its earlier attempts, and another address can still be right.
+                detail = f"{response.endpoint.url} leads to another cluster. If that is intended, create a new client."
+                error = KvError("UNAVAILABLE", detail)
+                error.reason = "OTHER_CLUSTER"
+            return error
     status = response.status
     hint = " The port may require https://." if status == 421 else ""
     return KvError(

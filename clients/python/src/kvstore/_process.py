@@ -20,6 +20,8 @@ class ProcessState:
         self.pid = os.getpid()
         # An application that seeds the shared generator would give all its processes the same order.
         self.endpoints = random.SystemRandom().sample(endpoints, len(endpoints)) if spread else endpoints
+        self._given = self.endpoints
+        self.discovery_due_at = -math.inf if spread else math.inf
         self.endpoint = self.endpoints[0]
         """The node that receives all requests until it fails."""
         self.idle_keys: list[tuple[str, int]] = []
@@ -39,11 +41,20 @@ class ProcessState:
                 self.runtimes.pop(other, None)
         return self.runtimes.setdefault(scope, self._runtime_type())
 
+    def learn(self, nodes: list[Endpoint]) -> None:
+        """Replaces the discovered nodes. If any is new, the client moves to a random one, which spreads the clients."""
+        has_news = any(node not in self.endpoints for node in nodes)
+        self.endpoints = list(dict.fromkeys(self._given + nodes))
+        if has_news:
+            self.endpoint = random.SystemRandom().choice(nodes)
+
     def fail_over(self, failed: Endpoint, error: KvError) -> None:
         """Selects the next node. Concurrent requests that fail on one node cause a single failover."""
         if failed is not self.endpoint:
             return
-        following = self.endpoint = self.endpoints[(self.endpoints.index(failed) + 1) % len(self.endpoints)]
+        # Another thread can replace the list at any time.
+        nodes = self.endpoints
+        following = self.endpoint = nodes[(nodes.index(failed) + 1) % len(nodes) if failed in nodes else 0]
         if _clock.now() >= self._logged_at.get(failed, -math.inf) + _LOG_INTERVAL:
             self._logged_at[failed] = _clock.now()
             action = "Retrying" if following is failed else f"Failing over to {following.url}"

@@ -33,6 +33,7 @@ class Runtime(ABC):
 
     def __init__(self) -> None:
         self.pool = Pool()
+        self.cancel_discovery: Callable[[], object] = lambda: None
 
     @staticmethod
     @abstractmethod

@@ -79,7 +79,7 @@ class Settings:
         if "KeyFile" in named and "CertificateFile" not in named:
             raise ValueError("The connection string has a KeyFile, but no CertificateFile.")
         self.has_tls_settings = bool(tls or any(self._files))
-        self.endpoints = _endpoints(named.get("Endpoints", ""), self.has_tls_settings or bool(self.credentials))
+        self.endpoints = parse_endpoints(named.get("Endpoints", ""), self.has_tls_settings or bool(self.credentials))
         if any(self._files):
             self.tls()
 
@@ -157,7 +157,7 @@ def _credentials(named: dict[str, str]) -> Credentials | None:
     return (named["User"], named["Password"]) if "User" in named else None
 
 
-def _endpoints(text: str, needs_tls: bool) -> list[Endpoint]:
+def parse_endpoints(text: str, needs_tls: bool) -> list[Endpoint]:
     endpoints: list[Endpoint] = []
     for given in filter(None, map(str.strip, text.split(","))):
         url = given if "://" in given else f"{'https' if needs_tls else 'http'}://{given}"

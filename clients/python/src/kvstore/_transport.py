@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from . import _clock
 from ._call import Call
 from ._codec import Codec
+from ._discovery import Discovery
 from ._errors import KvError
 from ._failures import UNTRUSTED, network_error, response_error
 from ._json import dumps
@@ -44,6 +45,7 @@ class Transport:
         self.is_closed = False
         self._has_connected = False
         """Whether any request has received a response, which shows that the client certificate is accepted."""
+        self._discovery = Discovery(lambda call: self._retry(call, settings.attempt_timeout, None))
         self._tracer = tracer
         self._token: str | None = None
         self._new_process = partial(ProcessState, settings.endpoints, settings.spread, runtime_type)
@@ -64,6 +66,7 @@ class Transport:
         if runtimes := self.process.runtimes.copy():
             for runtime in runtimes.values():
                 runtime.pool.close()
+            self.runtime.cancel_discovery()
             await self.runtime.wait_for_protected()
 
     def raise_if_closed(self) -> None:
@@ -114,7 +117,7 @@ class Transport:
                 # A pause or a slow sign-in can outlast the time for which the nodes remember an earlier attempt.
                 if may_have_applied and _clock.now() >= deadline:
                     raise KvError("DEADLINE_EXCEEDED", "The request's time limit passed before it could be retried.")
-                endpoint = process.endpoint
+                endpoint = call.endpoint or process.endpoint
                 if span:
                     address: dict[str, str | int] = {"server.address": endpoint.host, "server.port": endpoint.port}
                     span.set_attributes(address)
@@ -131,7 +134,7 @@ class Transport:
                         self._token = None
                     has_new_token = True
                     continue
-                if not endpoint or not (error.is_transient or error.code == UNTRUSTED):
+                if not endpoint or call.endpoint or not (error.is_transient or error.code == UNTRUSTED):
                     raise
                 if span:
                     span.add_event("attempt failed", {"kvstore.attempt": failures + 1, "error.type": error.code})
@@ -157,6 +160,8 @@ class Transport:
         """Sends the request once. `patience` multiplies the time limits of the attempt."""
         timeout = call.attempt_timeout or self.settings.attempt_timeout
         connect_timeout = min(timeout, self.settings.attempt_timeout)
+        if cluster_id := self._discovery.cluster_id:
+            call.headers["KvStore-Cluster-Id"] = cluster_id
         request = call.head(endpoint, token, body) + body
         response = await self._connect(call, endpoint, min(_clock.after(connect_timeout * patience), deadline))
         deadline = min(_clock.after(call.wait + timeout * patience), deadline)
@@ -166,6 +171,9 @@ class Transport:
             await response.connection.send(request, deadline)
             await response.read_head(deadline)
             self._has_connected = True
+            # A missing key has the status 404.
+            if (response.status < 300 or response.status == 404) and call.path != "tokens" and not self.is_closed:
+                self._discovery.refresh_if_due(self.process, endpoint)
             if is_streaming := call.is_stream and response.status < 300:
                 return response
             await response.read_content(deadline)

@@ -23,8 +23,8 @@ class Range:
     end: Bytes = b""
 
     def __post_init__(self) -> None:
-        if self.prefix is None or (None in (self.start, self.end) and not (self.prefix or self.start or self.end)):
-            raise TypeError('A prefix or a bound must not be None. To select all keys, pass "".')
+        if self.prefix is None:
+            raise TypeError('A prefix must not be None. To select all keys, pass "".')
 
     @classmethod
     def single(cls, key: Bytes) -> Self:

@@ -1,0 +1,49 @@
+import asyncio
+import json
+from contextlib import AsyncExitStack
+from functools import partial
+
+import pytest
+
+from kvstore import aio
+
+REFUSAL = {
+    "code": "FAILED_PRECONDITION",
+    "detail": "this node belongs to another cluster",
+    "status": 409,
+    "outcomeUnknown": False,
+}
+
+
+@pytest.mark.parametrize(("is_listed", "spread"), [(True, None), (False, None), (True, False)])
+def test_a_client_fails_over_to_the_nodes_that_it_has_discovered(is_listed: bool, spread: bool | None) -> None:
+    clusters, addresses, counted = ["aa", "bb", "aa"], list[str](), list[int]()
+
+    async def answer(node: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        request = await reader.readuntil(b"\r\n\r\n")
+        nodes = [{"address": address} for address in (addresses if is_listed else addresses[1:])]
+        status, body = 200, json.dumps({"clusterId": clusters[node], "nodes": nodes, "count": node})
+        if b"/count" in request:
+            counted.append(node)
+            if b"KvStore-Cluster-Id: aa" in request and clusters[node] != "aa":
+                status, body = 409, json.dumps(REFUSAL)
+        head = f"HTTP/1.1 {status} -\r\nContent-Type: application/problem+json\r\nConnection: close\r\n\r\n"
+        writer.write((head + body).encode())
+        writer.close()
+
+    async def main() -> None:
+        async with AsyncExitStack() as stack:
+            for node in range(3):
+                server = await asyncio.start_server(partial(answer, node), "127.0.0.1", 0)
+                await stack.enter_async_context(server)
+                addresses.append(f"127.0.0.1:{server.sockets[0].getsockname()[1]}")
+            kv = await stack.enter_async_context(aio.Client(addresses[0], spread=spread, attempt_timeout=30))
+            await kv.count()
+            await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()})
+            expected = [0, 2] if is_listed and spread is None else [0]
+            assert [addresses.index(each.authority) for each in kv._transport.process.endpoints] == expected
+            if 2 in expected:
+                clusters[0], kv._transport.process.endpoint = "bb", kv._transport.process.endpoints[0]
+                assert (await kv.count(), counted) == (2, [0, 0, 2])
+
+    asyncio.run(main())
